@@ -227,8 +227,7 @@ extension Integration {
         private static let absent: [String: [String]] = [
             "bbolt's": [
                 "etcd_debugging_disk_backend_commit_rebalance_duration_seconds", "etcd_debugging_disk_backend_commit_spill_duration_seconds",
-                "etcd_debugging_disk_backend_commit_write_duration_seconds", "etcd_disk_backend_defrag_duration_seconds",
-                "etcd_disk_defrag_inflight", "etcd_mvcc_db_open_read_transactions",
+                "etcd_debugging_disk_backend_commit_write_duration_seconds", "etcd_disk_defrag_inflight",
             ],
             "of the v2 store": [
                 "etcd_debugging_store_expires_total", "etcd_debugging_store_reads_total", "etcd_debugging_store_watch_requests_total",
@@ -241,8 +240,7 @@ extension Integration {
             ],
             "of etcd's way to compact, apply and queue": [
                 "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds", "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds",
-                "etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds", "etcd_debugging_mvcc_pending_events_total",
-                "etcd_server_apply_duration_seconds", "etcd_server_heartbeat_send_failures_total",
+                "etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds", "etcd_server_apply_duration_seconds",
             ],
             "of the gRPC proxy": [
                 "etcd_grpc_proxy_cache_hits_total", "etcd_grpc_proxy_cache_keys_total", "etcd_grpc_proxy_cache_misses_total",
@@ -260,6 +258,33 @@ extension Integration {
             }
             try await withServers { ours = try await Self.page($0.nodes[0].clientPort).names }
             #expect(theirs.subtracting(ours).filter { !$0.hasPrefix("go_") } == Set(Self.absent.values.joined()))
+        }
+
+        @Test func aDefragmentationIsCounted() async throws {
+            let scratch = try Scratch()
+            try await withServers { cluster in
+                let node = cluster.nodes[0]
+                try await Etcdctl(["127.0.0.1:\(node.clientPort)"], scratch)("defrag")
+                #expect(try await Self.page(node.clientPort).all["etcd_disk_backend_defrag_duration_seconds_count"] == 1)
+            }
+        }
+
+        @Test func eventsArePendingWhileTheirClientDoesNotRead() async throws {
+            let scratch = try Scratch()
+            try await withServers { cluster in
+                let node = cluster.nodes[0]
+                func figure(_ name: String) async throws -> Double? { try await Self.page(node.clientPort).all["etcd_debugging_mvcc_\(name)_total"] }
+                let watcher = try Etcdctl(["127.0.0.1:\(node.clientPort)"], scratch).start(["watch", "k"])
+                defer { watcher.signal(SIGKILL) }
+                try await eventually("a watcher") { try await figure("watcher") == 1 }
+                watcher.signal(SIGSTOP)
+                try await eventually("pending events") {
+                    try await cluster.client.put("k", String(repeating: "v", count: 100_000))
+                    return try await figure("pending_events") ?? 0 > 0
+                }
+                watcher.signal(SIGCONT)
+                try await eventually("no pending event") { try await figure("pending_events") == 0 }
+            }
         }
 
         /// The series of the dashboards and alert rules in etcd's repository, at each member of a cluster.

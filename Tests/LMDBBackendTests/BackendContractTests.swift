@@ -35,6 +35,16 @@ func make(_ kind: Kind, _ scratch: ScratchFile) throws -> any Backend {
 
 func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
 
+@Test func onlyReadersThatHoldAPictureAreOpen() throws {
+    let scratch = ScratchFile(), backend = try LMDBBackend(path: scratch.path, mapSizeBytes: 1 << 30)
+    #expect(backend.openReadTransactions == 0)
+    let readers = try [backend.makeReader(), backend.makeReader()]
+    #expect(backend.openReadTransactions == 2)
+    readers[0].release()
+    #expect(backend.openReadTransactions == 1)
+    withExtendedLifetime((readers, scratch)) {}
+}
+
 extension BackendReader {
     func value(_ table: Table, _ key: String) throws -> String? {
         try get(table, bytes(key)) { String(decoding: $0, as: UTF8.self) }

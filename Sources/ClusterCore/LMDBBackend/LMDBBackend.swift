@@ -272,6 +272,17 @@ public final class LMDBBackend: Backend, @unchecked Sendable {
 
     public func makeReader() throws(BackendError) -> any BackendReader { try LMDBReader(self) }
 
+    /// The readers that hold a picture now. Walks LMDB's own table of readers, so that reads need not count.
+    package var openReadTransactions: Int {
+        var count = 0
+        // Each reader is a line that ends with the number of its transaction, or with `-` while it is parked.
+        mdb_reader_list(environment, { line, count in
+            if String(cString: line!).dropLast().last?.isNumber == true { count!.assumingMemoryBound(to: Int.self).pointee += 1 }
+            return 0
+        }, &count)
+        return count
+    }
+
     /// As of the latest commit.
     public var size: BackendSize { cachedSize.withLock { $0 } }
 

@@ -99,8 +99,13 @@ public final class Node: @unchecked Sendable {
         let fail: @Sendable (String) -> Void = { reason in failed.withLockedValue { $0 }?(reason) }
         // Loading takes as long as the store is large, and as long as the disk is stuck: neither on a loop nor on a thread that others wait for.
         let mapSize = LMDBBackend.mapSizeBytes(quotaBytes: Int(min(options.effectiveQuotaBytes, 1 << 40)))
+        let metrics = NodeMetrics()
+        let wrapBackend: @Sendable (any Backend) -> any Backend = { [wrap = environment.wrapBackend] backend in
+            if let backend = backend as? LMDBBackend { metrics.opened(backend) }
+            return wrap(backend)
+        }
         let stores = StoreDirectory.lmdb(in: dataDirectory, disk: environment.disk, mapSizeBytes: mapSize, syncs: configuration.syncsStore, damageMet: { fail("\($0.message)") },
-                                         wrapBackend: environment.wrapBackend)
+                                         wrapBackend: wrapBackend)
         var files = MemberFiles(dataDirectory: dataDirectory, logDirectory: configuration.separateLogDirectory, disk: environment.disk, stores: stores)
         files.doBoth = doAtOnce
         files.relay = relayAtOnce
@@ -135,7 +140,6 @@ public final class Node: @unchecked Sendable {
         }
 
         let loop = environment.replicaGroup.next()
-        let metrics = NodeMetrics()
         let clock = environment.clock
         let backend = opened.value.backend
         var generator = SeededGenerator(seed: environment.seed)

@@ -1,4 +1,5 @@
 import Base
+import LMDBBackend
 import NIOConcurrencyHelpers
 import Replica
 import Synchronization
@@ -12,6 +13,11 @@ public final class NodeMetrics: Sendable {
     public let hashByRevision = BucketHistogram(exponentialFrom: 0.01, factor: 2, count: 15)
     /// Copies of the store for clients that take a snapshot.
     public let backendSnapshot = BucketHistogram(exponentialFrom: 0.01, factor: 2, count: 17)
+    /// Requests to defragment. They take no time, because the store reuses its free pages.
+    let defragmentation = BucketHistogram(exponentialFrom: 0.1, factor: 2, count: 13)
+    let lateHeartbeats = Atomic<UInt64>(0)
+    /// The member's store, and one that arrives as a snapshot.
+    private let stores = NIOLockedValueBox<[OpenStore]>([])
     /// In Unix time; 0: none since the start.
     public let lastCompactionSeconds = Atomic<Int64>(0)
     /// Where a request's time goes; measured while somebody observes the node.
@@ -25,6 +31,13 @@ public final class NodeMetrics: Sendable {
     public let healthFailures = Atomic<UInt64>(0)
     let healthChecks: [HealthCheckCount] = HealthCheck.Root.allCases.flatMap { root in root.checks.map { HealthCheckCount(root, $0) } }
     public init() {}
+
+    /// Weak, so that the file closes with its last user.
+    private struct OpenStore { weak var backend: LMDBBackend? }
+
+    func opened(_ backend: LMDBBackend) { stores.withLockedValue { $0 = $0.filter { $0.backend != nil } + [OpenStore(backend: backend)] } }
+
+    var openReadTransactions: Int { stores.withLockedValue { $0.compactMap(\.backend) }.reduce(0) { $0 + $1.openReadTransactions } }
 
     /// Peers with counters of their own; strangers that name themselves on the peer port take none beyond it.
     private static let maxPeers = 256

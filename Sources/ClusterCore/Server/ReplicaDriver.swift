@@ -50,6 +50,7 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
     /// A turn that applies something may take so long.
     var slowApply = TimeSpan.milliseconds(100)
     private var lastSlowApplyTold: Instant?
+    private var heartbeats = HeartbeatMeter()
     /// Called on the loop for each note, with the time at which it happened.
     var observe: ((ReplicaNote, WallTime) -> Void)?
     /// Called on the loop once: the member cannot go on.
@@ -225,6 +226,14 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
         ])
     }
 
+    /// etcd counts one failure for each follower. The text is etcd's, since operators search for it.
+    private func noteLateHeartbeat(after pause: TimeSpan) {
+        metrics.lateHeartbeats.add(UInt64(replica.peers.count { $0.id != identity.member }), ordering: .relaxed)
+        logger.warning("leader failed to send out heartbeat on time", metadata: [
+            "took": "\(pause.milliseconds)ms", "heartbeat-interval": "\(identity.options.raft.heartbeatInterval.milliseconds)ms",
+        ])
+    }
+
     private func scheduleTurn() {
         let wakes = mailbox.withLockedValue { box in
             defer { box.isTurnDue = true }
@@ -237,7 +246,10 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
         // Before anything leaves: what a peer does about a message comes after what this member says of sending it.
         let stamp = effects.notes.isEmpty ? 0 : clock.wallMicroseconds()
         for batch in effects.persist { diskThread.submit(.persist(batch)) }
-        if !effects.messages.isEmpty { sendToPeers(effects.messages) }
+        if !effects.messages.isEmpty {
+            sendToPeers(effects.messages)
+            if let pause = heartbeats.sent(at: now, isLeader: replica.isLeader, interval: identity.options.raft.heartbeatInterval) { noteLateHeartbeat(after: pause) }
+        }
         for commit in effects.backendCommits { backendThread.submit(.commit(commit, backend)) }
         if let index = effects.compactLog { diskThread.submit(.compact(upTo: index)) }
         for peer in effects.snapshots { sendSnapshot(peer) }
@@ -253,7 +265,9 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
             case .cannotApply(let index, let reason):
                 fail("entry \(index.rawValue) of the log cannot be applied (\(reason)); a newer version may be able to")
             case .diverged(let divergence): fail(divergence.description)
-            case .membershipChanged: peersChanged(replica.peers)
+            case .membershipChanged:
+                heartbeats.peersChanged()
+                peersChanged(replica.peers)
             case .removed: removed()
             default: break
             }

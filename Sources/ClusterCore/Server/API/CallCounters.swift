@@ -18,6 +18,8 @@ struct CallCounters: Sendable {
     var ranges: UInt64 = 0
     var readTransactions: UInt64 = 0
     var watchEvents: UInt64 = 0
+    /// Events that wait for their client to read. Set only in `ClientLoop.currentCounters`.
+    var pendingEvents = 0
 
     @inline(__always) mutating func start(_ method: MethodID) { started[Int(method.rawValue)] &+= 1 }
     @inline(__always) mutating func receive(_ method: MethodID) { received[Int(method.rawValue)] &+= 1 }
@@ -50,6 +52,18 @@ struct CallCounters: Sendable {
         ranges &+= other.ranges
         readTransactions &+= other.readTransactions
         watchEvents &+= other.watchEvents
+        pendingEvents += other.pendingEvents
+    }
+}
+
+extension ClientLoop {
+    /// The counters, and the figures that take a walk over all calls.
+    var currentCounters: CallCounters {
+        var current = counters
+        for place in calls.places {
+            if case .watch(let call) = calls[place].work { current.pendingEvents += call.waitingEvents }
+        }
+        return current
     }
 }
 

@@ -73,7 +73,7 @@ struct ClientCall {
 final class WatchCall {
     let id: WatchStreamID
     /// Bytes on the wire and bytes in the member's books, of responses that have not left, in order.
-    private var waiting: [(wire: Int, backlog: Int)] = []
+    private var waiting: [(wire: Int, backlog: Int, events: Int)] = []
     private var head = 0
     private var wireBytes = 0
     /// Listed in the connection's streams to settle.
@@ -81,8 +81,8 @@ final class WatchCall {
 
     init(id: WatchStreamID) { self.id = id }
 
-    func sent(wire: Int, backlog: Int) {
-        waiting.append((wire, backlog))
+    func sent(wire: Int, backlog: Int, events: Int) {
+        waiting.append((wire, backlog, events))
         wireBytes += wire
     }
 
@@ -107,6 +107,7 @@ final class WatchCall {
     }
 
     var hasWaiting: Bool { head < waiting.count }
+    var waitingEvents: Int { waiting[head...].reduce(0) { $0 + $1.events } }
 }
 
 /// An Observe stream: what is to be told and has not been handed to HTTP/2, since the client does not keep up. Bounded: old events are

@@ -127,6 +127,7 @@ extension ClientLoop {
         switch admission {
         case .defragment:
             // The backend gives freed pages to later writes by itself, so there is nothing to rewrite.
+            port.metrics.defragmentation.record(nanoseconds: 0)
             respond(place, [])
         case .downgrade(let request): downgrade(request, place)
         case .observe(let call):

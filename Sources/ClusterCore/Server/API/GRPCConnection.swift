@@ -310,7 +310,7 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         }
         loop.counters.send(.watch)
         loop.counters.watchEvents &+= UInt64(response.events.count)
-        call.sent(wire: wire, backlog: response.backlogBytes)
+        call.sent(wire: wire, backlog: response.backlogBytes, events: response.events.count)
         queuedBytes += wire
         if !call.isTouched {
             call.isTouched = true

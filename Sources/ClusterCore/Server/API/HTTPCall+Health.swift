@@ -94,7 +94,7 @@ extension HTTPCall {
 
     func metrics() {
         let loops = loop.siblings.isEmpty ? [loop] : loop.siblings
-        let counters = loops.map { sibling in sibling.eventLoop.submit { sibling.counters } }
+        let counters = loops.map { sibling in sibling.eventLoop.submit { sibling.currentCounters } }
         EventLoopFuture.whenAllSucceed(counters, on: loop.eventLoop).assumeIsolated().whenComplete { [self] result in
             guard !isOver, case .success(let parts) = result else { return }
             var sum = CallCounters()

@@ -82,6 +82,7 @@ struct MetricsText {
         gauge("etcd_debugging_mvcc_watcher_total", "Total number of watchers.", UInt64(max(0, status.watchers)))
         gauge("etcd_debugging_mvcc_slow_watcher_total", "Total number of unsynced slow watchers.", UInt64(store.watchersBehind))
         counter("etcd_debugging_mvcc_events_total", "Total number of events sent by this member.", calls.watchEvents)
+        gauge("etcd_debugging_mvcc_pending_events_total", "Total number of pending events to be sent.", UInt64(calls.pendingEvents))
         counter("etcd_debugging_mvcc_db_compaction_keys_total", "Total number of db keys compacted.", count.compactedRevisions)
     }
 
@@ -95,6 +96,9 @@ struct MetricsText {
         describe("quarterdeck_build_info", "The version of this server's own software.", "gauge")
         line("quarterdeck_build_info", "version=\"\(ServerVersion.quarterdeck)\"", "1")
         counter("etcd_server_slow_apply_total", "The total number of slow apply requests.", metrics.slowApplies.load(ordering: .relaxed))
+        counter("etcd_server_heartbeat_send_failures_total", "The total number of leader heartbeat send failures.", metrics.lateHeartbeats.load(ordering: .relaxed))
+        gauge("etcd_mvcc_db_open_read_transactions", "The number of currently open read transactions", UInt64(metrics.openReadTransactions))
+        histogram("etcd_disk_backend_defrag_duration_seconds", "The latency distribution of backend defragmentation.", metrics.defragmentation)
         histogram("etcd_disk_wal_fsync_duration_seconds", "The latency distributions of fsync called by WAL.", metrics.walFsync)
         histogram("etcd_disk_backend_commit_duration_seconds", "The latency distributions of commit called by backend.", metrics.backendCommit)
         histogram("etcd_disk_backend_snapshot_duration_seconds", "The latency distribution of backend snapshots.", metrics.backendSnapshot)
