@@ -25,6 +25,10 @@ import Testing
         #expect(Placeholders.fill("{name}-{host}", ["name": "n1", "host": "h"]) == "n1-h")
     }
 
+    @Test func bracesInAValueAreNotFilledAgain() {
+        #expect(Placeholders.fill("{host}/{name}/{other}{", ["host": "{name}", "name": "{host}"]) == "{name}/{host}/{other}{")
+    }
+
     @Test func systemdGetsEachWordAsItIs() {
         #expect(SystemdUnit.word("--name=n1") == "--name=n1" && SystemdUnit.word("/a b/100%$x") == #""/a b/100%%$$x""#)
         #expect(SystemdUnit.word(#"a"b\c"#) == #""a\"b\\c""#)

@@ -1,9 +1,12 @@
 /// `{name}` and its like in texts of the file.
 package enum Placeholders {
+    /// Reads the text once, so that braces inside a value stay as they are.
     package static func fill(_ text: String, _ values: [String: String]) -> String {
-        var result = text
-        for (name, value) in values.sorted(by: { $0.key < $1.key }) { result = result.replacing("{\(name)}", with: value) }
-        return result
+        let parts = text.split(separator: "{", omittingEmptySubsequences: false)
+        return parts.dropFirst().reduce(String(parts[0])) { result, part in
+            guard let end = part.firstIndex(of: "}"), let value = values[String(part[..<end])] else { return result + "{" + part }
+            return result + value + part[end...].dropFirst()
+        }
     }
 
     /// The first that is none of these; nil: there is none. `${NAME}` and other braces are the shell's.
