@@ -163,7 +163,7 @@ let package = Package(
             ofConsole("Yams", "Yams"),
         ]),
         target("QuarterdeckDeployment", in: "Console", [
-            algorithms, "Base", "Client", "Server", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckBackup", "QuarterdeckConnections", "QuarterdeckValues", ofConsole("Yams", "Yams"),
+            algorithms, "Base", "Client", "Server", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckBackup", "QuarterdeckConnections", "QuarterdeckTunnels", "QuarterdeckValues", ofConsole("Yams", "Yams"),
         ]),
         target("QuarterdeckProcfile", in: "Console", ["QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckValues"]),
         target("QuarterdeckExporter", in: "Console", ["Base", "Client", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckValues", "QuarterdeckBackup"]),

@@ -86,6 +86,7 @@ final class NodeLab {
         try write(
             "config",
             "Host cp1\n  HostName 127.0.0.1\n  Port \(sshPort)\nHost gone\n  HostName 127.0.0.1\n  Port \(deaf.port)\n"
+                + "Host inner\n  HostName 127.0.0.1\n  Port \(sshPort)\n  ProxyJump cp1\n"
                 + "Host *\n  User \(user)\n  IdentityFile \(folder)/me\n  IdentitiesOnly yes\n"
                 + "  UserKnownHostsFile \(folder)/known\n")
         // A person has this in ~/.ssh/config.
@@ -137,6 +138,8 @@ final class NodeLab {
             if isOurs, fields.count > 1, let parent = Int32(fields[1]), parent > 1 { Foundation.kill(parent, SIGKILL) }
         }
     }
+
+    func freePort() -> Int { Self.next.free() }
 
     func kill(member index: Int) { Foundation.kill(members[index].processIdentifier, SIGKILL) }
 

@@ -12,14 +12,14 @@ struct SSHTunnelTests {
     private static let nothingGiven = Tunnels.Given(authority: false, certificate: false)
 
     /// What `attach ssh://cp1` connects with.
-    private func configuration(_ lab: NodeLab, _ given: Tunnels.Given = SSHTunnelTests.nothingGiven) throws -> ClientConfiguration {
+    private func configuration(_ lab: NodeLab, host: String = "cp1", _ given: Tunnels.Given = SSHTunnelTests.nothingGiven) throws -> ClientConfiguration {
         func settings(_ cluster: TunnelledCluster) -> ClientConfiguration {
             var configuration = ClientConfiguration(endpoints: cluster.endpoints)
             (configuration.tls, configuration.route, configuration.dialTimeout) = (cluster.tls, cluster.route, .seconds(20))
             configuration.requestTimeout = .seconds(30)
             return configuration
         }
-        return settings(try Tunnels.cluster(try TunnelAddress("ssh://cp1?manifest=\(lab.manifest)"), given, configuration: settings))
+        return settings(try Tunnels.cluster(try TunnelAddress("ssh://\(host)?manifest=\(lab.manifest)"), given, configuration: settings))
     }
 
     private func failure(_ address: String) -> String? {
@@ -40,6 +40,16 @@ struct SSHTunnelTests {
             let tls = client.configuration.tls
             #expect(try tls?.keyPEM == String(contentsOfFile: lab.folder + "/healthcheck-client.key", encoding: .utf8))
             #expect(tls?.keyFile == nil && tls?.certificateFile == nil && tls?.caFile == nil)
+            await client.close()
+        }
+    }
+
+    /// The node is its own jump host here: sshd logs two logins, and the client works through both.
+    @Test func aJumpHostOfTheUsersConfigurationIsUsed() async throws {
+        try await NodeLab.with { lab in
+            let client = try EtcdClient(configuration: try configuration(lab, host: "inner"))
+            try await client.put("a", "1")
+            #expect(lab.log("sshd").components(separatedBy: "Accepted publickey").count == 3, "\(lab.log("sshd"))")
             await client.close()
         }
     }

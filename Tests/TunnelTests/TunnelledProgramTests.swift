@@ -25,6 +25,21 @@ extension SSHTunnelTests {
         }
     }
 
+    /// ssh is the only way to the member: once sshd forbids tunnels, `apply` does not see the member any more.
+    @Test(.enabled(if: program != nil, "QUARTERDECK_BINARY names no program")) func applyReachesTheMembersThroughTheTunnel() async throws {
+        try await NodeLab.with { lab in
+            let file = lab.folder + "/far.yaml", apply = [program!, "apply", file]
+            try "name: far\nmembers:\n  n1: {client: \(lab.freePort()), peer: \(lab.freePort())}\ntunnel: ssh://cp1\n".write(toFile: file, atomically: true, encoding: .utf8)
+            defer { _ = try? run(apply + ["--delete", "--yes"], lab) }
+            _ = try run(apply + ["--yes"], lab)
+            _ = try run(apply + ["--status"], lab)
+            let key = try String(contentsOfFile: lab.folder + "/me.pub", encoding: .utf8)
+            try ("no-port-forwarding " + key).write(toFile: lab.folder + "/me.pub", atomically: true, encoding: .utf8)
+            #expect(try TunnelProcess.run(["env", "HOME=\(lab.folder)"] + apply + ["--status"], seconds: 100).status == 1)
+            try key.write(toFile: lab.folder + "/me.pub", atomically: true, encoding: .utf8)
+        }
+    }
+
     @Test(.enabled(if: program != nil, "QUARTERDECK_BINARY names no program")) func aPassphraseIsAskedForBeforeTheConsoleDraws() async throws {
         try await NodeLab.with { lab in
             _ = try run(["ssh-keygen", "-q", "-p", "-P", "", "-N", "open sesame", "-f", lab.folder + "/me"], lab)

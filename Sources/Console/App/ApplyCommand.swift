@@ -37,13 +37,14 @@ struct ApplyCommand: ParsableCommand {
     }
 
     func run() throws {
-        let work = CommandTask(signals: SignalInbox.install())
         let blueprint = try blueprint()
         for name in replace where blueprint.member(name) == nil {
             throw CommandFailure(description: "--replace \(name): the file has \(spoken(blueprint.members.map(\.name)))", status: 64)
         }
         if !json { for note in blueprint.notes { Say.error("note: \(note)") } }
         if check { return try describe(blueprint) }
+        let route = try blueprint.openTunnel()
+        let work = CommandTask(signals: SignalInbox.install())
         let isLooking = isRehearsal || status
         let lock = isLooking ? nil : try ApplyLock(directory: blueprint.directory, name: blueprint.name)
         defer { withExtendedLifetime(lock) {} }
@@ -51,7 +52,7 @@ struct ApplyCommand: ParsableCommand {
         options.replaced = Set(replace)
         options.allowsOutage = allowsOutage
         let limit = Duration.nanoseconds(timeout?.nanoseconds ?? 120_000_000_000)
-        let application = try Application(blueprint, path: Paths.expanded(file), options: options, limit: limit) { try await PasswordCommand.run($0) }
+        let application = try Application(blueprint, path: Paths.expanded(file), options: options, limit: limit, route: route) { try await PasswordCommand.run($0) }
         if delete { return try end(application, work) }
         let plan = try work.run { application.plan(try await application.look()) }
         if isLooking { return try tell(plan, of: blueprint) }

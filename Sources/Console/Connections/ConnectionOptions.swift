@@ -38,8 +38,11 @@ extension ConnectionOptions {
     /// takes signals: ^C ends it. Without a terminal, ssh fails instead.
     package func openTunnel() throws(CommandFailure) {
         guard let tunnel = try TunnelAddress.only(in: endpoints) else { return }
-        _ = try Tunnels.open(tunnel, givenToTunnel, asks: isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1)
+        _ = try Tunnels.open(tunnel, givenToTunnel, asks: ConnectionOptions.mayAsk)
     }
+
+    /// Whether there is a terminal in which ssh can ask the person something.
+    package static var mayAsk: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 }
 
     /// The same for tasks, whose threads must not be blocked for seconds. Asks the person nothing.
     package func openTunnelInBackground() async throws {

@@ -45,17 +45,19 @@ package final class Application: Sendable {
     /// - Parameters:
     ///   - path: of the file, for whoever goes on.
     ///   - limit: how long a condition is waited for while nothing changes.
+    ///   - route: the file's tunnel, if it has one.
     ///   - password: runs a line of the file that prints a password.
-    package init(_ blueprint: Blueprint, path: String, options: Planner.Options, limit: Duration, password: @escaping @Sendable (String) async throws -> String)
-        throws(CommandFailure)
-    {
+    package init(
+        _ blueprint: Blueprint, path: String, options: Planner.Options, limit: Duration, route: (any ConnectionRoute)?,
+        password: @escaping @Sendable (String) async throws -> String
+    ) throws(CommandFailure) {
         self.blueprint = blueprint
         self.password = password
         self.limit = limit
         let record = try ApplyRecord.read(in: blueprint.directory)
         var rootPassword: (@Sendable () async throws -> String)?
         if let command = blueprint.access.root?.passwordCommand { rootPassword = { try await password(command) } }
-        link = try ClusterLink(blueprint, record: record, rootPassword: rootPassword)
+        link = try ClusterLink(blueprint, record: record, route: route, rootPassword: rootPassword)
         state = Mutex(State(record: record, options: options, file: ProgressFile(blueprint, path: path)))
     }
 

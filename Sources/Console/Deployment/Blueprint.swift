@@ -1,5 +1,7 @@
 import Client
 import QuarterdeckConnections
+import QuarterdeckSystem
+import QuarterdeckTunnels
 import QuarterdeckValues
 
 /// A cluster as its file describes it, with everything filled in that the file leaves out.
@@ -14,6 +16,8 @@ package struct Blueprint: Hashable, Sendable {
     package var snapshot: String?
     package var access = AccessSettings()
     package var tls: TLSFiles?
+    /// The node through which `apply` reaches the members' client addresses. nil: this machine reaches them.
+    package var tunnel: TunnelAddress.SSHNode?
     /// What is allowed, and worth a word.
     package var notes: [String] = []
     /// What may not be meant as it is written.
@@ -90,6 +94,12 @@ extension Blueprint {
 }
 
 extension Blueprint {
+    /// Opens the file's tunnel, if it has one. ssh may ask the person for a passphrase, so a command calls this before it takes signals.
+    package func openTunnel() throws(CommandFailure) -> (any ConnectionRoute)? {
+        guard let tunnel else { return nil }
+        return try Tunnels.route(through: tunnel, asks: ConnectionOptions.mayAsk)
+    }
+
     /// How to reach the cluster, without a login.
     package func connection(besides urls: [String] = []) -> ConnectionOptions {
         var options = ConnectionOptions(endpoints: members.flatMap(\.clientURLs) + urls)

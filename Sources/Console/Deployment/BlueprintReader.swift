@@ -1,5 +1,6 @@
 import Foundation
 import QuarterdeckSystem
+import QuarterdeckTunnels
 import QuarterdeckValues
 import struct Server.NodeURL
 import Yams
@@ -19,7 +20,7 @@ extension Blueprint {
 /// Makes a cluster of the entries of its file: what is said for all, for a host and for one member, in this order.
 struct BlueprintReader {
     static let names =
-        ["name", "members", "base-port", "directory", "token", "hosts", "run", "systemd", "start", "stop", "status", "tls", "snapshot", "roles", "users", "auth"]
+        ["name", "members", "base-port", "directory", "token", "hosts", "run", "systemd", "start", "stop", "status", "tls", "tunnel", "snapshot", "roles", "users", "auth"]
         + MemberSettings.names
     private static let memberNames = ["name", "host", "client", "peer"] + MemberSettings.names
     /// etcd advises against more than seven.
@@ -73,6 +74,7 @@ struct BlueprintReader {
             blueprint.members.append(member)
         }
         blueprint.snapshot = try top.text("snapshot").map(path)
+        blueprint.tunnel = try tunnel()
         blueprint.access = try AccessSettings(top)
         blueprint.tls = tls?.files(for: blueprint.members[0].name)
         if blueprint.members.count % 2 == 0 {
@@ -80,6 +82,16 @@ struct BlueprintReader {
             blueprint.notes.append("\(count) members survive no more failures than \(count - 1): an odd number is better")
         }
         return blueprint
+    }
+
+    private func tunnel() throws(TextFile.Fault) -> TunnelAddress.SSHNode? {
+        guard let text = try top.text("tunnel") else { return nil }
+        let address: TunnelAddress
+        do { address = try TunnelAddress(text) } catch { throw top.fault(at: "tunnel", "tunnel: \(error.description)") }
+        guard case .ssh(let node) = address, node.manifest == nil, node.member == nil else {
+            throw top.fault(at: "tunnel", "tunnel: \(text): write ssh://HOST, a machine that reaches the members. apply does not manage pods")
+        }
+        return node
     }
 
     // MARK: Members

@@ -21,12 +21,14 @@ struct ClusterLink: Sendable {
     private static let statusLimit = CallOptions(timeout: .seconds(1))
     private static let callLimit = CallOptions(timeout: .seconds(5))
 
-    init(_ blueprint: Blueprint, record: ApplyRecord, rootPassword: (@Sendable () async throws -> String)?) throws(CommandFailure) {
+    init(_ blueprint: Blueprint, record: ApplyRecord, route: (any ConnectionRoute)?, rootPassword: (@Sendable () async throws -> String)?) throws(CommandFailure) {
         self.rootPassword = rootPassword
         do {
             // Those that the file names no more may be the only ones that answer.
             let former = record.members.filter { blueprint.member($0.name) == nil }.flatMap(\.clientURLs)
-            client = try EtcdClient(configuration: try blueprint.connection(besides: former).configuration())
+            var configuration = try blueprint.connection(besides: former).configuration()
+            configuration.route = route
+            client = try EtcdClient(configuration: configuration)
             endpoints = try Dictionary(uniqueKeysWithValues: blueprint.members.map { ($0.name, try $0.clientURLs.map { try Endpoint($0) }) })
         } catch { throw CommandFailure(description: "\(error)") }
     }

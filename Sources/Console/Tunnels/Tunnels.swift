@@ -69,6 +69,11 @@ package enum Tunnels {
         return cluster
     }
 
+    /// A way through a node to addresses that the caller knows already, where etcd need not run yet. Blocks, and starts no thread.
+    package static func route(through node: TunnelAddress.SSHNode, asks: Bool) throws(CommandFailure) -> any ConnectionRoute {
+        try SSHTunnel(node, asks: asks, question: "")
+    }
+
     private static func entry(_ address: TunnelAddress, _ given: Given) -> Entry {
         entries.withLock { entries in
             let name = Name(address: address, given: given), entry = entries[name] ?? Entry()
