@@ -89,7 +89,7 @@ import Testing
             var styles = (0..<5).map { row in (0..<23).map { before[$0, row].style } }
             for run in after.runs(changedFrom: before) {
                 var column = run.column
-                for character in run.text {
+                for character in after.text(of: run) {
                     screen[run.row][column] = Array(character.unicodeScalars)
                     styles[run.row][column] = run.style
                     for extra in 1..<max(2, CharacterWidth.of(character)) where extra < CharacterWidth.of(character) {

@@ -91,7 +91,7 @@ package enum ScreenSaver {
             if style.attributes.contains(.reverse) { codes.append("7") }
             if case .rgb(let color) = style.foreground { codes.append("38;2;\(color.red);\(color.green);\(color.blue)") }
             if case .rgb(let color) = style.background { codes.append("48;2;\(color.red);\(color.green);\(color.blue)") }
-            text += "\u{1b}[\(codes.joined(separator: ";"))m\(run.text)"
+            text += "\u{1b}[\(codes.joined(separator: ";"))m\(grid.text(of: run))"
         }
         return text + "\u{1b}[0m\n"
     }

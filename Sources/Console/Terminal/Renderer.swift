@@ -71,7 +71,9 @@ package struct Renderer {
                 let cell = grid[column, run.row]
                 guard !cell.isContinuation else { continue } // drawn with its left half
                 let isWide = column + 1 < grid.size.columns && grid[column + 1, run.row].isContinuation
-                buffer.append(Self.cell(grid.scalars(column, run.row), isWide: isWide, look.attributes, look.foreground, look.background))
+                // Nearly all cells have one code point, which needs no array.
+                let scalars = cell.isSingleScalar ? [] : grid.scalars(column, run.row)
+                buffer.append(Self.cell(cell.scalar, scalars, isWide: isWide, look))
             }
             statistics.cells += run.columns
             buffer.withUnsafeBufferPointer { sink.put(column: run.column, row: run.row, cells: $0) }
@@ -81,15 +83,16 @@ package struct Renderer {
         return statistics
     }
 
-    private static func cell(_ scalars: [Unicode.Scalar], isWide: Bool, _ attributes: UInt16, _ foreground: Int32, _ background: Int32) -> qd_cell {
+    /// - Parameter scalars: empty if `first` is the only one.
+    private static func cell(_ first: UInt32, _ scalars: [Unicode.Scalar], isWide: Bool, _ look: Look) -> qd_cell {
         var cell = qd_cell()
         func scalar(_ index: Int) -> UInt32 { index < scalars.count ? scalars[index].value : 0 }
-        cell.text = (scalar(0), scalar(1), scalar(2), scalar(3), scalar(4))
-        cell.length = UInt8(min(5, scalars.count))
+        cell.text = (first, scalar(1), scalar(2), scalar(3), scalar(4))
+        cell.length = UInt8(min(5, max(1, scalars.count)))
         cell.width = isWide ? 2 : 1
-        cell.attributes = attributes
-        cell.foreground = foreground
-        cell.background = background
+        cell.attributes = look.attributes
+        cell.foreground = look.foreground
+        cell.background = look.background
         return cell
     }
 

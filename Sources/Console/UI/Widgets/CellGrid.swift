@@ -11,6 +11,8 @@ public struct Cell: Hashable, Sendable {
     public var attributes: Attributes
 
     public var isContinuation: Bool { scalar == 0 }
+    /// Whether `scalar` is all of its text.
+    public var isSingleScalar: Bool { cluster == 0 && scalar != 0 }
     public var style: Style { Style(foreground: foreground, background: background, attributes: attributes) }
 
     init(scalar: UInt32, style: Style, cluster: UInt16 = 0) {
@@ -29,7 +31,6 @@ public struct CellRun: Hashable, Sendable {
     /// Cells covered; wide characters are covered whole.
     public var columns: Int
     public var style: Style
-    public var text: String
 }
 
 /// A screen as a value. `view` makes one; the backend shows the difference to the one before.
@@ -124,7 +125,7 @@ public struct CellGrid: Sendable {
                        end + 1 >= size.columns || isSame(as: old, end + 1, row) { break }
                     end += 1
                 }
-                result.append(CellRun(row: row, column: start, columns: end - start, style: style, text: text(row: row, from: start, to: end)))
+                result.append(CellRun(row: row, column: start, columns: end - start, style: style))
                 column = end
             }
         }
@@ -146,6 +147,8 @@ public struct CellGrid: Sendable {
         }
         return String(line)
     }
+
+    public func text(of run: CellRun) -> String { text(row: run.row, from: run.column, to: run.column + run.columns) }
 
     public var lines: [String] {
         (0..<size.rows).map { row in
