@@ -1,4 +1,5 @@
 import NIOConcurrencyHelpers
+import NIOCore
 
 /// The bounded hand-over between the client's loop, which fills it, and one reading task. Above `limit` the filler is told
 /// to pause; when half of that has been read, `onRoom` runs, on the reader's thread.
@@ -6,8 +7,7 @@ import NIOConcurrencyHelpers
 /// A second reader at the same time is a mistake of the caller and gets nil.
 final class StreamBuffer<Element: Sendable>: Sendable {
     private struct State {
-        var elements: [(Element, Int)] = []
-        var head = 0
+        var elements = CircularBuffer<(Element, Int)>()
         var cost = 0
         var isPaused = false
         var reader: CheckedContinuation<Element?, any Error>?
@@ -56,7 +56,7 @@ final class StreamBuffer<Element: Sendable>: Sendable {
                 return reader
             }
             state.elements.append((element, 0))
-            if state.elements.count - state.head > count { state.elements.removeFirst(state.elements.count - count) ; state.head = 0 }
+            if state.elements.count > count { state.elements.removeFirst(state.elements.count - count) }
             return nil
         }
         reader?.resume(returning: element)
@@ -103,17 +103,9 @@ final class StreamBuffer<Element: Sendable>: Sendable {
 
     private func take(_ state: inout State) -> Step {
         state.wasRead = true
-        if state.head < state.elements.count {
-            let (element, cost) = state.elements[state.head]
-            state.head += 1
+        if let (element, cost) = state.elements.popFirst() {
             state.cost -= cost
-            if state.head == state.elements.count {
-                state.elements.removeAll(keepingCapacity: state.elements.capacity <= 1_024)
-                state.head = 0
-            } else if state.head >= 1_024 {
-                state.elements.removeFirst(state.head)
-                state.head = 0
-            }
+            if state.elements.isEmpty, state.elements.capacity > 1_024 { state.elements = CircularBuffer() }
             let hasRoom = state.isPaused && state.cost <= limit / 2
             if hasRoom { state.isPaused = false }
             return .element(element, hasRoom: hasRoom)
