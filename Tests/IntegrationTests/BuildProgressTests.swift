@@ -95,7 +95,12 @@ extension Integration.BuildProgressTests {
         let silence = "{ echo '[0/9] Write sources'; exec tail -f /dev/null; } | \"$@\""
         let terminal = try PseudoTerminal(["bash", "-c", silence, "build"] + build.command, columns: 80, rows: 5)
         try Data().write(to: URL(fileURLWithPath: build.scratch.file("build/compiling/Large")))
-        for second in 1...3 { try terminal.wait("second \(second), in one line") { $0.text.contains("building, 0:0\(second), ") && $0.text.contains("left: Large") } }
+        // On a busy machine the test does not see every second.
+        var seen: Set<Substring> = []
+        try terminal.wait("three different seconds, in one line") { screen in
+            if let match = screen.text.firstMatch(of: #/building, 0:(\d\d), .*left: Large/#) { seen.insert(match.1) }
+            return seen.count >= 3
+        }
         #expect(terminal.screen.text.split(separator: "\n").filter { $0.contains("building") }.count == 1)
     }
 }

@@ -87,6 +87,7 @@ final class NodeLab {
             "config",
             "Host cp1\n  HostName 127.0.0.1\n  Port \(sshPort)\nHost gone\n  HostName 127.0.0.1\n  Port \(deaf.port)\n"
                 + "Host inner\n  HostName 127.0.0.1\n  Port \(sshPort)\n  ProxyJump cp1\n"
+                + "Host cut-off\n  HostName 127.0.0.1\n  Port \(sshPort)\n  ProxyJump gone\n"
                 + "Host *\n  User \(user)\n  IdentityFile \(folder)/me\n  IdentitiesOnly yes\n"
                 + "  UserKnownHostsFile \(folder)/known\n")
         // A person has this in ~/.ssh/config.

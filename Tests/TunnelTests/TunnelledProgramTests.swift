@@ -35,7 +35,8 @@ extension SSHTunnelTests {
             _ = try run(apply + ["--status"], lab)
             let key = try String(contentsOfFile: lab.folder + "/me.pub", encoding: .utf8)
             try ("no-port-forwarding " + key).write(toFile: lab.folder + "/me.pub", atomically: true, encoding: .utf8)
-            #expect(try TunnelProcess.run(["env", "HOME=\(lab.folder)"] + apply + ["--status"], seconds: 100).status == 1)
+            let blind = try TunnelProcess.run(["env", "HOME=\(lab.folder)"] + apply + ["--status"], seconds: 100), text = String(decoding: blind.output, as: UTF8.self)
+            #expect(blind.status != 0 && !text.contains("is as the file says"), "\(text)\(blind.errors)")
             try key.write(toFile: lab.folder + "/me.pub", atomically: true, encoding: .utf8)
         }
     }
