@@ -122,7 +122,11 @@ package struct Findings: Hashable, Sendable {
 
         /// By the rules that the console goes by. The answers are all of the same moment.
         var verdict: ClusterVerdict { ClusterVerdict(ClusterEvidence(members.map(\.evidence)), at: Moment(milliseconds: 0)) }
-        var leader: Listed? { verdict.leader.flatMap { id in members.first { $0.id == id } } }
+        var leader: Listed? {
+            // Swift 6.3's optimizer stops with an ownership error if the leader is read from a temporary verdict.
+            let verdict = verdict
+            return members.first { $0.id == verdict.leader }
+        }
         var voters: [Listed] { members.filter { !$0.isLearner } }
         var quorum: QuorumFacts { verdict.quorum.facts }
 
