@@ -8,9 +8,9 @@ struct Palette: Overlay {
     private var list = ListPanel<String>()
 
     mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool {
+        guard key.code != .escape else { return false }
         let items = model.paletteItems(field.text), chosen = list.choose(in: items.map(\.title))
         switch (key.code, key.modifiers) {
-        case (.escape, _): return false
         case (.character("n"), .control): list.cursor.move(.down)
         case (.character("p"), .control): list.cursor.move(.up)
         case (.down, _), (.up, _), (.pageDown, _), (.pageUp, _): list.cursor.move(KeyPress(key.code))
@@ -227,7 +227,7 @@ extension Model {
     fileprivate func drawPalette(_ state: Palette, _ canvas: inout Canvas) {
         let items = paletteItems(state.field.text)
         let rows = min(max(size.rows - 8, 8), 22)
-        let inside = overlayBox(&canvas, columns: min(110, max(66, size.columns - 8)), rows: rows, title: "Command", right: [Span("↑↓ ↵ · Tab completes · Esc", .dim)])
+        let inside = overlayBox(&canvas, columns: min(110, max(66, size.columns - 8)), rows: rows, title: "Command", right: [Span("↑↓ ↵ · Tab completes · Esc", .dim)], dims: false)
         guard inside.rows > 4 else { return }
         canvas.put([Span(": ", .key, .bold)], inside.column + 1, inside.row, width: 2)
         canvas.field(state.field, inside.column + 3, inside.row, width: inside.columns - 4, Style.ink(.text).on(.overlay))
