@@ -197,7 +197,7 @@ extension ElectionsScreen {
         let load = workload.samples(from: Moment(microseconds: axis.start), to: Moment(microseconds: axis.end))
         guard !writes.isEmpty || !load.isEmpty else {
             let way = mode == .readOnly || isCanaryOn ? [] : [Span("  ", .dim), Span("C", .key, .bold), Span(" starts a canary, which measures it", .dim)]
-            canvas.spans([Span("no client wrote then", .faint)] + way, axis.column, row, width: axis.columns)
+            canvas.spans([Span("writes are not timed", .faint)] + way, axis.column, row, width: axis.columns)
             return
         }
         // From the first to the last write that is known.

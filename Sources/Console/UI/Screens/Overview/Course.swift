@@ -121,7 +121,8 @@ extension OverviewScreen {
         var labels: [(column: Int, text: [Span])] = [(axis.endColumn - 3, [Span("now", .faint)]), (axis.column, [Span(age(4), .faint)])]
         for election in elections.listed where election.cause != .firstLeader {
             guard let column = axis.column(of: election.lostAt) else { continue }
-            let text = election.noLeader.map { "no leader \(Format.exact($0))" } ?? "no leader", arrow = Span("↑", .warn)
+            // A time of 0 means that the election fell between two polls.
+            let text = election.noLeader.flatMap { $0 > 0 ? "no leader \(Format.exact($0))" : nil } ?? "no leader", arrow = Span("↑", .warn)
             let hasRoom = column + text.cellWidth + 7 <= axis.endColumn
             labels.append(hasRoom ? (column, [arrow, Span(" \(text)", .dim)]) : (column - text.cellWidth - 1, [Span("\(text) ", .dim), arrow]))
             labels.append((column, [arrow]))
