@@ -75,10 +75,7 @@ private struct Inspection {
         return list.sortedBySeverity
     }
 
-    private func names(_ members: [String], _ word: String = "and") -> String {
-        guard let last = members.last else { return "no member" }
-        return members.count == 1 ? last : members.dropLast().joined(separator: ", ") + " \(word) \(last)"
-    }
+    private func names(_ members: [String], _ word: String = "and") -> String { members.isEmpty ? "no member" : Format.list(members, word) }
 
     private func age(_ since: Moment) -> String { Format.age(milliseconds: now - since) }
 
@@ -234,8 +231,11 @@ private struct Inspection {
         // Certain only beyond what both may be wrong by.
         guard high.milliseconds - low.milliseconds - high.toleranceMilliseconds - low.toleranceMilliseconds > Inspection.clockLimitMilliseconds else { return nil }
         let apart = Format.span(milliseconds: high.milliseconds - low.milliseconds)
+        // The odd one is farther from the middle.
+        let middle = clocks[(clocks.count - 1) / 2].clock?.milliseconds ?? 0, isBehind = middle - low.milliseconds > high.milliseconds - middle
+        let (odd, way, other) = isBehind ? (first.name, "behind", last.name) : (last.name, "ahead of", first.name)
         return Problem(
-            .clocks, .warning, subject: last.name, cause: "Clocks differ: \(last.name)'s is about \(apart) ahead of \(first.name)'s. Certificates, tokens and logs go by them.",
+            .clocks, .warning, subject: odd, cause: "Clocks differ: \(odd)'s is about \(apart) \(way) \(other)'s. Certificates, tokens and logs go by them.",
             remedy: "Synchronise the clocks (chrony, systemd-timesyncd).")
     }
 
