@@ -142,6 +142,7 @@ let package = Package(
             ofConsole("ArgumentParser", "swift-argument-parser"), ofConsole("Yams", "Yams"), .product(name: "Logging", package: "swift-log"),
         ] + nio),
         target("QuarterdeckValues", in: "Console", ["Base", "QuarterdeckAuth", algorithms]),
+        target("QuarterdeckIncidents", in: "Console", ["Base", "QuarterdeckValues"]),
         target("QuarterdeckTransfer", in: "Console", ["Base", "Client", "QuarterdeckSystem", "QuarterdeckValues", ofConsole("Yams", "Yams")]),
         target("QuarterdeckKubernetes", in: "Console", ["Base", "CQuarterdeckIncluded", "QuarterdeckValues"]),
         target("QuarterdeckPlayground", in: "Console", [
@@ -150,7 +151,7 @@ let package = Package(
         ] + nio),
         target("QuarterdeckOperations", in: "Console", [
             algorithms, "Base", "QuarterdeckAuth", "Store", "Client", "Server", "CQuarterdeckProcesses", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckPlayground", "QuarterdeckValues",
-            "QuarterdeckKubernetes", "QuarterdeckTransfer", "QuarterdeckBackup", ofConsole("Yams", "Yams"),
+            "QuarterdeckKubernetes", "QuarterdeckTransfer", "QuarterdeckBackup", "QuarterdeckIncidents", ofConsole("Yams", "Yams"),
         ]),
         target("QuarterdeckUI", in: "Console", ["Base", "QuarterdeckAuth", "QuarterdeckKubernetes", "QuarterdeckValues", algorithms]),
         target("QuarterdeckTerminal", in: "Console", [
@@ -170,6 +171,7 @@ let package = Package(
         .executableTarget(name: "quarterdeck", dependencies: [
             "Base", "Client", "Replica", "Server", "CQuarterdeckAllocator", "CQuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckHTTP", "QuarterdeckConnections", "QuarterdeckNode", "QuarterdeckValues",
             "QuarterdeckTransfer", "QuarterdeckPlayground", "QuarterdeckOperations", "QuarterdeckCtl", "QuarterdeckUI", "QuarterdeckTerminal", "QuarterdeckBackup", "QuarterdeckDeployment", "QuarterdeckProcfile", "QuarterdeckExporter", "QuarterdeckSimulation",
+            "QuarterdeckIncidents",
             ofConsole("ArgumentParser", "swift-argument-parser"), ofConsole("Yams", "Yams"),
         ], path: "Sources/Console/App", linkerSettings: [
             // A node makes and frees many small things: with this a write takes a quarter less processor time than with glibc's allocator. The program asks for it before libc.
@@ -228,6 +230,7 @@ let package = Package(
         tests("KubernetesTests", ["Base", "QuarterdeckKubernetes", "QuarterdeckValues"], exclude: ["Fixtures"]),
         // The engine's own rules are the model for what the console says of them.
         tests("UITests", ["QuarterdeckUI", "QuarterdeckValues", "Base", "QuarterdeckAuth"], exclude: ["Goldens"]), // read from the source folder
+        tests("IncidentsTests", ["QuarterdeckIncidents", "QuarterdeckValues"]),
         tests("TransferTests", ["QuarterdeckTransfer", "QuarterdeckSystem", "QuarterdeckValues", "Base"]),
         tests("BackupTests", ["QuarterdeckTestSupport", "QuarterdeckBackup", "QuarterdeckConnections", "QuarterdeckHTTP", "QuarterdeckSystem", "QuarterdeckValues", "Base", "Store", "Client", "Server"] + nio),
         // The user's ssh and a real sshd, in front of real etcd.
@@ -235,7 +238,7 @@ let package = Package(
         tests("DeploymentTests", ["Base", "QuarterdeckTestSupport", "QuarterdeckDeployment", "QuarterdeckSystem", "QuarterdeckValues"]),
         tests("ProcfileTests", ["QuarterdeckTestSupport", "QuarterdeckProcfile", "QuarterdeckSystem", "Base"]),
         tests("ExporterTests", ["QuarterdeckTestSupport", "QuarterdeckExporter", "QuarterdeckSystem", "QuarterdeckValues", "Client"]),
-        tests("TerminalTests", ["QuarterdeckTestSupport", "quarterdeck", "QuarterdeckConnections", "QuarterdeckNode", "QuarterdeckOperations", "QuarterdeckPlayground", "QuarterdeckSystem", "QuarterdeckTerminal", "QuarterdeckUI", "QuarterdeckValues", "Base", "CQuarterdeckNcurses", "CQuarterdeckProcesses", "Client", "Server", .product(name: "Logging", package: "swift-log"),
+        tests("TerminalTests", ["QuarterdeckTestSupport", "quarterdeck", "QuarterdeckConnections", "QuarterdeckIncidents", "QuarterdeckNode", "QuarterdeckOperations", "QuarterdeckPlayground", "QuarterdeckSystem", "QuarterdeckTerminal", "QuarterdeckUI", "QuarterdeckValues", "Base", "CQuarterdeckNcurses", "CQuarterdeckProcesses", "Client", "Server", .product(name: "Logging", package: "swift-log"),
                                 ofConsole("ArgumentParser", "swift-argument-parser")]),
         // Decoders of bytes from outside. The corpus is read from the source folder.
         tests("FuzzTests", ["quarterdeck", "QuarterdeckConnections", "QuarterdeckKubernetes", "QuarterdeckNode", "QuarterdeckOperations", "QuarterdeckPlayground", "QuarterdeckSystem", "QuarterdeckTerminal", "QuarterdeckUI", "QuarterdeckValues", "CQuarterdeckNcurses", "Base", "Raft", "Log", "Store", "QuarterdeckAuth", "Replica", "QuarterdeckGRPC", "QuarterdeckWire", "QuarterdeckGatewayJSON", "Server", "Client", "QuarterdeckTestCertificates",

@@ -10,6 +10,33 @@ extension Integration {
             try Data(text.utf8).write(to: URL(fileURLWithPath: folder + "/\(name).yaml"))
         }
 
+        /// Of a hundred clusters, 97 accept connections and never answer.
+        @Test func oneStatusJudgesAHundredClustersAtOnce() async throws {
+            try await withServers(3) { cluster in
+                try await withServers { hung in
+                    let scratch = try Scratch(), environment = ["HOME": scratch.path, "XDG_CONFIG_HOME": scratch.file("config"), "XDG_STATE_HOME": scratch.file("state")]
+                    func look() async throws -> (status: Int32, lines: [Substring]) {
+                        let process = try ChildProcess([quarterdeck, "clusters", "--alerts"], environment: environment, in: scratch)
+                        let status = try await process.exit(seconds: 25)
+                        return (status, process.output.split(separator: "\n"))
+                    }
+                    #expect(try await look().status == 3, "no cluster is not a good cluster")
+                    for number in 1...3 { try write("well-\(number)", "endpoints: \(cluster.endpoints.joined(separator: ","))\n", in: scratch) }
+                    #expect(try await look().status == 0)
+                    try await cluster.nodes[0].kill()
+                    try await cluster.waitForLeader()
+                    let degraded = try await look()
+                    #expect(degraded.status == 1 && degraded.lines[1].contains("warning") && degraded.lines[1].contains("n1 has been down"), "\(degraded)")
+                    hung.nodes[0].process?.signal(SIGSTOP)
+                    for number in 1...97 { try write("hung-\(number)", "endpoints: \(hung.endpoints[0])\n", in: scratch) }
+                    try await cluster.nodes[1].kill()
+                    let all = try await look()
+                    #expect(all.status == 2 && all.lines.count == 101 && all.lines[1].contains("No quorum"), "\(all.lines.prefix(5))")
+                    #expect(all.lines.count { $0.contains(" unknown ") } == 97)
+                }
+            }
+        }
+
         @Test func theConsoleShowsAllOfThemAndGoesFromOneToTheOther() async throws {
             try await withServers { first in
                 try await withServers { second in
@@ -29,7 +56,7 @@ extension Integration {
                     try terminal.wait("each with what is known of it", seconds: 30) { screen in
                         screen.lines.contains { $0.contains("one ") && $0.contains("♛ n1") && $0.contains("yes 1/1") }
                             && screen.line(with: "two-prod ")?.contains("yes 1/1") == true
-                            && screen.line(with: "dead ")?.contains("unknown: no answer") == true
+                            && screen.line(with: "dead ")?.contains("? unknown  no answer") == true
                     }
                     terminal.send("gjj")
                     try terminal.wait("the second one selected") { $0.isSelected("two-prod") }

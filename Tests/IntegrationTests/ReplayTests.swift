@@ -56,7 +56,7 @@ extension Integration.ReplayTests {
         let cases: [(String, String)] = [
             (scratch.file("missing"), "no such file"), (try write("text", "hello\n"), "not a recording"), (try write("empty", ""), "not a recording"),
             (try write("json", #"{"format":"something else"}"# + "\n"), "not a recording"), (try write("later", later + "\n"), "later version"),
-            (try write("damaged", lines.joined(separator: "\n")), "damaged in line 8"), (scratch.path, "cannot be read"),
+            (try write("damaged", lines.joined(separator: "\n")), "damaged in line 8"), (scratch.path, "this directory has no recording"),
         ]
         for (path, mention) in cases {
             let child = try ChildProcess([quarterdeck, "replay", path], in: scratch)

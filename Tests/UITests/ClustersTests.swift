@@ -15,6 +15,10 @@ import Testing
             cluster.sight = sight
             return cluster
         }
+        func suffer(_ problem: Problem, for milliseconds: Int64, _ cluster: inout NamedCluster, _ sight: inout ClusterSight) {
+            (sight.worst, sight.problems, sight.isUrgent) = (problem, ["\(problem.cause) \(problem.remedy)"], true)
+            cluster.troubleSince = now.advanced(byMilliseconds: -milliseconds)
+        }
         var broken = NamedCluster(name: "broken")
         broken.fault = "line 3, column 1: a password is not kept in a file: take the line out"
         var dead = NamedCluster(name: "old-lab", endpoints: ["10.9.0.4:2379"])
@@ -25,8 +29,12 @@ import Testing
                 (cluster.colour, cluster.mode, cluster.isProduction, cluster.user, cluster.asksPassword) = (.red, .readOnly, true, "root", true)
                 (sight.databaseBytes, sight.quotaBytes, sight.version) = (7_900_000_000, 8_000_000_000, "3.6.4")
                 sight.alarms = ["NOSPACE"]
+                suffer(Problem(.noSpace, .critical, cause: "Every put is refused. e1 has used up the quota (NOSPACE).", remedy: "Compact."), for: 7_500_000, &cluster, &sight)
             },
-            seen("lab", 2379, 1_000) { _, sight in (sight.leader, sight.quorum, sight.answering) = (.nobody, .missing, 1) },
+            seen("lab", 2379, 1_000) { cluster, sight in
+                (sight.leader, sight.quorum, sight.answering) = (.nobody, .missing, 1)
+                suffer(Problem(.noQuorum, .critical, cause: "No quorum: 1 of 3 voters works.", remedy: "Start them again."), for: 41_000, &cluster, &sight)
+            },
             dead,
             seen("remote", 2379, 4_000) { _, sight in (sight.leader, sight.answering, sight.alarms, sight.databaseBytes, sight.version) = (.unnamed, 1, nil, nil, nil) },
             seen("staging", 2379, 3_000) { cluster, _ in cluster.colour = .green },
@@ -122,9 +130,9 @@ import Testing
         session.press(KeyPress("/"))
         session.type("10.9")
         #expect(session.model.screens[ClustersScreen.self].selected == "old-lab")
-        #expect(!session.screen.contains("eu-prod"))
+        #expect(!session.screen.contains("remote"))
         session.press(KeyPress(.escape))
-        #expect(session.screen.contains("eu-prod"))
+        #expect(session.screen.contains("remote"))
     }
 
     /// Nothing that was heard of one cluster is shown of the next.

@@ -109,7 +109,7 @@ struct FakeCluster {
             switch command {
             case .copyToClipboard(let id, _), .saveScreen(let id), .export(let id, _, _):
                 return [.finished(CommandResult(request: id, outcome: .done(revision: revision, detail: nil), durationMicroseconds: 1_900))]
-            case .openEditor, .useTheme, .watchClusters, .openCluster, .redraw, .suspend, .quit: return []
+            case .openEditor, .useTheme, .watchClusters, .openCluster, .openPast, .leavePast, .redraw, .suspend, .quit: return []
             }
         }
     }
@@ -194,7 +194,7 @@ struct FakeCluster {
         case .addFault(let id, _, _), .healFault(let id, _), .healAllFaults(let id), .restartNode(let id, _), .transferLeadership(let id, _), .runScenario(let id, _), .stopScenario(let id),
              .setCanary(let id, _), .record(let id, _), .readLog(let id, _), .endLog(let id, _):
             return done(id)
-        case .registry: return []
+        case .registry, .report: return []
         case .past(let command): return carryOut(command)
         // Its answers are the test's.
         case .transfer, .keyText: return []

@@ -102,6 +102,8 @@ struct AttachCommand: ParsableCommand {
     var metricsEndpoints: String?
     @Option(help: "How to open it: read-only, ask (before each write) or read-write. (default: what the cluster's file says; production: read-only; others: ask)")
     var mode: WriteMode?
+    @Option(help: ArgumentHelp("The directory of this cluster's `quarterdeck record`. (default: one of this user or of the service, if there is one)", valueName: "dir"), completion: .directory)
+    var recording: String?
     @OptionGroup var logs: LogFlags
     @OptionGroup var alerts: AlertFlags
     @OptionGroup var hooks: AlertHookFlags
@@ -118,7 +120,7 @@ struct AttachCommand: ParsableCommand {
             }
         }
         let (cluster, connection, signals, settings, saved) = try target()
-        let opened = try OpenedCluster(cluster, connection, alerts: hooks.over(settings), logs: try logs.over(saved))
+        let opened = try OpenedCluster(cluster, connection, alerts: hooks.over(settings), logs: try logs.over(saved), recording: try recording.map(RecordingFolder.init(path:)))
         if let path = console.record { try opened.runner.recordFromStart(path) }
         try ConsoleSession(flags: console, signals: signals, mailbox: opened.mailbox, runner: opened.runner, cluster: cluster).run()
     }

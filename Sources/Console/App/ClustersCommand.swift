@@ -59,8 +59,10 @@ struct ClusterFileFlags: ParsableArguments {
 
 extension ClustersCommand {
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List them. Nobody is asked anything: @ in the console shows how they are.", aliases: ["ls"])
+        static let configuration = CommandConfiguration(abstract: "List them. Only --alerts connects to them.", aliases: ["ls"])
         @Flag(help: "One JSON document instead of a table.") var json = false
+        @Flag(help: "Poll all of them, and print the verdict and the worst problem of each. Ends with 0 (all well), 1 (warnings), 2 (critical) or 3 (not known).") var alerts =
+            false
 
         private struct Line: Encodable {
             var name: String
@@ -74,6 +76,7 @@ extension ClustersCommand {
         }
 
         func run() throws {
+            if alerts { return try FleetReport(json: json).run() }
             let book = ClusterBook()
             let lines = try book.pages().map { page -> Line in
                 let cluster = NamedCluster(page)
@@ -91,8 +94,7 @@ extension ClustersCommand {
             let rows =
                 [["NAME", "OPENS", "USER", "ENDPOINTS"]]
                 + lines.map { [$0.name, $0.fault == nil ? $0.mode ?? "" : "-", $0.user ?? "-", $0.fault ?? $0.endpoints.joined(separator: ",")] }
-            let widths = (0..<3).map { column in rows.map { $0[column].cellWidth }.max() ?? 0 }
-            for row in rows { ClustersCommand.say(zip(row, widths).map { $0.padded($1) }.joined(separator: "   ") + "   " + row[3]) }
+            Say.table(rows)
         }
     }
 

@@ -2,6 +2,7 @@ import ArgumentParser
 import CQuarterdeckProcesses
 import Foundation
 import QuarterdeckSystem
+import QuarterdeckValues
 import Synchronization
 
 /// Long work of a command without a console, in the background, while the main thread waits for signals: ^C cancels it, and it may clean up. A second ^C
@@ -74,6 +75,12 @@ extension ProcessSignal {
 enum Say {
     static func out(_ line: String) { StandardStream.output.say(line) }
     static func error(_ line: String) { StandardStream.error.say(line) }
+
+    /// Rows with the same number of cells, in columns.
+    static func table(_ rows: [[String]]) {
+        let widths = (rows.first ?? []).indices.map { column in rows.map { $0[column].cellWidth }.max() ?? 0 }
+        for row in rows { out(String(zip(row, widths).map { $0.padded($1) }.joined(separator: "   ").reversed().drop { $0 == " " }.reversed())) }
+    }
 
     static func json(_ value: some Encodable) throws {
         let encoder = JSONEncoder()

@@ -15,7 +15,7 @@ struct Quarterdeck: ParsableCommand {
             """,
         version: Version.text,
         subcommands: [PlaygroundCommand.self, AttachCommand.self, ClustersCommand.self, OpenCommand.self, DumpCommand.self, LoadCommand.self, CopyCommand.self,
-                      ReplayCommand.self, ScenarioCommand.self, RunCommand.self, ServeCommand.self, ApplyCommand.self, DiscoveryCommand.self, ExporterCommand.self,
+                      RecordCommand.self, ReplayCommand.self, ReportCommand.self, ScenarioCommand.self, RunCommand.self, ServeCommand.self, ApplyCommand.self, DiscoveryCommand.self, ExporterCommand.self,
                       CheckCommand.self, SnapshotCommand.self, BackupCommand.self,
                       CtlCommand.self, UtlCommand.self, SimulateCommand.self, BoundCommand.self, ManualCommand.self],
         defaultSubcommand: PlaygroundCommand.self

@@ -4,6 +4,7 @@ import Foundation
 import QuarterdeckConnections
 import QuarterdeckSystem
 import QuarterdeckTransfer
+import QuarterdeckValues
 
 /// Which cluster a command without a console is for: one of those that have a name, or any by its endpoints.
 struct ClusterFlags: ParsableArguments {
@@ -26,6 +27,8 @@ struct ReachedCluster: Sendable {
     var options: ConnectionOptions
     /// Why one should think twice before writing there; nil: no more than anywhere.
     var caution: String?
+    /// The logs that the cluster's file names.
+    var logs: [LogSource] = []
 
     /// - Parameter flags: with endpoints, a cluster's name in their place, or none.
     static func find(_ flags: ConnectionFlags, environment: [String: String]) throws -> ReachedCluster {
@@ -42,7 +45,7 @@ struct ReachedCluster: Sendable {
         let caution = file.isProduction(named: name) ? "\(name) is production" : file.mode == .readOnly ? "\(name) is read-only by its file" : nil
         let options = try file.connection(password: password)
         try options.openTunnel()
-        return ReachedCluster(name: name, options: options, caution: caution)
+        return ReachedCluster(name: name, options: options, caution: caution, logs: file.logs)
     }
 
     /// For reading and writing many keys.

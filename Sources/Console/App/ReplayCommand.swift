@@ -1,18 +1,21 @@
 import ArgumentParser
 import CQuarterdeckProcesses
 import Foundation
+import QuarterdeckConnections
 import QuarterdeckOperations
 import QuarterdeckSystem
 
 struct ReplayCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "replay",
-        abstract: "Open the console on a recorded session (r in the Elections view, or --record).",
-        discussion: "space plays and pauses, left and right scrub, comma and full stop change the speed, { and } jump to elections. Nothing can be changed in a recording."
+        abstract: "Open the console on a recording: the directory of `quarterdeck record`, or a session (r in the Elections view, or --record).",
+        discussion:
+            "space plays and pauses, left and right scrub, comma and full stop change the speed, { and } jump to elections and incidents, ~ to a time, ! lists the incidents. Nothing can be changed in a recording."
     )
 
-    @Argument(help: ArgumentHelp("The recording.", valueName: "file"), completion: .file())
+    @Argument(help: ArgumentHelp("The file or directory, or @NAME for the recorder of that cluster.", valueName: "file"), completion: .file())
     var file: String
+    @Option(help: ArgumentHelp("Begin at this time: 03:12, \"20 minutes ago\". (default: the start of a file, the end of a directory)", valueName: "time")) var at: String?
     @OptionGroup var console: ConsoleFlags
 
     func validate() throws {
@@ -21,10 +24,14 @@ struct ReplayCommand: ParsableCommand {
 
     func run() throws {
         let signals = SignalInbox.install()
-        let recording = try Recording(path: file)
-        let mailbox = Mailbox()
-        let runner = ReplayRunner(recording, mailbox: mailbox)
-        try ConsoleSession(flags: console, signals: signals, mailbox: mailbox, runner: runner, cluster: recording.header.cluster).run()
+        let mailbox = Mailbox(), runner: ReplayRunner
+        if let folder = try RecordingArgument.folder(file) {
+            runner = try ReplayRunner(folder, at: try at.map { try RecordingArgument.moment($0, end: folder.end ?? Clock.now()) }, mailbox: mailbox)
+        } else {
+            let recording = try Recording(path: file)
+            runner = ReplayRunner(recording, at: try at.map { try RecordingArgument.moment($0, end: recording.end) }, mailbox: mailbox)
+        }
+        try ConsoleSession(flags: console, signals: signals, mailbox: mailbox, runner: runner, cluster: runner.cluster).run()
         if let damage = runner.damage { throw damage }
     }
 }

@@ -120,3 +120,23 @@ final class GzipReader: ByteSink {
         try next.finish()
     }
 }
+
+/// gzip for files that fit into memory.
+package enum Gzip {
+    package static func packed(_ bytes: UnsafeRawBufferPointer) throws -> [UInt8] {
+        let result = MemorySink(limit: .max, "memory"), writer = GzipWriter(result)
+        try writer.write(bytes)
+        try writer.finish()
+        return result.bytes
+    }
+
+    /// - Parameters:
+    ///   - file: its name, for messages.
+    ///   - isWhole: false: `bytes` are only the beginning of the file, and the result is only the beginning of its content.
+    package static func unpacked(_ bytes: UnsafeRawBufferPointer, file: String, limitBytes: Int, isWhole: Bool = true) throws -> [UInt8] {
+        let result = MemorySink(limit: limitBytes, file), reader = GzipReader(result, file)
+        try reader.write(bytes)
+        if isWhole { try reader.finish() }
+        return result.bytes
+    }
+}

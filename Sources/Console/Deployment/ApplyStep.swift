@@ -128,5 +128,5 @@ extension ApplyStep {
 
 /// `n1, n2 and n3`.
 package func spoken(_ names: [String]) -> String {
-    names.count < 2 ? names.first ?? "nobody" : names.dropLast().joined(separator: ", ") + " and " + names[names.count - 1]
+    names.isEmpty ? "nobody" : Format.list(names)
 }

@@ -1,5 +1,6 @@
 import Base
 import Foundation
+import QuarterdeckValues
 import Server
 
 /// One setting of `serve`: as a flag, as an `ETCD_` variable and as a key of `--config-file`. The rows of `ServeFlags` are all there are; reading,
@@ -88,10 +89,10 @@ struct ServeFlag: Sendable {
         switch form {
         case .text, .list, .urls, .anything: return nil
         case .truth: return ServeFlag.truth(text) == nil ? "expected true or false" : nil
-        case .choice(let choices): return choices.contains(text) ? nil : "expected \(ServeFlag.spoken(choices))"
+        case .choice(let choices): return choices.contains(text) ? nil : "expected \(Format.list(choices, "or"))"
         case .choices(let choices):
             let parts = text.split(separator: ",", omittingEmptySubsequences: false)
-            return parts.allSatisfy { choices.contains(String($0)) } ? nil : "expected \(ServeFlag.spoken(choices))"
+            return parts.allSatisfy { choices.contains(String($0)) } ? nil : "expected \(Format.list(choices, "or"))"
         case .time: return TimeSpan(goDuration: text) == nil ? "expected a time such as 300ms, 5s or 1h" : nil
         case .number(let range):
             if let number = ServeFlag.number(text), range.contains(number) { return nil }
@@ -122,10 +123,6 @@ struct ServeFlag: Sendable {
         case "false", "0", "f", "F", "FALSE", "False": false
         default: nil
         }
-    }
-
-    private static func spoken(_ words: [String]) -> String {
-        words.count < 2 ? words.joined() : words.dropLast().joined(separator: ", ") + " or " + words[words.count - 1]
     }
 }
 

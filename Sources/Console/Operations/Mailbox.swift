@@ -104,9 +104,13 @@ package protocol CommandRunner: AnyObject, Sendable {
     /// The clock of the console, and the time to wait until it shows `moment`. A replay has its own clock.
     func now() -> Moment
     func nanoseconds(until moment: Moment) -> Int64
+
+    /// The directory of a recorder that follows the same cluster. nil: none is known.
+    var recordingFolder: RecordingFolder? { get }
 }
 
 extension CommandRunner {
+    package var recordingFolder: RecordingFolder? { nil }
     package func now() -> Moment { Clock.now() }
     package func nanoseconds(until moment: Moment) -> Int64 { max(0, moment - Clock.now()) * 1_000_000 }
 }

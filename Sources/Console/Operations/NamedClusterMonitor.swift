@@ -2,6 +2,7 @@ import Foundation
 import QuarterdeckConnections
 import QuarterdeckSystem
 import QuarterdeckValues
+import enum Server.DescriptorLimit
 import Synchronization
 
 /// Polls all named clusters while their page is open, and prepares the session when the console switches to one of them.
@@ -14,14 +15,14 @@ package final class NamedClusterMonitor: Sendable {
         /// Increases with each `watch` command. Results of earlier rounds are dropped.
         var round = 0
         var opened: OpenedCluster?
+        /// Read at the first poll.
+        var memory: TroubleMemory?
     }
 
     /// The polling period of a cluster. Each poll takes three small requests.
     private static let periodMilliseconds: Int64 = 5_000
     /// Between two attempts to open a tunnel.
     private static let tunnelPauseMilliseconds = 30_000
-    /// The largest number of clusters on the page. The console can attach to all others, too.
-    private static let limit = 100
 
     /// A separate mailbox, since it stays in use when the console leaves a cluster.
     package let mailbox = Mailbox()
@@ -42,16 +43,18 @@ package final class NamedClusterMonitor: Sendable {
             state.round += 1
             return state.round
         }
+        // Each member takes a connection.
+        if isWatched { DescriptorLimit.raise() }
         Task.detached { [self] in
             let pages: [ClusterBook.Page]
-            do { pages = Array(try book.pages().prefix(NamedClusterMonitor.limit)) } catch { return mailbox.post(.clusters(.unreadable("\(error)"))) }
+            do { pages = try book.pages() } catch { return mailbox.post(.clusters(.unreadable("\(error)"))) }
             state.withLock { state in
                 guard state.round == round else { return }
                 let former = state.clusters
                 state.clusters = pages.map { page in
                     var cluster = NamedCluster(page)
                     let known = former.first { $0.name == page.name && $0.endpoints == cluster.endpoints }
-                    (cluster.sight, cluster.silence) = (known?.sight, known?.silence)
+                    (cluster.sight, cluster.silence, cluster.troubleSince) = (known?.sight, known?.silence, known?.troubleSince)
                     return cluster
                 }
                 mailbox.post(.clusters(.list(state.clusters)))
@@ -108,6 +111,12 @@ package final class NamedClusterMonitor: Sendable {
         state.withLock { state in
             guard state.round == round, let index = state.clusters.firstIndex(where: { $0.name == name }) else { return }
             change(&state.clusters[index])
+            if let health = state.clusters[index].health {
+                var memory = state.memory.take() ?? TroubleMemory()
+                state.clusters[index].troubleSince = memory.note(health, of: name, at: Clock.now())
+                memory.save()
+                state.memory = memory
+            }
             mailbox.post(.clusters(.list(state.clusters)))
         }
     }
@@ -149,10 +158,12 @@ package struct OpenedCluster: Sendable {
     package let runner: ClusterSession
 
     /// - Throws: `CommandFailure` if the endpoints or TLS files cannot be used.
-    package init(_ cluster: ClusterState, _ connection: ConnectionOptions, alerts: AlertSettings = AlertSettings(), logs: [LogSource] = []) throws {
+    package init(_ cluster: ClusterState, _ connection: ConnectionOptions, alerts: AlertSettings = AlertSettings(), logs: [LogSource] = [], recording: RecordingFolder? = nil)
+        throws
+    {
         self.cluster = cluster
         mailbox = Mailbox()
-        runner = try ClusterSession(cluster: cluster, connection: connection, host: nil, mailbox: mailbox, alerts: alerts, logSources: logs)
+        runner = try ClusterSession(cluster: cluster, connection: connection, host: nil, mailbox: mailbox, alerts: alerts, logSources: logs, recording: recording)
     }
 }
 

@@ -50,7 +50,7 @@ package struct PlainConsole {
                 switch event {
                 case .playback(let playback): for recorded in playback.events { tell(recorded.event, at: recorded.at, &said) }
                 // The end of a recording.
-                case .replay(let replay) where !replay.isPlaying && replay.position >= replay.end: return .quit
+                case .replay(let replay) where !replay.isPlaying && replay.loadedPercent == 100: return .quit
                 default: tell(event, at: Clock.now(), &said)
                 }
             }

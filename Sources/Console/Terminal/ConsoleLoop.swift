@@ -26,6 +26,8 @@ package final class ConsoleLoop {
     private let clusters: NamedClusterMonitor?
     /// Of clusters that were shown before.
     package let ending = EndingSessions()
+    /// The session with the cluster while its past is on the screen. It continues, so that no event or alert is missed.
+    private var present: (runner: any CommandRunner, mailbox: Mailbox, model: Model)?
     private let themes: ThemeLibrary
     private var model: Model
     private var renderer: Renderer
@@ -56,12 +58,13 @@ package final class ConsoleLoop {
         runner.start()
         carryOut(model.start())
         while end == nil { turn() }
+        leavePast()
         return end!
     }
 
     private func turn() {
-        var descriptors = [STDIN_FILENO, mailbox.descriptor, signals.descriptor]
-        if let clusters { descriptors.append(clusters.mailbox.descriptor) }
+        // The system ignores a negative descriptor.
+        let descriptors = [STDIN_FILENO, mailbox.descriptor, signals.descriptor, clusters?.mailbox.descriptor ?? -1, present?.mailbox.descriptor ?? -1]
         let ready = qd_wait(descriptors, Int32(descriptors.count), timeoutNanoseconds())
         handleSignals()
         guard end == nil else { return }
@@ -74,17 +77,21 @@ package final class ConsoleLoop {
         // The window was closed. (A terminal without its other end counts as readable too, but gives nothing.)
         if !hasRead, ready >> QD_HUNG_UP_SHIFT & 1 != 0 { end = end ?? .signal(.hangUp) }
         if ready & 2 != 0 {
-            for event in mailbox.take() {
-                if case .alerts(let news) = event, news.rings { terminal.write("\u{7}") }
-                apply(.data(event))
-            }
+            for event in take(from: mailbox) { apply(.data(event)) }
         }
+        if ready & 16 != 0 { updatePresent() }
         if ready & 8 != 0, let clusters {
             for event in clusters.mailbox.take() { apply(.data(event)) }
             if end == nil, let opened = clusters.takeOpened() { go(to: opened) }
         }
         if let deadline = model.nextDeadline, deadline <= runner.now() { apply(.tick) }
         drawIfDue()
+    }
+
+    private func take(from mailbox: Mailbox) -> [DataEvent] {
+        let events = mailbox.take()
+        for case .alerts(let news) in events where news.rings { terminal.write("\u{7}") }
+        return events
     }
 
     private func timeoutNanoseconds() -> Int64 {
@@ -161,6 +168,7 @@ package final class ConsoleLoop {
 
     /// Leaves a cluster for another one. Its first frame is there before the new one is asked anything, and the old one ends meanwhile.
     private func go(to next: OpenedCluster) {
+        leavePast()
         clusters?.watch(false)
         ending.leave(runner)
         (runner, mailbox) = (next.runner, next.mailbox)
@@ -168,6 +176,34 @@ package final class ConsoleLoop {
         draw()
         runner.start()
         carryOut(model.start())
+    }
+
+    // MARK: The past
+
+    private func openPast(_ moment: Moment) {
+        guard present == nil, let folder = runner.recordingFolder else { return }
+        let box = Mailbox(), replay: ReplayRunner
+        do { replay = try ReplayRunner(folder, at: moment, mailbox: box) } catch { return apply(.data(.notice("\(error)", isBad: true))) }
+        present = (runner, mailbox, model)
+        (runner, mailbox, model) = (replay, box, model.inPast(of: replay.cluster, at: replay.now()))
+        replay.start()
+    }
+
+    private func updatePresent() {
+        guard var session = present.take() else { return }
+        for event in take(from: session.mailbox) {
+            for case .cluster(let command) in update(&session.model, .data(event), at: session.runner.now()) { session.runner.perform(command) }
+        }
+        present = session
+    }
+
+    private func leavePast() {
+        guard let session = present.take() else { return }
+        runner.abandon()
+        let theme = model.theme
+        (runner, mailbox, model) = session
+        apply(.resized(terminal.size))
+        if theme != model.theme { apply(.theme(theme)) }
     }
 
     // MARK: Commands
@@ -188,6 +224,8 @@ package final class ConsoleLoop {
         case .redraw:
             renderer.invalidate()
             needsFrame = true
+        case .openPast(let moment): openPast(moment)
+        case .leavePast: leavePast()
         case .useTheme(let name): useTheme(name)
         case .watchClusters(let isOn): clusters?.watch(isOn)
         case .openCluster(let id, let name, let password): clusters?.open(id, name, password)

@@ -197,7 +197,7 @@ extension Model {
             let reason = obstacle(to: entry), isOff = reason != nil
             if entry.verb == .filter && isOff || reason.map(isLasting) ?? false { continue }
             let label = key.label(glyphs)
-            let hint = shownScreen.hint(of: entry.verb, in: self) ?? (rect.columns >= 110 ? full : Catalogue.short(full))
+            let hint = replayHint(of: entry.verb) ?? shownScreen.hint(of: entry.verb, in: self) ?? (rect.columns >= 110 ? full : Catalogue.short(full))
             let group = entry.context == .everywhere ? (entry.verb == .filter || entry.verb == .enlarge ? 0 : 2) : (entry.changes && entry.context != .editor ? 1 : 0)
             hints.append(Hint(spans: [Span(label, .ink(isOff ? .faint : .key, isOff ? [] : .bold)), Span(" " + hint, isOff ? .faint : .dim)],
                               rank: entry.rank, group: group, width: label.cellWidth + 1 + hint.cellWidth))

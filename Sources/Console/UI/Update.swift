@@ -47,7 +47,7 @@ extension Model {
 
     /// Changes that depend on time alone.
     mutating func advance() {
-        world.rates.advance(to: now)
+        if !hasRareStates { world.rates.advance(to: now) }
         for screen in Screens.all where screen.id == console.screen || screen.runsUnseen { screen.advance(in: &self) }
         if let toast = console.toast, now - toast.at >= toast.milliseconds { console.toast = nil }
         if let form = overlay as? Form, form.isOver(at: now) { overlay = nil }
@@ -78,7 +78,7 @@ extension Model {
         perform(entry)
     }
 
-    var contexts: [Context] { (replay == nil ? [] : [.replay]) + shownScreen.activeContexts(in: self) }
+    var contexts: [Context] { (replay != nil ? [.replay] : recorded != nil ? [.recorded] : []) + shownScreen.activeContexts(in: self) }
 
     /// Carries out an action of a key, the palette or the mouse, or shows why it cannot.
     mutating func perform(_ entry: CatalogueEntry) {
@@ -142,6 +142,10 @@ extension Model {
             return true
         }
         if shownScreen.stepBack(in: &self) { return true }
+        if world.hasPresent, console.screen == .overview {
+            ask(.leavePast)
+            return true
+        }
         let home: ViewID = cluster.file == nil ? .overview : .keys
         guard console.screen != home else { return false }
         enter(home)

@@ -39,6 +39,8 @@ extension Model {
         case .alerts(let news): world.alerts = news.active
         case .replay(let state): world.replay = state
         case .playback(let playback): receive(playback)
+        case .recorded(let past): world.recorded = past
+        case .recentPast(let events): receive(history: events)
         case .lease(let lease):
             if let index = leases.firstIndex(where: { $0.id == lease.id }) { world.leases[index] = lease } else { world.leases.append(lease) }
             if leases.count > 64 { world.leases.removeFirst() }
@@ -54,6 +56,27 @@ extension Model {
         }
     }
 
+    /// A recorder keeps a state every few seconds. The writes between two of them are spread over that time.
+    var hasRareStates: Bool { cluster.periodMilliseconds > 1_000 }
+
+    /// Puts the time before the console's start into the graphs and the events.
+    private mutating func receive(history: [RecordedEvent]) {
+        guard let first = history.first else { return }
+        var past = Model(size: size, now: first.at, cluster: ClusterState(name: cluster.name, kind: cluster.kind))
+        for recorded in history {
+            past.world.now = max(past.now, min(now, recorded.at))
+            past.world.elections.clock = past.now.microseconds
+            past.receive(recorded.event)
+        }
+        // The time between the recording's end and now was not measured.
+        if now - past.now > ClusterVerdict.statusLifeMilliseconds { past.world.rates.forgetRevision() } else { past.world.rates.observe(revision: cluster.revision) }
+        past.world.rates.advance(to: now)
+        past.world.now = now
+        past.receive(.events(events))
+        past.world.elections.observe(cluster, at: now)
+        (world.rates, world.latency, world.elections, world.events) = (past.rates, past.latency, past.elections, past.events)
+    }
+
     private mutating func receive(_ state: ClusterState) {
         let revision = max(cluster.revision ?? 0, state.revision ?? 0)
         world.cluster = state
@@ -65,6 +88,7 @@ extension Model {
         world.hasClusterData = hasClusterData || !state.members.isEmpty
         world.elections.observe(cluster, at: now)
         if state.connection == .connected { world.rates.observe(revision: cluster.revision) } else { world.rates.forgetRevision() }
+        if hasRareStates { world.rates.advance(to: now) }
     }
 
     private mutating func receive(_ fresh: [ClusterEvent]) {

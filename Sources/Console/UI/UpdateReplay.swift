@@ -1,7 +1,7 @@
 import QuarterdeckValues
 
 enum ReplayVerb: Hashable, Sendable {
-    case playPause, back, forward, backMinute, forwardMinute, slower, faster, previousElection, nextElection
+    case playPause, back, forward, backMinute, forwardMinute, slower, faster, previousElection, nextElection, time, present
 }
 
 extension Catalogue {
@@ -17,8 +17,16 @@ extension Catalogue {
         add(.forwardMinute, "replay-forward-minute", [KeyPress("]")], hint: nil, "a minute on in the recording", rank: 8)
         add(.slower, "replay-slower", [KeyPress(",")], hint: ". speed", "play the recording slower", rank: 3)
         add(.faster, "replay-faster", [KeyPress(".")], hint: nil, "play the recording faster", rank: 3)
-        add(.previousElection, "replay-election-before", [KeyPress("{")], hint: "} election", "to the election before, in the whole recording", rank: 4)
-        add(.nextElection, "replay-election-after", [KeyPress("}")], hint: nil, "to the next election in the recording", rank: 4)
+        add(.previousElection, "replay-election-before", [KeyPress("{")], hint: "} election", "to the election or incident before, in the whole recording", rank: 4)
+        add(.nextElection, "replay-election-after", [KeyPress("}")], hint: nil, "to the next election or incident in the recording", rank: 4)
+        add(.time, "go-to-time", [KeyPress("~")], hint: "time", "to a time: 03:12, 20 minutes ago", rank: 6)
+        add(.present, "go-to-now", [KeyPress("$")], hint: "now", "back to the cluster as it is now, or to the end of the recording", rank: 7)
+        for (verb, name, key, hint, help) in [
+            (ReplayVerb.previousElection, "replay-election-before", "{" as Character, "last incident", "show the last recorded incident in all views"),
+            (.time, "go-to-time", "~", "time", "show a recorded time in all views: 03:12, 20 minutes ago"),
+        ] {
+            list.append(CatalogueEntry(verb: .replay(verb), name: name, context: .recorded, keys: [KeyPress(key)], hint: hint, help: help, rank: 45, changes: false, section: .look))
+        }
         return list
     }()
 }
@@ -28,42 +36,77 @@ extension Model {
     /// A jump to an election begins this long before it.
     private static let leadMilliseconds: Int64 = 1_000
 
+    /// The moments that `{` and `}` jump to: the incidents of a recorder, or the elections of a console's recording.
+    private var marks: [Moment] { recorded?.folder != nil ? recorded?.incidents.map(\.at) ?? [] : replay?.elections ?? [] }
+
     func obstacle(to verb: ReplayVerb) -> String? {
-        guard let replay else { return "only while a recording is replayed" }
+        let noun = recorded?.folder == nil ? "election" : "incident"
+        guard let replay else {
+            guard verb == .time || verb == .previousElection, recorded != nil else { return "only while a recording is replayed" }
+            return verb == .previousElection && marks.isEmpty ? "no incident was recorded" : nil
+        }
         switch verb {
-        case .previousElection: return replay.elections.contains { $0 < replay.start.advanced(byMilliseconds: now - replay.start) } ? nil : "no election before this"
+        case .previousElection: return marks.contains { $0 < now } ? nil : "no \(noun) before this"
         case .nextElection:
-            if replay.elections.contains(where: { $0.advanced(byMilliseconds: -Model.leadMilliseconds) > now }) { return nil }
-            if replay.loadedPercent < 100 { return "the recording is still being read: no election after this so far" }
-            return replay.elections.contains { $0 > now } ? "the last election comes in a moment" : "no election after this"
+            if marks.contains(where: { $0.advanced(byMilliseconds: -Model.leadMilliseconds) > now }) { return nil }
+            if replay.loadedPercent < 100 { return "the recording is still being read: no \(noun) after this so far" }
+            return marks.contains { $0 > now } ? "the last \(noun) comes in a moment" : "no \(noun) after this"
         default: return nil
         }
     }
 
+    func replayHint(of verb: Verb) -> String? { verb == .replay(.previousElection) && replay != nil && recorded?.folder != nil ? "} incident" : nil }
+
+    /// Shows a recorded moment in all views.
+    mutating func show(_ moment: Moment) {
+        guard let replay else { return ask(.openPast(moment)) }
+        let target = min(max(moment, replay.start), replay.end)
+        replayTarget = target
+        ask(.replay(.seek(target)))
+    }
+
+    /// Shows the time just before a mark. An incident plays from there on.
+    mutating func show(mark: Moment) {
+        show(mark.advanced(byMilliseconds: -Model.leadMilliseconds))
+        if recorded?.folder != nil { ask(.replay(.play)) }
+    }
+
+    /// The console on the recording of its cluster, in the same view.
+    public func inPast(of cluster: ClusterState, at now: Moment) -> Model {
+        var past = moved(to: cluster, at: now)
+        (past.world.recorded, past.world.hasPresent) = (recorded, true)
+        // A recording has no keys, leases or users.
+        if [.elections, .latency, .members, .log].contains(screen) { past.enter(screen) }
+        _ = past.console.takeCommands()
+        return past
+    }
+
     mutating func perform(_ verb: ReplayVerb) {
-        guard let replay else { return }
         let here = replayTarget ?? now
-        func seek(_ moment: Moment) {
-            let target = min(max(moment, replay.start), replay.end)
-            replayTarget = target
-            ask(.replay(.seek(target)))
+        switch verb {
+        case .time: overlay = Form(TimeForm())
+        case .present: if world.hasPresent { ask(.leavePast) } else if let replay { show(replay.end) }
+        case .previousElection:
+            // The one that has just begun on the screen does not count.
+            if let mark = marks.last(where: { here - $0 > 500 }) { show(mark: mark) }
+        case .nextElection: if let mark = marks.first(where: { $0.advanced(byMilliseconds: -Model.leadMilliseconds) > here }) { show(mark: mark) }
+        default: if let replay { move(verb, in: replay, from: here) }
         }
+    }
+
+    private mutating func move(_ verb: ReplayVerb, in replay: ReplayState, from here: Moment) {
         switch verb {
         case .playPause:
             // At its end it begins again.
-            if !replay.isPlaying, here >= replay.end { seek(replay.start) }
+            if !replay.isPlaying, here >= replay.end { show(replay.start) }
             ask(.replay(replay.isPlaying ? .pause : .play))
-        case .back: seek(here.advanced(byMilliseconds: -5_000))
-        case .forward: seek(here.advanced(byMilliseconds: 5_000))
-        case .backMinute: seek(here.advanced(byMilliseconds: -60_000))
-        case .forwardMinute: seek(here.advanced(byMilliseconds: 60_000))
+        case .back: show(here.advanced(byMilliseconds: -5_000))
+        case .forward: show(here.advanced(byMilliseconds: 5_000))
+        case .backMinute: show(here.advanced(byMilliseconds: -60_000))
+        case .forwardMinute: show(here.advanced(byMilliseconds: 60_000))
         case .slower: if let speed = Model.speeds.last(where: { $0 < replay.speed }) { ask(.replay(.speed(speed))) }
         case .faster: if let speed = Model.speeds.first(where: { $0 > replay.speed }) { ask(.replay(.speed(speed))) }
-        case .previousElection:
-            // The election that has just begun on the screen does not count.
-            if let mark = replay.elections.last(where: { here - $0 > 500 }) { seek(mark.advanced(byMilliseconds: -Model.leadMilliseconds)) }
-        case .nextElection:
-            if let mark = replay.elections.first(where: { $0.advanced(byMilliseconds: -Model.leadMilliseconds) > here }) { seek(mark.advanced(byMilliseconds: -Model.leadMilliseconds)) }
+        case .previousElection, .nextElection, .time, .present: break
         }
     }
 
@@ -91,6 +134,7 @@ extension Model {
         var fresh = World(size: size, now: header.start, glyphs: glyphs, isReadOnly: isReadOnly, cluster: header.cluster)
         fresh.timeZoneOffsetSeconds = timeZoneOffsetSeconds
         (fresh.scenarios, fresh.recordingPath, fresh.replay) = (world.scenarios, recordingPath, replay)
+        (fresh.recorded, fresh.hasPresent) = (recorded, world.hasPresent)
         world = fresh
         console.events.resize(to: 0)
         for screen in Screens.all { screen.forget(in: &self) }
@@ -103,16 +147,18 @@ extension Model {
     func drawReplay(_ canvas: inout Canvas, _ rect: Rect, _ replay: ReplayState, isBrief: Bool) {
         let length = max(1, replay.end - replay.start)
         let bar = replayBar(rect)
-        canvas.spans([Span(replay.isPlaying ? "▶ " : "‖ ", replay.isPlaying ? .ok : .warn, .bold), Span(Format.minutes(now - replay.start), .text)], rect.column + Rect.marginColumns, rect.row)
+        // The header has the time of day.
+        let isLong = recorded?.folder != nil, position = isLong ? String(Format.day(now, zone: timeZoneOffsetSeconds).dropFirst(5)) : Format.minutes(now - replay.start)
+        canvas.spans([Span(replay.isPlaying ? "▶ " : "‖ ", replay.isPlaying ? .ok : .warn, .bold), Span(position, .text)], rect.column + Rect.marginColumns, rect.row)
         guard !isBrief else { return }
         let place = Int(min(length, max(0, now - replay.start)) * Int64(bar.columns - 1) / length)
         for column in 0..<bar.columns { canvas.glyph(column <= place ? "━" : "─", bar.column + column, bar.row, .ink(column <= place ? .accent : .faint)) }
-        for mark in replay.elections {
+        for mark in marks {
             let column = Int(min(length, max(0, mark - replay.start)) * Int64(bar.columns - 1) / length)
-            canvas.glyph("♛", bar.column + column, bar.row, .ink(column <= place ? .leader : .dim))
+            canvas.glyph(isLong ? "!" : "♛", bar.column + column, bar.row, .ink(isLong ? .warn : column <= place ? .leader : .dim))
         }
         canvas.glyph("●", bar.column + place, bar.row, .ink(.accent, .bold))
-        canvas.spans([Span(Format.minutes(length), .dim), Span("  \(Model.speedText(replay.speed))", replay.speed == 1 ? .dim : .warn)] + (replay.loadedPercent < 100 ? [Span("  reading \(replay.loadedPercent)%", .warn)] : []), bar.endColumn + 1, rect.row)
+        canvas.spans([Span(isLong ? Format.age(milliseconds: length) : Format.minutes(length), .dim), Span("  \(Model.speedText(replay.speed))", replay.speed == 1 ? .dim : .warn)] + (replay.loadedPercent < 100 ? [Span(isLong ? "  reading" : "  reading \(replay.loadedPercent)%", .warn)] : []), bar.endColumn + 1, rect.row)
     }
 
     static func speedText(_ speed: Double) -> String {

@@ -34,6 +34,10 @@ struct World: Sendable {
     /// The most urgent first.
     var alerts: [Alert] = []
     var replay: ReplayState?
+    /// nil: no recording of this cluster is known.
+    var recorded: RecordedPast?
+    /// The replay was opened from the session with the cluster, which continues behind it.
+    var hasPresent = false
 
     var elections = ElectionHistory()
     var latency = LatencyHistory()
@@ -79,6 +83,7 @@ extension ClusterReader {
     var recordingPath: String? { world.recordingPath }
     var alerts: [Alert] { world.alerts }
     var replay: ReplayState? { world.replay }
+    var recorded: RecordedPast? { world.recorded }
     var elections: ElectionHistory { world.elections }
     var latency: LatencyHistory { world.latency }
 

@@ -87,11 +87,13 @@ extension NodeSample {
 extension MetricsSample {
     public var bounded: MetricsSample {
         func count(_ value: Int) -> Int { value.clamped(to: Bounds.count) }
-        return MetricsSample(
+        var result = MetricsSample(
             node: node, at: at.bounded, spanMilliseconds: spanMilliseconds.clamped(to: 0...Int64(Bounds.count.upperBound)), walFsync: walFsync?.bounded,
             backendCommit: backendCommit?.bounded, peerRoundTrip: peerRoundTrip?.bounded, proposalsCommitted: count(proposalsCommitted), proposalsPending: count(proposalsPending),
             proposalsFailed: count(proposalsFailed), slowApplies: count(slowApplies), leaderChanges: count(leaderChanges),
             quotaBytes: quotaBytes?.clamped(to: 0...Int64(Bounds.bytes.upperBound)))
+        (result.failedCalls, result.lateHeartbeats) = (failedCalls.map(count), lateHeartbeats.map(count))
+        return result
     }
 }
 
@@ -261,6 +263,8 @@ extension DataEvent {
         case .faults(let faults): .faults(faults.map(\.bounded))
         case .logs(let lines): .logs(lines.map { LogLine(at: $0.at.bounded, node: $0.node, level: $0.level, part: $0.part, text: $0.text, source: $0.source) })
         case .alerts(let news): .alerts(AlertNews(active: news.active.map(\.bounded)))
+        case .writes(let sample): .writes(sample.bounded)
+        case .stalledReads(let reads): .stalledReads(reads.map { StalledRead(node: $0.node, askedAt: $0.askedAt.bounded) })
         case .scenario(let progress):
             .scenario(ScenarioProgress(name: progress.name, title: progress.title, step: progress.step.clamped(to: Bounds.count), steps: progress.steps.clamped(to: Bounds.count),
                                        caption: progress.caption, waitingFor: progress.waitingFor, state: progress.state))

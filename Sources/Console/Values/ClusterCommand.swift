@@ -101,6 +101,8 @@ public enum ClusterCommand: Hashable, Sendable {
     case record(RequestID, path: String?)
     /// Only in a replay. Answers: `.replay`.
     case replay(ReplayControl)
+    /// Only after `.recorded`. Answer: `.report`, unless a later request replaces this one.
+    case report(Report.Topic)
 
     /// Read the cluster now rather than at the next period.
     case refresh
@@ -121,6 +123,16 @@ public struct Change: Sendable {
 
 extension ClusterCommand {
     public var changesCluster: Bool { change != nil }
+
+    /// The first key that the command changes. nil: it changes none, or its title names them.
+    package var changedKey: Key? {
+        switch self {
+        case .put(_, let key, _, _, _), .delete(_, let key, _), .rename(_, let key, _, _, _, _), .deletePrefix(_, let key, _): key
+        case .deleteKeys(_, let keys), .deleteUnguarded(_, let keys): keys.first?.key
+        case .restore(_, let keys): keys.first?.key
+        default: nil
+        }
+    }
 
     /// nil: the command changes nothing.
     public var change: Change? {
@@ -150,7 +162,7 @@ extension ClusterCommand {
         case .leases(let command): command.change
         case .access(let command): command.change
         case .loadDirectory, .loadValue, .loadHistory, .loadLease, .countPrefix, .search, .cancelSearch, .followKeys, .tryAccess, .readOld, .openWatch, .closeWatch,
-            .saveEvents, .scrapeMetrics, .registry, .bookmarks, .record, .readLog, .endLog, .replay, .refresh:
+            .saveEvents, .scrapeMetrics, .registry, .bookmarks, .record, .readLog, .endLog, .replay, .report, .refresh:
             nil
         }
     }

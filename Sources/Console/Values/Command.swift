@@ -52,6 +52,10 @@ public enum ConsoleCommand: Hashable, Sendable {
     case watchClusters(Bool)
     /// Switch the console to this cluster. Answer: `.finished`, before the switch.
     case openCluster(RequestID, name: String, password: Secret?)
+    /// Show this moment of the cluster's recording. The session with the cluster continues behind it.
+    case openPast(Moment)
+    /// Show the cluster as it is now again.
+    case leavePast
     /// Clear the terminal and draw everything again.
     case redraw
     case suspend
@@ -151,6 +155,13 @@ public enum DataEvent: Sendable {
     case replay(ReplayState)
     /// A part of a recording, to be applied at the recorded times.
     case playback(Playback)
+    /// Only in recordings of `quarterdeck record`.
+    case writes(WriteSample), stalledReads([StalledRead])
+    /// Sent when a recording of this cluster was found, and when it has grown.
+    case recorded(RecordedPast)
+    /// The time before this console was opened, from a recorder. It fills the graphs.
+    case recentPast([RecordedEvent])
+    case report(Report.Topic, Report)
     case directory(DirectoryPage)
     /// `value` and `failure` both nil: the key does not exist (at that revision).
     case value(RequestID, key: Key, value: KeyValue?, failure: String?)

@@ -87,6 +87,17 @@ package enum Format {
         return pad(seconds / 3_600, 2) + ":" + pad(seconds % 3_600 / 60, 2) + ":" + pad(seconds % 60, 2)
     }
 
+    /// `2025-11-23` in the person's time zone.
+    package static func day(_ moment: Moment, zone: Int) -> String { String(iso(moment.advanced(byMilliseconds: Int64(zone) * 1_000)).prefix(10)) }
+
+    /// `2025-11-23 18:42:07` in the person's time zone.
+    package static func dayAndClock(_ moment: Moment, zone: Int) -> String { day(moment, zone: zone) + " " + clock(moment, zone: zone) }
+
+    /// `n1`, `n1 and n2`, `n1, n2 and n3`.
+    package static func list(_ words: [String], _ conjunction: String = "and") -> String {
+        words.count < 2 ? words.joined() : words.dropLast().joined(separator: ", ") + " \(conjunction) \(words[words.count - 1])"
+    }
+
     /// `42:07.114`: minutes, seconds and milliseconds.
     package static func stamp(_ moment: Moment, zone: Int) -> String {
         let seconds = daySeconds(moment, zone)

@@ -17,6 +17,8 @@ public struct NamedCluster: Hashable, Sendable {
     public var sight: ClusterSight?
     /// The time and reason since which no member answers. nil: a member answers, or none was polled yet.
     public var silence: ClusterSilence?
+    /// The first look from this machine that found the trouble in `health`. nil: there is none.
+    public var troubleSince: Moment?
 
     public init(
         name: String, endpoints: [String] = [], colour: ClusterColour? = nil, mode: WriteMode = .ask, isProduction: Bool = false, user: String? = nil, asksPassword: Bool = false
@@ -28,6 +30,33 @@ public struct NamedCluster: Hashable, Sendable {
         self.isProduction = isProduction
         self.user = user
         self.asksPassword = asksPassword
+    }
+}
+
+/// The verdict on a named cluster, in one line. The page of all clusters and `clusters --alerts` show it.
+package struct ClusterHealth: Hashable, Sendable {
+    /// From the best to the worst. A cluster that cannot be judged may be in any state, so it is worse than one with a warning.
+    package enum Status: String, CaseIterable, Sendable { case ok, warning, unknown, critical }
+
+    package var status: Status
+    /// The worst problem, or why nothing is known. Empty: all is well.
+    package var text: String
+    /// Stays the same while the trouble does, whatever its figures are.
+    package var identity: String
+
+    package var rank: Int { Status.allCases.firstIndex(of: status) ?? 0 }
+}
+
+extension NamedCluster {
+    /// nil: the cluster has not been polled yet.
+    package var health: ClusterHealth? {
+        if let fault { return ClusterHealth(status: .unknown, text: "Its file cannot be used: \(fault)", identity: "file") }
+        if let silence { return ClusterHealth(status: .unknown, text: "No answer: \(silence.reason)", identity: "silence") }
+        guard let sight else { return nil }
+        if let worst = sight.worst { return ClusterHealth(status: sight.isUrgent ? .critical : .warning, text: worst.cause, identity: "\(worst.kind)") }
+        guard sight.refusal != nil || sight.quorum != .holds else { return ClusterHealth(status: .ok, text: "", identity: "") }
+        let text = sight.refusal.map { "It answers, and does not show its state: \($0)" } ?? "It answers, and its quorum is not known."
+        return ClusterHealth(status: .unknown, text: text, identity: "refusal")
     }
 }
 
@@ -61,6 +90,8 @@ public struct ClusterSight: Hashable, Sendable {
     public var version: String?
     /// Each with its fix, the most urgent first.
     public var problems: [String] = []
+    /// The most urgent problem.
+    package var worst: Problem?
     /// Whether clients notice the most urgent problem.
     public var isUrgent = false
     /// The reason why the members answer but do not report everything: the user lacks a permission, or has not logged in.
@@ -73,6 +104,13 @@ public struct ClusterSight: Hashable, Sendable {
         self.answering = answering
         self.members = members
     }
+}
+
+extension ClusterSight {
+    package var quotaPercent: Int64? { quotaBytes.flatMap { quota in quota > 0 ? databaseBytes.map { $0 * 100 / quota } : nil } }
+
+    /// `1.2G 60%`. nil: no member reports its size.
+    package var databaseText: String? { databaseBytes.map { Format.shortBytes($0) + (quotaPercent.map { " \($0)%" } ?? "") } }
 }
 
 public struct ClusterSilence: Hashable, Sendable {

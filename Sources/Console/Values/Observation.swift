@@ -249,6 +249,10 @@ public struct MetricsSample: Hashable, Codable, Sendable {
     public var leaderChanges: Int
     /// The limit of its database size.
     public var quotaBytes: Int64?
+    /// Unary calls of clients that ended with an error of the server's: no leader, a time limit, no space. nil: none, or not recorded.
+    public var failedCalls: Int?
+    /// Heartbeats that it sent too late as the leader. nil: none, or not recorded.
+    public var lateHeartbeats: Int?
 
     public init(node: UInt64, at: Moment, spanMilliseconds: Int64, walFsync: LatencyHistogram? = nil, backendCommit: LatencyHistogram? = nil, peerRoundTrip: LatencyHistogram? = nil,
                 proposalsCommitted: Int = 0, proposalsPending: Int = 0, proposalsFailed: Int = 0, slowApplies: Int = 0, leaderChanges: Int = 0, quotaBytes: Int64? = nil) {

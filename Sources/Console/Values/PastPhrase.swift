@@ -32,6 +32,20 @@ package enum PastPhrase: Hashable, Sendable {
         }
     }
 
+    /// The error for a text that is not a time.
+    package struct NotATime: Error, CustomStringConvertible { package var description: String }
+
+    /// The moment that a text names, in a recording that ends at `end`. A time of day is the last one that the recording can have.
+    package static func moment(_ text: String, now: Moment, end: Moment, zone: Int) throws(NotATime) -> Moment {
+        // The minute in which the recording ends belongs to it.
+        if let moment = clock(text.filter { !$0.isWhitespace }, now: min(now, end.advanced(byMilliseconds: 60_000)), zone: zone) { return moment }
+        switch PastPhrase(text, now: now, zone: zone) {
+        case .time(let moment): return moment
+        case .now: return now
+        default: throw NotATime(description: question(text) ?? "not a time: write 03:12, yesterday 03:12, 2026-12-23 03:12 or 20 minutes ago")
+        }
+    }
+
     /// `48102`, `-500`, `48,102`, `48.102`, `48'102`, `48_102`: separators have to make groups of three digits. Otherwise the text may be a date.
     private static func grouped(_ text: String) -> Int64? {
         let digits = text.hasPrefix("-") ? text.dropFirst() : text[...]

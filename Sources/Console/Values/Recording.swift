@@ -3,7 +3,8 @@ import Base
 /// A recorded session, as the lines of its file: a header, then each event with its time. The app reads and writes the file. This is its content.
 public struct RecordingHeader: Hashable, Codable, Sendable {
     public static let formatName = "quarterdeck recording"
-    public static let newestVersion = 1
+    /// 2 adds the lines and entries that only `quarterdeck record` writes.
+    public static let newestVersion = 2
 
     public var format: String
     public var version: Int
@@ -12,10 +13,16 @@ public struct RecordingHeader: Hashable, Codable, Sendable {
     public var start: Moment
     /// The cluster at the start of the recording.
     public var cluster: ClusterState
+    /// The names of the logs that the recorder read. nil: a console made this recording.
+    public var logs: [String]?
+    /// Added when the recorder has finished the file.
+    public var summary: RecordingSummary?
 
-    public init(program: String, start: Moment, cluster: ClusterState) {
+    public init(program: String, start: Moment, cluster: ClusterState, logs: [String]? = nil) {
         format = RecordingHeader.formatName
-        version = RecordingHeader.newestVersion
+        // Earlier versions of the program still open what a console records.
+        version = logs == nil ? 1 : RecordingHeader.newestVersion
+        self.logs = logs
         self.program = program
         self.start = start
         self.cluster = cluster
@@ -36,7 +43,7 @@ public struct RecordedEvent: Sendable {
     public static func belongs(_ event: DataEvent) -> Bool { kind(of: event) != nil }
 
     private enum Kind: String, CodingKey {
-        case t, cluster, events, workload, raft, samples, metrics, canary, canaryOn, canaryCheck, faults, faultSupport, logs, scenario, alerts
+        case t, cluster, events, workload, raft, samples, metrics, canary, canaryOn, canaryCheck, faults, faultSupport, logs, scenario, alerts, writes, stalledReads
     }
 
     private static func kind(of event: DataEvent) -> Kind? {
@@ -55,6 +62,8 @@ public struct RecordedEvent: Sendable {
         case .logs: .logs
         case .scenario: .scenario
         case .alerts: .alerts
+        case .writes: .writes
+        case .stalledReads: .stalledReads
         default: nil
         }
     }
@@ -64,7 +73,6 @@ extension RecordedEvent: Codable {
     public init(from decoder: any Decoder) throws {
         let line = try decoder.container(keyedBy: Kind.self)
         at = Moment(milliseconds: try line.decode(Int64.self, forKey: .t)).bounded
-        // This version ignores kinds that later versions may add.
         guard let kind = line.allKeys.first(where: { $0 != .t }) else {
             event = .cluster(ClusterState(name: "", kind: .attached))
             throw DecodingError.dataCorrupted(.init(codingPath: [], debugDescription: "no known kind"))
@@ -84,6 +92,8 @@ extension RecordedEvent: Codable {
         case .logs: .logs(try line.decode([LogLine].self, forKey: kind))
         case .scenario: .scenario(try line.decode(ScenarioProgress.self, forKey: kind))
         case .alerts: .alerts(AlertNews(active: try line.decode([Alert].self, forKey: kind)))
+        case .writes: .writes(try line.decode(WriteSample.self, forKey: kind))
+        case .stalledReads: .stalledReads(try line.decode([StalledRead].self, forKey: kind))
         case .t: preconditionFailure("not a kind")
         }
         // The file may come from anywhere.
@@ -109,6 +119,8 @@ extension RecordedEvent: Codable {
         case .logs(let lines): try line.encode(lines, forKey: kind)
         case .scenario(let progress): try line.encode(progress, forKey: kind)
         case .alerts(let news): try line.encode(news.active, forKey: kind)
+        case .writes(let sample): try line.encode(sample, forKey: kind)
+        case .stalledReads(let reads): try line.encode(reads, forKey: kind)
         default: break
         }
     }

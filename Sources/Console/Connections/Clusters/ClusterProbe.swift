@@ -12,12 +12,15 @@ package final class ClusterProbe: Sendable {
     private static let limit = TimeSpan.seconds(2)
     /// The pause between two readings of the metrics. Heartbeats arrive ten times a second.
     private static let pauseMilliseconds = 1_000
+    /// A quota changes only when a member restarts.
+    private static let quotaMilliseconds: Int64 = 10 * 60_000
 
     private let client: EtcdClient
     private let members: MemberProbe
     private let metrics: MetricsProbe
     private let metricsEndpoints: [Endpoint]
     private let survey: Mutex<ClusterSurvey>
+    private let quotasDue = Mutex(Moment(milliseconds: 0))
 
     /// - Parameter password: of the file's user. nil: without a login.
     /// - Throws: `CommandFailure` or `EtcdError` when the certificates cannot be used. Connects to nothing yet.
@@ -52,6 +55,7 @@ package final class ClusterProbe: Sendable {
         replies += await members.ask(survey.withLock { [replies] in $0.addresses(besides: replies) })
         survey.withLock { [replies] in $0.receive(replies, at: Clock.now()) }
         await readMetrics()
+        await readQuotas()
         let now = Clock.now()
         let cluster = survey.withLock { $0.cluster }
         var sight = cluster.members.isEmpty ? ClusterSight(at: now) : ClusterSight(cluster, at: now)
@@ -65,12 +69,23 @@ package final class ClusterProbe: Sendable {
         guard !witnesses.isEmpty else { return }
         for round in 0..<2 {
             if round > 0 { try? await Task.sleep(for: .milliseconds(ClusterProbe.pauseMilliseconds)) }
-            await withTaskGroup(of: MetricsReading?.self) { group in
-                for endpoint in metricsEndpoints + witnesses.map(\.endpoint) {
-                    group.addTask { [metrics] in (try? await metrics.fetch(endpoint)).map { MetricsReading($0) } }
-                }
-                for await case let page? in group { if let member = page.member { survey.withLock { $0.receive(page: page, of: member, at: Clock.now()) } } }
+            await readPages(at: witnesses.map(\.endpoint))
+        }
+    }
+
+    /// Before 3.6 only the metrics have the quota. Without it, a database that is nearly full would count as well.
+    private func readQuotas() async {
+        guard quotasDue.withLock({ $0 <= Clock.now() }) else { return }
+        quotasDue.withLock { $0 = Clock.now().advanced(byMilliseconds: ClusterProbe.quotaMilliseconds) }
+        await readPages(at: survey.withLock { survey in survey.cluster.members.filter(\.isUp).compactMap { survey.places[$0.id] } })
+    }
+
+    private func readPages(at endpoints: [Endpoint]) async {
+        await withTaskGroup(of: MetricsReading?.self) { group in
+            for endpoint in metricsEndpoints + endpoints {
+                group.addTask { [metrics] in (try? await metrics.fetch(endpoint)).map { MetricsReading($0) } }
             }
+            for await case let page? in group { if let member = page.member { survey.withLock { $0.receive(page: page, of: member, at: Clock.now()) } } }
         }
     }
 
@@ -100,6 +115,7 @@ extension ClusterSight {
         (databaseBytes, quotaBytes, version) = (largest?.dbSizeBytes, largest?.quotaBytes, reported.first?.version)
         let problems = cluster.problems(verdict, at: now).filter { $0.severity > .note }
         self.problems = problems.map { "\($0.cause) \($0.remedy)" }
+        worst = problems.first
         isUrgent = problems.first?.severity == .critical
         refusal = cluster.members.lazy.compactMap(\.refusal).first
     }

@@ -41,6 +41,8 @@ package struct ClusterTracker: Sendable {
     private var lastEventID: UInt64 = 0
     /// Figures are changing, so poll more often until then.
     package private(set) var unstableUntil: Moment
+    /// False: only events make the polls more frequent, and writes do not.
+    package var followsWrites = true
 
     /// Events from before the start of the console are not reported.
     private let begin: Moment
@@ -167,7 +169,7 @@ package struct ClusterTracker: Sendable {
         // Our own nodes push the rest sooner and more exactly. Do not guess between their reports.
         if streaming.contains(answer.member) || state.isPushed { return }
         if isHosted(answer.member), !state.members[index].isUp { return }
-        if state.members[index].applied != answer.appliedIndex { unstableUntil = max(unstableUntil, now.advanced(byMilliseconds: 2_000)) }
+        if followsWrites, state.members[index].applied != answer.appliedIndex { unstableUntil = max(unstableUntil, now.advanced(byMilliseconds: 2_000)) }
         state.members[index].term = answer.term
         // Status reports the newest entry that the member knows. In real etcd this is its commit index.
         state.members[index].commit = answer.raftIndex
@@ -385,7 +387,7 @@ package struct ClusterTracker: Sendable {
     package mutating func receive(_ samples: [NodeSample], at now: Moment) {
         for sample in samples.sorted(by: { $0.atMicroseconds < $1.atMicroseconds }) {
             guard let index = index(sample.node), streaming.contains(sample.node), isRunning(index) else { continue }
-            if state.members[index].applied != sample.applied { unstableUntil = max(unstableUntil, now.advanced(byMilliseconds: 2_000)) }
+            if followsWrites, state.members[index].applied != sample.applied { unstableUntil = max(unstableUntil, now.advanced(byMilliseconds: 2_000)) }
             state.members[index].sampledAt = now
             state.members[index].commit = sample.commit
             state.members[index].applied = sample.applied

@@ -30,6 +30,8 @@ package struct MetricsReading: Sendable {
     var proposalsFailed = 0.0
     var slowApplies = 0.0
     var leaderChanges = 0.0
+    var lateHeartbeats = 0.0
+    var failedCalls = 0.0
     var quota = 0.0
     /// Seconds since 1970.
     var startedAt = 0.0
@@ -51,10 +53,10 @@ package struct MetricsReading: Sendable {
 
     /// Reads Prometheus text.
     package init(_ text: String) {
-        for line in text.split(whereSeparator: \.isNewline) {
-            // Skip most lines early.
-            guard line.utf8.first == UInt8(ascii: "e") || line.utf8.first == UInt8(ascii: "p"), let blank = line.utf8.lastIndex(of: UInt8(ascii: " ")),
-                  let value = Double(line[line.index(after: blank)...]), value.isFinite else { continue }
+        // Splitting by characters took most of the time for a page.
+        for bytes in text.utf8.split(separator: UInt8(ascii: "\n")) where MetricsReading.isWanted(bytes) {
+            let line = Substring(bytes.last == UInt8(ascii: "\r") ? bytes.dropLast() : bytes)
+            guard let blank = line.utf8.lastIndex(of: UInt8(ascii: " ")), let value = Double(line[line.index(after: blank)...]), value.isFinite else { continue }
             let series = line[..<blank]
             let nameEnd = series.utf8.firstIndex(of: UInt8(ascii: "{")) ?? series.endIndex
             let name = series[..<nameEnd]
@@ -70,6 +72,8 @@ package struct MetricsReading: Sendable {
             case "etcd_server_proposals_failed_total": proposalsFailed = value
             case "etcd_server_slow_apply_total": slowApplies = value
             case "etcd_server_leader_changes_seen_total": leaderChanges = value
+            case "etcd_server_heartbeat_send_failures_total": lateHeartbeats = value
+            case "grpc_server_handled_total": if MetricsReading.isServersFault(series) { failedCalls += value }
             case "etcd_server_quota_backend_bytes": quota = value
             case "process_start_time_seconds": startedAt = value
             case "etcd_server_id": if value == 1 { member = MetricsReading.member("server_id", series) }
@@ -80,6 +84,23 @@ package struct MetricsReading: Sendable {
             default: break
             }
         }
+    }
+
+    /// Skips most lines early. Nearly all counts of calls are 0.
+    private static func isWanted(_ line: Substring.UTF8View) -> Bool {
+        switch line.first {
+        case UInt8(ascii: "e"), UInt8(ascii: "p"): true
+        case UInt8(ascii: "g"): !line.reversed().starts(with: "0 ".utf8) && line.starts(with: "grpc_server_handled_total".utf8)
+        default: false
+        }
+    }
+
+    /// Streams also end with these codes when their client leaves. The console's own calls for the state of the cluster are not those of clients.
+    private static func isServersFault(_ series: Substring) -> Bool {
+        guard label("grpc_type", series) == "unary", ["etcdserverpb.KV", "etcdserverpb.Lease"].contains(label("grpc_service", series)) else { return false }
+        // The recorder's own reads end at its time limit, and are counted apart.
+        let code = label("grpc_code", series), isRead = label("grpc_method", series) == "Range"
+        return ["Unavailable", "ResourceExhausted", "Internal", "DataLoss"].contains(code) || !isRead && ["DeadlineExceeded", "Unknown"].contains(code)
     }
 
     private static func member(_ name: String, _ series: Substring) -> UInt64? { label(name, series).flatMap { UInt64($0, radix: 16) } }
@@ -98,7 +119,7 @@ package struct MetricsReading: Sendable {
     func since(_ before: MetricsReading, node: UInt64, at now: Moment, spanMilliseconds: Int64) -> MetricsSample {
         let isRestarted = startedAt != before.startedAt || walFsync.counts.last ?? 0 < before.walFsync.counts.last ?? 0
         func grown(_ value: Double, _ old: Double) -> Int { Bounds.count(isRestarted ? value : value - old) }
-        return MetricsSample(
+        var sample = MetricsSample(
             node: node, at: now, spanMilliseconds: spanMilliseconds,
             walFsync: MetricsReading.difference(walFsync, isRestarted ? nil : before.walFsync),
             backendCommit: MetricsReading.difference(backendCommit, isRestarted ? nil : before.backendCommit),
@@ -107,6 +128,9 @@ package struct MetricsReading: Sendable {
             proposalsCommitted: Bounds.count(proposalsCommitted - before.proposalsCommitted), proposalsPending: Bounds.count(proposalsPending),
             proposalsFailed: grown(proposalsFailed, before.proposalsFailed), slowApplies: grown(slowApplies, before.slowApplies),
             leaderChanges: grown(leaderChanges, before.leaderChanges), quotaBytes: quotaBytes)
+        let failed = grown(failedCalls, before.failedCalls), late = grown(lateHeartbeats, before.lateHeartbeats)
+        (sample.failedCalls, sample.lateHeartbeats) = (failed > 0 ? failed : nil, late > 0 ? late : nil)
+        return sample
     }
 
     /// nil: the page does not have this histogram.

@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckBackup
 import QuarterdeckSystem
 import QuarterdeckValues
 
@@ -26,7 +27,7 @@ package struct Recording: Sendable {
     /// - Parameter path: the origin of `data`, for messages.
     package init(_ data: Data, path: String) throws {
         self.path = path
-        let data = try Recording.plain(data, path)
+        let data = try Recording.plain(try Recording.unpacked(data, path: path), path)
         self.data = data
         let foreign = CommandFailure(description: "\(path): not a recording of quarterdeck")
         guard data.first == UInt8(ascii: "{") else { throw foreign }
@@ -45,18 +46,7 @@ package struct Recording: Sendable {
             }
         }
         guard let first = lines.first else { throw foreign }
-        guard let probe = try? JSONDecoder().decode(Probe.self, from: data[first]), probe.format == RecordingHeader.formatName else { throw foreign }
-        guard probe.version <= RecordingHeader.newestVersion else {
-            throw CommandFailure(description: "\(path): recorded by a later version of quarterdeck (format \(probe.version))")
-        }
-        do {
-            var header = try JSONDecoder().decode(RecordingHeader.self, from: data[first])
-            header.start = header.start.bounded
-            header.cluster = header.cluster.bounded
-            self.header = header
-        } catch {
-            throw CommandFailure(description: "\(path): damaged in line 1")
-        }
+        header = try Recording.header(data[first], path: path)
         self.lines = Array(lines.dropFirst())
         // Check every line now, so that damage is reported before a console opens. Decoding all of them would take too long.
         for (index, line) in self.lines.enumerated() {
@@ -66,6 +56,28 @@ package struct Recording: Sendable {
         // An incomplete last line may end with a brace by chance.
         if let last = self.lines.last, last.upperBound == count, (try? decode(self.lines.count - 1, JSONDecoder())) == nil {
             self.lines.removeLast()
+        }
+    }
+
+    /// Reads the first line of a file.
+    static func header(_ line: Data, path: String) throws -> RecordingHeader {
+        guard let probe = try? JSONDecoder().decode(Probe.self, from: line), probe.format == RecordingHeader.formatName else {
+            throw CommandFailure(description: "\(path): not a recording of quarterdeck")
+        }
+        guard probe.version <= RecordingHeader.newestVersion else {
+            throw CommandFailure(description: "\(path): recorded by a later version of quarterdeck (format \(probe.version))")
+        }
+        guard var header = try? JSONDecoder().decode(RecordingHeader.self, from: line) else { throw CommandFailure(description: "\(path): damaged in line 1") }
+        (header.start, header.cluster, header.summary) = (header.start.bounded, header.cluster.bounded, header.summary?.bounded)
+        return header
+    }
+
+    /// The content of a file that is compressed with gzip. Other data stay as they are.
+    /// - Parameter isWhole: false: `data` are only the beginning of the file.
+    static func unpacked(_ data: Data, path: String, isWhole: Bool = true) throws -> Data {
+        guard data.starts(with: [0x1f, 0x8b]) else { return data }
+        do { return Data(try data.withUnsafeBytes { try Gzip.unpacked($0, file: path, limitBytes: rewrittenLimitBytes, isWhole: isWhole) }) } catch {
+            throw CommandFailure(description: "\(error)")
         }
     }
 
@@ -91,6 +103,12 @@ package struct Recording: Sendable {
         } catch {
             throw CommandFailure(description: "\(path): damaged in line \(index + 2)")
         }
+    }
+
+    /// All lines at once.
+    package func events() throws -> [RecordedEvent] {
+        let decoder = JSONDecoder()
+        return try lines.indices.map { try decode($0, decoder) }
     }
 
     /// The time of the last line, read without the others.

@@ -1,29 +1,40 @@
 import Algorithms
 import Foundation
 import QuarterdeckConnections
+import QuarterdeckIncidents
 import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
 
 /// Replays a recording in the console, at the original speed or another. It uses the recording's clock.
 ///
-/// A separate thread decodes the lines. The replay starts with the first one. Decoded events stay in memory, since going back means replaying everything from
-/// the start.
+/// A separate thread decodes the lines. Decoded events stay in memory, since going back means replaying them from their start. Of a file they are all of its
+/// events. Of a recorder's directory they are a window: the file with the moment that is shown, and the hour before it, which fills the graphs.
 package final class ReplayRunner: CommandRunner {
+    private enum Source: Sendable {
+        case file(Recording)
+        case folder(RecordingFolder)
+    }
+
     private struct State {
+        /// The state before the first of `events`.
+        var header: RecordingHeader
         var events: [RecordedEvent] = []
+        /// The times that `events` can show. nil: none yet.
+        var window: ClosedRange<Moment>?
         /// The index of the first event that was not delivered.
         var next = 0
         var loadedLines = 0
         var elections: [Moment] = []
         var damage: CommandFailure?
+        var start: Moment
         var end: Moment
         // The clock showed `base` at the time `wall`.
         var base: Moment
         var wall: Int64
         var speed = 1.0
         var isPlaying = true
-        /// The target of a jump beyond the decoded part, which waits for it.
+        /// The target of a jump outside of the window, which waits for it.
         var target: Moment?
         var isStopped = false
         var hasStarted = false
@@ -31,15 +42,33 @@ package final class ReplayRunner: CommandRunner {
         var toldAt: Int64 = 0
     }
 
-    private let recording: Recording
+    private let source: Source
     private let mailbox: Mailbox
     private let state: Mutex<State>
+    /// nil: the file has not been read yet.
+    private let reports = Mutex<ReportQueue?>(nil)
 
-    package init(_ recording: Recording, mailbox: Mailbox) {
-        self.recording = recording
-        self.mailbox = mailbox
-        state = Mutex(State(end: recording.end, base: recording.header.start, wall: Clock.monotonicNanoseconds()))
+    /// Begins to play at `moment`, or else at the start.
+    package init(_ recording: Recording, at moment: Moment? = nil, mailbox: Mailbox) {
+        (source, self.mailbox) = (.file(recording), mailbox)
+        let start = recording.header.start
+        var first = State(header: recording.header, window: start...start, start: start, end: recording.end, base: start, wall: Clock.monotonicNanoseconds())
+        first.target = moment.map { max($0, start) }
+        state = Mutex(first)
     }
+
+    /// Begins paused, at `moment` or else at the end. Reads one header only, so that the first frame does not wait.
+    package init(_ folder: RecordingFolder, at moment: Moment?, mailbox: Mailbox) throws {
+        (source, self.mailbox) = (.folder(folder), mailbox)
+        let header = try folder.newestHeader(), start = folder.segments().first?.start ?? header.start, wanted = moment ?? Clock.now()
+        var first = State(header: header, start: start, end: header.start, base: header.start, wall: Clock.monotonicNanoseconds())
+        (first.isPlaying, first.target) = (false, max(start, wanted))
+        state = Mutex(first)
+        reports.withLock { $0 = ReportQueue(mailbox, folder) }
+    }
+
+    /// The cluster for the first frame.
+    package var cluster: ClusterState { state.withLock { $0.header.cluster } }
 
     /// The error in the file, if it was found after the console opened.
     package var damage: CommandFailure? { state.withLock { $0.damage } }
@@ -55,7 +84,7 @@ package final class ReplayRunner: CommandRunner {
         guard state.isPlaying else { return state.base }
         let passed = Double(Clock.monotonicNanoseconds() - state.wall) / 1_000_000 * state.speed
         let moment = state.base.advanced(byMilliseconds: Int64(passed))
-        let end = state.loadedLines < 0 ? state.end : min(state.end, state.events.last?.at ?? state.base)
+        let end = min(state.end, state.window?.upperBound ?? state.base)
         return min(moment, max(end, state.base))
     }
 
@@ -72,15 +101,20 @@ package final class ReplayRunner: CommandRunner {
             return !state.hasStarted
         }
         guard isFirst else { return }
-        mailbox.post(.playback(Playback(events: [], restart: recording.header)))
-        state.withLock { ReplayRunner.setClock(&$0, recording.header.start); tell($0) }
-        Thread.detachNewThread { [self] in load() }
+        state.withLock { state in
+            mailbox.post(.playback(Playback(events: [], restart: state.header)))
+            ReplayRunner.setClock(&state, state.header.start)
+            tell(state)
+        }
+        if case .file(let recording) = source { Thread.detachNewThread { [self] in load(recording) } }
+        reports.withLock { $0 }?.list()
         Thread.detachNewThread { [self] in pump() }
     }
 
     package func perform(_ command: ClusterCommand) {
         switch command {
         case .replay(let control): carryOut(control)
+        case .report(let topic): reports.withLock { $0 }?.report(topic)
         case .loadDirectory(let request):
             mailbox.post(.directory(DirectoryPage(request: request, entries: [], isComplete: true, revision: 0, failure: "keys are not part of a recording")))
         case .loadValue(let id, let key, _): mailbox.post(.value(id, key: key, value: nil, failure: "values are not part of a recording"))
@@ -126,7 +160,7 @@ package final class ReplayRunner: CommandRunner {
             case .pause: state.isPlaying = false
             case .speed(let speed): state.speed = min(100, max(0.1, speed))
             case .seek(let wanted):
-                seek(&state, min(max(wanted, recording.header.start), state.end))
+                seek(&state, min(max(wanted, state.start), state.end))
                 tell(state)
                 return
             }
@@ -135,16 +169,16 @@ package final class ReplayRunner: CommandRunner {
         }
     }
 
-    private func seek(_ state: inout State, _ moment: Moment) {
-        let last = state.events.last?.at ?? recording.header.start
-        // Wait at the end of the decoded part.
-        state.target = state.loadedLines >= 0 && moment > last ? moment : nil
-        let reached = state.target == nil ? moment : last
+    private func seek(_ state: inout State, _ moment: Moment, restarts: Bool = false) {
+        state.target = state.window?.contains(moment) == true ? nil : moment
+        // A file waits at the end of its decoded part, a directory where it is.
+        if case .folder = source, state.target != nil { return ReplayRunner.setClock(&state, ReplayRunner.position(state)) }
+        let reached = min(moment, state.window?.upperBound ?? moment)
         let count = ReplayRunner.place(state.events, after: reached)
-        if count >= state.next, reached >= ReplayRunner.position(state) {
+        if !restarts, count >= state.next, reached >= ReplayRunner.position(state) {
             mailbox.post(.playback(Playback(events: state.events[state.next..<count], until: reached)))
         } else {
-            mailbox.post(.playback(Playback(events: state.events[..<count], until: reached, restart: recording.header)))
+            mailbox.post(.playback(Playback(events: state.events[..<count], until: reached, restart: state.header)))
         }
         state.next = count
         ReplayRunner.setClock(&state, reached)
@@ -156,8 +190,12 @@ package final class ReplayRunner: CommandRunner {
     }
 
     private func tell(_ state: State) {
-        let percent = state.loadedLines < 0 || recording.lines.isEmpty ? 100 : min(99, state.loadedLines * 100 / recording.lines.count)
-        mailbox.post(.replay(ReplayState(start: recording.header.start, end: state.end, position: ReplayRunner.position(state), isPlaying: state.isPlaying, speed: state.speed,
+        let percent =
+            switch source {
+            case .file(let recording): state.loadedLines < 0 || recording.lines.isEmpty ? 100 : min(99, state.loadedLines * 100 / recording.lines.count)
+            case .folder: state.target == nil ? 100 : 0
+            }
+        mailbox.post(.replay(ReplayState(start: state.start, end: state.end, position: ReplayRunner.position(state), isPlaying: state.isPlaying, speed: state.speed,
                                          elections: state.elections, loadedPercent: percent)))
     }
 
@@ -165,7 +203,7 @@ package final class ReplayRunner: CommandRunner {
 
     private static let pieceLines = 500
 
-    private func load() {
+    private func load(_ recording: Recording) {
         let decoder = JSONDecoder()
         var index = 0
         var terms: Set<UInt64> = []
@@ -199,14 +237,58 @@ package final class ReplayRunner: CommandRunner {
                     state.end = state.events.last?.at ?? recording.header.start
                     mailbox.post(.notice("\(damage.description): it ends here", isBad: true))
                 }
+                state.window = state.start...(state.loadedLines < 0 ? state.end : state.events.last?.at ?? state.start)
                 if let target = state.target { seek(&state, min(target, state.end)) }
                 tell(state)
                 return !state.isStopped && damage == nil
             }
-            guard goesOn else { return }
+            guard goesOn else { break }
         }
-        state.withLock { state in
-            state.loadedLines = -1
+        let events = state.withLock { state -> [RecordedEvent]? in
+            (state.loadedLines, state.window) = (-1, state.start...state.end)
+            tell(state)
+            return state.isStopped ? nil : state.events
+        }
+        guard let events else { return }
+        let summaries = [RecordingSummary(of: events, start: recording.header.start)]
+        let queue = ReportQueue(mailbox, folder: nil) { RecordedHistory(header: recording.header, summaries: summaries) { _ in events } }
+        reports.withLock { $0 = queue }
+        queue.list()
+    }
+
+    /// The graphs go back this far.
+    private static let leadMilliseconds: Int64 = 3_600_000
+
+    /// Replaces the window if a jump has left it, or if the replay has reached its end.
+    private func moveWindow(in folder: RecordingFolder) {
+        let wanted = state.withLock { state -> (moment: Moment, isJump: Bool)? in
+            if let target = state.target { return (target, true) }
+            guard state.isPlaying, let last = state.window?.upperBound, last < state.end, ReplayRunner.position(state) >= last else { return nil }
+            return (last.advanced(byMilliseconds: 1), false)
+        }
+        guard let (moment, isJump) = wanted else { return }
+        let all = folder.segments(), needed = folder.segments(during: moment.advanced(byMilliseconds: -ReplayRunner.leadMilliseconds)...max(moment, all.first?.start ?? moment))
+        let contents = needed.compactMap(folder.content), end = folder.end, next = all.first { $0.start > needed.last?.start ?? moment }?.start
+        var events = contents.flatMap(\.events)
+        // Files overlap after the recorder's clock was set back.
+        for index in events.indices.dropFirst() { events[index].at = max(events[index].at, events[index - 1].at) }
+        if let damage = folder.damage.first { mailbox.post(.notice("left out: \(damage)", isBad: true)) }
+        state.withLock { [events] state in
+            // The user jumped again during the read.
+            guard state.target == (isJump ? moment : nil) else { return }
+            let here = ReplayRunner.position(state)
+            state.start = all.first?.start ?? state.start
+            state.end = max(end ?? state.end, state.start)
+            let shown = moment.clamped(to: state.start...state.end), last = next?.advanced(byMilliseconds: -1) ?? state.end
+            state.window = min(shown, needed.last?.start ?? shown)...max(shown, last)
+            if let first = contents.first { state.header = first.header } else { state.header.start = shown }
+            (state.events, state.loadedLines) = (events, -1)
+            if isJump {
+                seek(&state, shown, restarts: true)
+            } else {
+                state.next = ReplayRunner.place(events, after: here)
+                ReplayRunner.setClock(&state, here)
+            }
             tell(state)
         }
     }
@@ -234,8 +316,9 @@ package final class ReplayRunner: CommandRunner {
 
     private func pump() {
         while true {
+            if case .folder(let folder) = source { moveWindow(in: folder) }
             let isStopped = state.withLock { state -> Bool in
-                guard state.isPlaying, !state.isStopped else { return state.isStopped }
+                guard state.isPlaying, !state.isStopped, state.window != nil else { return state.isStopped }
                 let here = ReplayRunner.position(state)
                 let count = ReplayRunner.place(state.events, after: here)
                 let wall = Clock.monotonicNanoseconds()

@@ -89,7 +89,7 @@ final class SessionRecorder: Sendable {
         }
     }
 
-    private static func differsInFiguresOnly(_ a: ClusterState, _ b: ClusterState) -> Bool {
+    static func differsInFiguresOnly(_ a: ClusterState, _ b: ClusterState) -> Bool {
         func plain(_ state: ClusterState) -> ClusterState {
             var state = state
             state.revision = nil

@@ -70,11 +70,15 @@ final class ClusterMonitor: ObserverSink {
     private let feed: ObserverFeed
     /// The endpoints of metrics, if they are not the members' client addresses.
     private let metricsEndpoints: [Endpoint]
+    /// The shortest time between two counts of all keys.
+    private let countPeriodMilliseconds: Int64
     private let metrics = Mutex<MetricsFeed?>(nil)
     private let state: Mutex<State>
 
-    /// - Parameter metricsEndpoints: one for each endpoint of the client in the same order, or any other number.
-    init(client: EtcdClient, cluster: ClusterState, host: (any NodeHost)?, mailbox: Mailbox, metricsEndpoints: [Endpoint] = []) {
+    /// - Parameters:
+    ///   - metricsEndpoints: one for each endpoint of the client in the same order, or any other number.
+    ///   - isUnattended: no person looks at the figures, so a busy cluster is polled no more often than a quiet one.
+    init(client: EtcdClient, cluster: ClusterState, host: (any NodeHost)?, mailbox: Mailbox, metricsEndpoints: [Endpoint] = [], isUnattended: Bool = false) {
         self.client = client
         self.host = host
         self.mailbox = mailbox
@@ -83,7 +87,10 @@ final class ClusterMonitor: ObserverSink {
         feed = ObserverFeed(client: client, mailbox: mailbox)
         var cluster = cluster
         cluster.periodMilliseconds = ClusterMonitor.quietMilliseconds
-        state = Mutex(State(tracker: ClusterTracker(cluster, now: Clock.now())))
+        var tracker = ClusterTracker(cluster, now: Clock.now())
+        tracker.followsWrites = !isUnattended
+        countPeriodMilliseconds = isUnattended ? 60_000 : 1_000
+        state = Mutex(State(tracker: tracker))
     }
 
     // MARK: From other threads
@@ -124,6 +131,15 @@ final class ClusterMonitor: ObserverSink {
     func reachable() -> [UInt64: Endpoint] {
         state.withLock { state in Dictionary(uniqueKeysWithValues: state.tracker.state.members.filter(\.isUp).compactMap { member in state.endpoints[member.id].map { (member.id, $0) } }) }
     }
+
+    /// The endpoints of the voters that have answered at some time.
+    func voters() -> [UInt64: Endpoint] {
+        state.withLock { state in
+            state.endpoints.filter { member, _ in state.addresses[member]?.hasAnswered == true && state.tracker.state.members.contains { $0.id == member && $0.role != .learner } }
+        }
+    }
+
+    var cluster: ClusterState { state.withLock { $0.tracker.state } }
 
     /// nil: there is no leader, or it cannot be reached from here.
     func leaderEndpoint() -> Endpoint? {
@@ -403,7 +419,7 @@ final class ClusterMonitor: ObserverSink {
         let tookMilliseconds = Int64(Clock.microseconds(since: start) / 1_000)
         state.withLock { state in
             // Without the permission to read everything there is no count, and frequent retries would not help.
-            state.countDue = Clock.now().advanced(byMilliseconds: count == nil ? 30_000 : max(1_000, tookMilliseconds * 100))
+            state.countDue = Clock.now().advanced(byMilliseconds: count == nil ? 30_000 : max(countPeriodMilliseconds, tookMilliseconds * 100))
             guard let count else { return }
             state.countedAtRevision = revision
             state.tracker.setKeyCount(count)

@@ -21,6 +21,7 @@ package final class ClusterSession: CommandRunner {
     let scenarios: ScenarioController?
     private let journal: Journal
     let recorder: SessionRecorder
+    private let past: RecorderLink
     package let alerts: AlertMonitor
     /// Logs of nodes that this console did not start.
     private let logs: LogFollower
@@ -63,10 +64,11 @@ package final class ClusterSession: CommandRunner {
     /// - Parameters:
     ///   - playground: the options with which the nodes of `host` were started.
     ///   - scenario: started as soon as the nodes run.
+    ///   - recording: the directory of the cluster's recorder. nil: it is looked for.
     /// - Throws: `CommandFailure` if the endpoints or TLS files cannot be used. Does not connect yet.
     package init(cluster: ClusterState, connection: ConnectionOptions, host: (any NodeHost)?, playground: PlaygroundOptions = PlaygroundOptions(),
          scenario: Scenario? = nil, mailbox: Mailbox, logs: LogFunnel? = nil, alerts settings: AlertSettings = AlertSettings(),
-         logSources: [LogSource] = []) throws {
+         logSources: [LogSource] = [], recording: RecordingFolder? = nil) throws {
         let configuration: ClientConfiguration
         do {
             configuration = try connection.configuration()
@@ -78,7 +80,8 @@ package final class ClusterSession: CommandRunner {
         bookmarks = Bookmarks(cluster: cluster.name)
         self.mailbox = mailbox
         self.host = host
-        journal = Journal(logs ?? LogFunnel(mailbox))
+        past = RecorderLink(recording, mailbox: mailbox)
+        journal = Journal(logs ?? LogFunnel(mailbox)) { [past] in past.note(change: $0) }
         let monitor = ClusterMonitor(client: client, cluster: cluster, host: host, mailbox: mailbox, metricsEndpoints: connection.metricsEndpoints)
         self.monitor = monitor
         faults = host.map { host in
@@ -133,6 +136,7 @@ package final class ClusterSession: CommandRunner {
         if host == nil {
             background { [client, mailbox] in await DeploymentFeed(client: client, mailbox: mailbox).run() }
             background { await self.proveLogin() }
+            background { [past] in await past.run { monitor.cluster } }
         }
         background { [alerts] in await alerts.run() }
     }
@@ -193,6 +197,7 @@ package final class ClusterSession: CommandRunner {
         case .readLog(let id, let source): answer(id, logs.follow(source), "reading \(source.name)")
         case .endLog(let id, let name): answer(id, logs.end(name) ? nil : "no log called \(name) is read", "\(name) is read no longer")
         case .replay: break
+        case .report(let topic): past.reports?.report(topic)
         case .transferLeadership(let id, let member): background { await self.transferLeadership(id, to: member) }
         case .members(let command): perform(command)
         case .setWorkload(let id, let settings): setWorkload(id, settings)
@@ -209,8 +214,11 @@ package final class ClusterSession: CommandRunner {
             scope.forget()
             retries.wakeAll()
             monitor.refresh()
+            past.reports?.list()
         }
     }
+
+    package var recordingFolder: RecordingFolder? { past.folder }
 
     package func stop() async {
         recorder.end()

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckConnections
 import QuarterdeckPlayground
 import QuarterdeckValues
@@ -7,17 +8,20 @@ import Synchronization
 final class Journal: Sendable {
     private struct Entry {
         var title: String
+        var key: Key?
         var etcdctl: @Sendable (Int64?) -> String?
     }
 
     private let pending = Mutex<[RequestID: Entry]>([:])
     private let funnel: LogFunnel
+    /// Receives each change and its result, without any value.
+    private let record: @Sendable (String) -> Void
 
-    init(_ funnel: LogFunnel) { self.funnel = funnel }
+    init(_ funnel: LogFunnel, record: @escaping @Sendable (String) -> Void = { _ in }) { (self.funnel, self.record) = (funnel, record) }
 
     func began(_ command: ClusterCommand) {
         guard let change = command.change, let title = change.title else { return }
-        pending.withLock { $0[change.request] = Entry(title: title, etcdctl: change.etcdctl) }
+        pending.withLock { $0[change.request] = Entry(title: title, key: command.changedKey, etcdctl: change.etcdctl) }
     }
 
     func isUnanswered(_ id: RequestID, _ reason: String) {
@@ -49,6 +53,7 @@ final class Journal: Sendable {
             level = .error
             facts.append("not known whether it happened: \(message)")
         }
+        record(entry.title + (entry.key.map { " \(Format.text($0))" } ?? "") + (facts.isEmpty ? "" : ": " + facts.joined(separator: ", ")))
         facts.append("\(microseconds / 1_000) ms")
         let call = entry.etcdctl(written).map { " · \($0)" } ?? ""
         add(level, "\(entry.title): \(facts.joined(separator: ", "))\(call)")

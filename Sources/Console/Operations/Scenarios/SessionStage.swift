@@ -192,10 +192,10 @@ package final class SessionStage: ScenarioStage {
             state.withLock { $0.isLoading = false }
             session.stopLoad()
         }
-        for fault in await faults().reversed() where !(isOwner && [.kill, .stop, .tornTail].contains(fault.kind)) { try? await board.heal(fault) }
+        for fault in await faults().reversed() where !(isOwner && [.kill, .stop, .tornTail].contains(fault.kind)) { _ = try? await board.heal(fault) }
         if isOwner { return }
         for status in host.statuses() {
-            if case .dead = status.process { try? await board.restart(status.id) }
+            if case .dead = status.process { _ = try? await board.restart(status.id) }
         }
         if hasWritten { _ = try? await session.client.delete(ScenarioRunner.probeKey, options: CallOptions(timeout: .seconds(2))) }
     }

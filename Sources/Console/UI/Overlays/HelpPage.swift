@@ -154,7 +154,7 @@ extension Model {
             return (keys.joined(separator: " "), text)
         }
         let views = ViewID.allCases.allSatisfy(\.isImplemented) ? "the views" : "views; grey ones are not in this version"
-        return (moves + [("1…0", views), ("@", "the clusters that have a name"), ("%", "the objects of Kubernetes, by size")]).map {
+        return (moves + [("1…0", views), ("@", "the clusters that have a name"), ("%", "the objects of Kubernetes, by size"), ("!", "recorded incidents, and space")]).map {
             HelpLine(key: $0.0, text: $0.1, heading: $0.0, paragraphs: [$0.1])
         }
     }

@@ -13,6 +13,7 @@ enum Screens {
         LogScreen.self,
         ClustersScreen.self,
         RegistryScreen.self,
+        IncidentsScreen.self,
     ]
 
     private static let byID = Dictionary(uniqueKeysWithValues: all.map { ($0.id, $0) })
@@ -22,7 +23,7 @@ enum Screens {
 
 /// The views of the console, in the order of their number keys. Those not in this version keep their place.
 public enum ViewID: Int, CaseIterable, Hashable, Sendable {
-    case overview = 1, keys, watch, elections, latency, members, leases, access, chaos, log, clusters, registry
+    case overview = 1, keys, watch, elections, latency, members, leases, access, chaos, log, clusters, registry, incidents
 
     var isImplemented: Bool { Screens.screen(self) != nil }
     /// Its key: 1 to 9 and 0, and a sign for what is not about the cluster that is shown.
@@ -30,6 +31,7 @@ public enum ViewID: Int, CaseIterable, Hashable, Sendable {
         switch self {
         case .clusters: "@"
         case .registry: "%"
+        case .incidents: "!"
         default: String(rawValue % 10)
         }
     }
@@ -69,4 +71,6 @@ struct Context: Hashable, Sendable {
     static let everywhere = Context()
     /// Before all others while a recording is replayed: its arrows and blank are the recording's.
     static let replay = Context(mode: "replay")
+    /// While a recorder has the past of the cluster that is shown live.
+    static let recorded = Context(mode: "recorded")
 }

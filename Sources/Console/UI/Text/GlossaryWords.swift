@@ -194,6 +194,13 @@ extension Glossary {
     private static let faults: KeyValuePairs = [
         "CHAOS | FAULT | faults":
             "Faults are switched on, as many as the number says: a dead node, a cut link, a slow disk. H ends all of them, and so does the end of this program.",
+        "VERDICT | WORST PROBLEM | @clusters":
+            "The most urgent problem of the cluster: critical if clients feel it, a warning if they soon may. A cluster that does not answer or hides its state is unknown.",
+        "SINCE | @clusters": "The first poll from this machine that found the problem. It may have begun earlier, since etcd does not record such times.",
+        "incident | incidents | Incidents":
+            "Trouble in a recording that began within seconds, such as a slow disk and the election after it. Its report names the most likely cause and the evidence.",
+        "recorder":
+            "The command quarterdeck record, which follows a cluster while no console is open. Its directory has the members, elections, latencies and sizes of the last days.",
         "SINCE | @chaos": "How long the fault has been on. Its effect on the cluster often shows only after an election timeout.",
         "ENDS | @chaos": "When the fault ends by itself. Without an end time it stays until you heal it.",
         "EFFECT | @chaos": "The effect of the fault on its node right now, by the node's own figures. A fault without an effect does not hurt the cluster.",

@@ -16,7 +16,29 @@ extension ClusterColour {
     }
 }
 
+extension ClusterHealth.Status {
+    fileprivate var look: (text: String, slot: Slot) {
+        switch self {
+        case .ok: ("✓ ok", .dim)
+        case .warning: ("! warning", .warn)
+        case .unknown: ("? unknown", .warn)
+        case .critical: ("✕ critical", .bad)
+        }
+    }
+}
+
 extension ClustersScreen {
+    var sentence: Sentence {
+        let all = state.clusters ?? [], judged = all.compactMap { cluster in cluster.health.map { (name: cluster.name, health: $0) } }
+        guard let worst = judged.max(by: { $0.health.rank < $1.health.rank }) else { return clusterSentence }
+        let troubled = judged.count { $0.health.status != .ok }, waiting = all.count - judged.count
+        let facts = waiting > 0 ? [[Span("\(waiting) not answered yet", .dim)]] : []
+        guard troubled > 0 else { return Sentence(waiting > 0 ? .neutral : .good, "\(judged.count) of \(Format.plural(Int64(all.count), "cluster")): no problem.", facts: facts) }
+        let count = "\(troubled) of \(Format.plural(Int64(all.count), "cluster")) \(troubled == 1 ? "needs" : "need") attention."
+        return Sentence(
+            worst.health.status == .critical ? .bad : .warning, "\(count) \(worst.name): \(worst.health.text)", "\(count) The worst is \(worst.name).", count, facts: facts)
+    }
+
     /// Below the list: everything about the selected cluster, in so many lines.
     private static let detailRows = 3
 
@@ -32,7 +54,7 @@ extension ClustersScreen {
         if shown.count < all.count { facts.append(Span("\(shown.count) of ", .dim)) }
         if !all.isEmpty { facts.append(Span(Format.plural(Int64(all.count), "cluster"), .dim)) }
         var table = Table(shown, columns, empty: emptyLines)
-        table.remark = { cluster in notice(of: cluster).map { (1, [$0]) } }
+        table.remark = { cluster in notice(of: cluster).map { (cluster.health == nil ? 1 : 2, [$0]) } }
         let inside = drawList(&canvas, body, .clusters, title: [Span("Clusters", .title, .bold)], right: facts, table)
         let list = listPart(of: .clusters, inside)
         if !all.isEmpty, list.endRow < inside.endRow {
@@ -70,11 +92,13 @@ extension ClustersScreen {
                     Span(text, cluster.colour?.slot ?? .text, .bold), Span(String(repeating: " ", count: name - 1 - text.cellWidth)), Span(isHere ? "◆" : "", .accent),
                 ])
             },
-            column("LEADER", 10, rank: 1, leader), column("QUORUM", 11, rank: 2, quorum), column("ALARMS", 8, rank: 3, alarms), column("DATABASE", 10, .right, rank: 4, database),
-            column("VERSION", 8, .right, rank: 7) { ($0.version ?? "—", $0.version == nil ? .faint : .dim) },
-            Column("OPENS", 10, rank: 5) { .text($0.mode.written, $0.mode == .readOnly ? .ok : .dim) },
-            column("SEEN", 6, .right, rank: 6) { replay == nil ? (Format.age(milliseconds: now - $0.at), now - $0.at > 15_000 ? .warn : .dim) : ("—", .faint) },
-            Column("ENDPOINTS", 20, rank: 8, isFlexible: true) { .text($0.endpoints.joined(separator: ", "), .faint) },
+            Column("VERDICT", 10, rank: 1, of: \.health) { .text($0.status.look.text, $0.status.look.slot) },
+            column("LEADER", 10, rank: 6, leader), column("QUORUM", 11, rank: 5, quorum), column("DATABASE", 10, .right, rank: 3, database),
+            column("VERSION", 8, .right, rank: 9) { ($0.version ?? "—", $0.version == nil ? .faint : .dim) },
+            Column("OPENS", 10, rank: 7) { .text($0.mode.written, .dim) },
+            column("SEEN", 6, .right, rank: 8) { replay == nil ? (Format.age(milliseconds: now - $0.at), now - $0.at > 15_000 ? .warn : .dim) : ("—", .faint) },
+            Column("SINCE", 7, .right, rank: 4, of: \.troubleSince) { .text(replay == nil ? Format.age(milliseconds: now - $0) : nil, .dim) },
+            Column(" WORST PROBLEM", 34, rank: 2, isFlexible: true, of: \.health) { .text(" " + $0.text) },
         ]
     }
 
@@ -96,24 +120,17 @@ extension ClustersScreen {
         }
     }
 
-    private func alarms(_ sight: ClusterSight) -> (String, Slot) {
-        guard let alarms = sight.alarms else { return ("unknown", .warn) }
-        if alarms.isEmpty, !sight.problems.isEmpty { return ("! \(sight.problems.count)", sight.isUrgent ? .bad : .warn) }
-        return alarms.isEmpty ? ("none", .dim) : (alarms.joined(separator: " "), .bad)
-    }
-
     private func database(_ sight: ClusterSight) -> (String, Slot) {
-        guard let size = sight.databaseBytes else { return ("unknown", .warn) }
-        guard let quota = sight.quotaBytes, quota > 0 else { return (Format.shortBytes(size), .text) }
-        let share = size * 100 / quota
-        return ("\(Format.shortBytes(size)) \(share)%", share >= 95 ? .bad : share >= 80 ? .warn : .text)
+        guard let text = sight.databaseText else { return ("unknown", .warn) }
+        let share = sight.quotaPercent ?? 0
+        return (text, share >= Limit.criticalShare ? .bad : share >= Limit.warningShare ? .warn : .dim)
     }
 
     /// Why there are no figures; nil: there are.
     private func notice(of cluster: NamedCluster) -> Span? {
         if let fault = cluster.fault { return Span("its file cannot be used: \(fault)", .bad) }
         if let silence = cluster.silence {
-            return Span("unknown: no answer" + (replay == nil ? " for \(Format.age(milliseconds: now - silence.since))" : "") + " · \(silence.reason)", .warn)
+            return Span("no answer" + (replay == nil ? " for \(Format.age(milliseconds: now - (cluster.troubleSince ?? silence.since)))" : "") + " · \(silence.reason)", .warn)
         }
         if let refusal = cluster.sight?.refusal, cluster.sight?.members == nil { return Span("it answers, and shows its members only after a login · \(refusal)", .warn) }
         return cluster.sight == nil ? Span("asking…", .dim) : nil

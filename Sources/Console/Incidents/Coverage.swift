@@ -1,0 +1,111 @@
+import QuarterdeckValues
+
+/// What a recording has measured during a span of time, and what it lacks. A cause is ruled out only by a measurement.
+struct Coverage {
+    private let span: ClosedRange<Moment>
+    private let header: RecordingHeader
+    /// The states of that time in which the cluster answered.
+    private var states: [ClusterState] = []
+    /// By member: the time that its metrics cover, and its longest measurements in microseconds.
+    private var measured: [UInt64: ClosedRange<Moment>] = [:]
+    private var fsyncs: [UInt64: Int] = [:]
+    private var trips: [UInt64: Int] = [:]
+    private(set) var writes = WriteSample()
+
+    init(_ events: [RecordedEvent], during span: ClosedRange<Moment>, header: RecordingHeader) {
+        (self.span, self.header) = (span, header)
+        for recorded in events where span.contains(recorded.at) {
+            switch recorded.event {
+            case .cluster(let state) where state.connection == .connected && !state.members.isEmpty: states.append(state)
+            case .metrics(let samples): for sample in samples where sample.spanMilliseconds <= FindingReader.longestSampleMilliseconds { add(sample) }
+            case .writes(let sample): writes.add(sample, limit: 20)
+            default: break
+            }
+        }
+    }
+
+    private mutating func add(_ sample: MetricsSample) {
+        let start = sample.at.advanced(byMilliseconds: -sample.spanMilliseconds)
+        measured[sample.node] = min(start, measured[sample.node]?.lowerBound ?? start)...max(sample.at, measured[sample.node]?.upperBound ?? start)
+        if let longest = sample.walFsync?.longest { fsyncs[sample.node] = max(fsyncs[sample.node] ?? 0, longest.most ?? longest.least) }
+        if let longest = sample.peerRoundTrip?.longest { trips[sample.node] = max(trips[sample.node] ?? 0, longest.most ?? longest.least) }
+    }
+
+    private var members: [MemberState] { states.last?.members ?? [] }
+
+    /// The members whose metrics were read before and after this time.
+    private func members(measuredAround time: ClosedRange<Moment>) -> [MemberState] {
+        members.filter { member in measured[member.id].map { $0.lowerBound <= time.lowerBound && $0.upperBound >= time.upperBound } ?? false }
+    }
+
+    /// Whether the recorder's own reads show that clients were served.
+    var hasReadChecks: Bool { header.logs != nil && !states.isEmpty }
+
+    // MARK: Ruled out
+
+    /// - Parameters:
+    ///   - findings: of that time. Their kinds are not ruled out.
+    ///   - time: the measurements must cover it.
+    func ruledOut(besides findings: [Finding], at time: ClosedRange<Moment>) -> [String] {
+        let seen = members(measuredAround: time)
+        let candidates: [(kinds: [Finding.Kind], line: String?)] = [
+            ([.slowFsync, .slowCommit], longest(fsyncs, of: seen).map { "A slow disk on \($0.names): no fsync took more than \($0.text)." }),
+            ([.slowLinks, .cutOff, .silent, .unseen], longest(trips, of: seen).map { "Slow links of \($0.names): no measured round trip took more than \($0.text)." }),
+            ([.down, .restart, .noAnswer], crash(seen)), ([.noSpace, .nearlyFull], quota), ([.clocks], clocks),
+            ([.compaction], seen.isEmpty || states.last?.compactRevision == nil ? nil : "A compaction: none ran."),
+        ]
+        return candidates.filter { candidate in !findings.contains { candidate.kinds.contains($0.kind) } }.compactMap(\.line)
+    }
+
+    private func longest(_ figures: [UInt64: Int], of members: [MemberState]) -> (names: String, text: String)? {
+        let known = members.filter { figures[$0.id] != nil }
+        guard let most = known.compactMap({ figures[$0.id] }).max() else { return nil }
+        return (Format.list(known.map(\.name)), Format.span(milliseconds: Int64(most + 999) / 1_000))
+    }
+
+    private func crash(_ seen: [MemberState]) -> String? {
+        let running = seen.filter { $0.startedAt.map { $0 < span.lowerBound } ?? false }
+        return running.isEmpty ? nil : "A crash of \(Format.list(running.map(\.name), "or")): the same process ran before and after."
+    }
+
+    private var quota: String? {
+        guard !members.isEmpty, members.allSatisfy({ $0.quotaPercent != nil }), let share = states.flatMap(\.members).compactMap(\.quotaPercent).max() else { return nil }
+        return "A full database: the largest had \(share < 1 ? "less than 1" : "\(share)")% of its quota."
+    }
+
+    private var clocks: String? {
+        let clocks = members.compactMap(\.clock)
+        guard clocks.count == members.count, clocks.count > 1 else { return nil }
+        let latest = clocks.map { $0.milliseconds + $0.toleranceMilliseconds }.max() ?? 0, earliest = clocks.map { $0.milliseconds - $0.toleranceMilliseconds }.min() ?? 0
+        return "Wrong clocks: they differed by at most \(Format.span(milliseconds: latest - earliest))."
+    }
+
+    // MARK: Not seen
+
+    func blindSpots(at time: ClosedRange<Moment>) -> [String] {
+        guard let state = states.last else { return ["The state of the members: none answered at that time."] }
+        var lines = BlindSpots.of(state, writes: writes, logs: header.logs)
+        let seen = members(measuredAround: time), missing = members.filter { member in !seen.contains { $0.id == member.id } }
+        if state.metricsFailure == nil, !missing.isEmpty, header.logs != nil {
+            lines.insert("The disk and links of \(Format.list(missing.map(\.name))): no metrics cover the whole time.", at: 0)
+        }
+        return lines
+    }
+}
+
+/// The things that a recorder cannot see, each with the reason and the remedy.
+package enum BlindSpots {
+    /// - Parameter logs: the names of the logs that are read. nil: a console made the recording.
+    package static func of(_ cluster: ClusterState, writes: WriteSample?, logs: [String]?) -> [String] {
+        var lines: [String] = []
+        if let refusal = cluster.members.lazy.compactMap(\.refusal).first {
+            lines.append("Roles, terms and sizes: the members refuse to report them to this user (\(refusal)). Since etcd 3.6 they need the root role.")
+        }
+        if let failure = cluster.metricsFailure {
+            lines.append("Disks, links, quota and compactions: /metrics cannot be read (\(failure)). --metrics-endpoints names other addresses.")
+        }
+        if let failure = writes?.failure { lines.append("Some or all writes: \(failure).") }
+        if logs == [] { lines.append("Slow requests and errors in the members' logs: no log is read. --logs names one.") }
+        return lines
+    }
+}

@@ -1,0 +1,125 @@
+import CQuarterdeckProcesses
+import Client
+import Foundation
+import QuarterdeckConnections
+import QuarterdeckIncidents
+import QuarterdeckPlayground
+import QuarterdeckSystem
+import QuarterdeckValues
+import Synchronization
+
+/// `quarterdeck record`: follows a cluster as the console does, and writes a thinned recording into a directory. It changes no key and needs no right to.
+///
+/// Tasks report to the thinner. The thread that calls `run` takes its lines once a second and writes them, so that a slow disk delays no measurement.
+package final class FlightRecorder {
+    private final class Lines: Sendable {
+        let thinner: Mutex<RecordingThinner>
+        init(_ cluster: ClusterState) { thinner = Mutex(RecordingThinner(cluster, at: Clock.now())) }
+    }
+
+    private static let tickNanoseconds: Int64 = 1_000_000_000
+
+    private let client: EtcdClient
+    private let connection: ConnectionOptions
+    private let cluster: ClusterState
+    private let sources: [LogSource]
+    private let writer: SegmentWriter
+    private let changes: ConsoleChanges?
+    private let mailbox = Mailbox()
+    private let lines: Lines
+    private let say: (String) -> Void
+    private var writes: WriteSample?
+    /// The troubles that were printed and still hold.
+    private var said: Set<String> = []
+    private var failure: FileFailure?
+
+    /// - Parameter say: prints a line for the operator.
+    /// - Throws: `CommandFailure` if the directory or the connection's files cannot be used. Does not connect yet.
+    package init(name: String, _ connection: ConnectionOptions, logs: [LogSource], to folder: String, limits: RecordingLimits, say: @escaping (String) -> Void) throws {
+        if let other = try? RecordingFolder(path: folder).newestHeader().cluster.name, other != name {
+            throw CommandFailure(description: "\(Paths.abbreviated(folder)) has the recording of \(other), and this is \(name). --to names another directory")
+        }
+        writer = try SegmentWriter(folder, limits: limits)
+        do { client = try EtcdClient(configuration: try connection.configuration()) } catch { throw CommandFailure(description: "\(error)") }
+        cluster = ClusterState(name: name, kind: .attached, mode: .readOnly)
+        (self.connection, sources, self.say) = (connection, logs, say)
+        (changes, lines) = (ConsoleChanges(listeningIn: folder), Lines(cluster))
+    }
+
+    /// Returns after a signal has asked for the end, with all lines written.
+    package func run(signals: SignalInbox) {
+        mailbox.tap("recorder") { [lines] event in lines.thinner.withLock { $0.receive(event, at: Clock.now()) } }
+        let monitor = ClusterMonitor(client: client, cluster: cluster, host: nil, mailbox: mailbox, metricsEndpoints: connection.metricsEndpoints, isUnattended: true)
+        let logs = LogFollower(LogFunnel(mailbox, limit: 10_000), retries: SleepGroup()) { monitor.memberNames() }
+        for source in sources { if let problem = logs.follow(source) { say("the log of \(source.name) is not read: \(problem)") } }
+        if changes == nil { say("not seen: changes from consoles: this file system has no named pipes") }
+        let work = start(monitor), begin = Clock.monotonicNanoseconds()
+        var isEnding = false
+        while !isEnding {
+            _ = qd_wait([signals.descriptor], 1, FlightRecorder.tickNanoseconds)
+            isEnding = signals.take().contains(where: \.asksToEnd)
+            // Consoles find a directory by the members in its header, so the first file waits for them a little.
+            let isEarly = Clock.monotonicNanoseconds() - begin < 3 * FlightRecorder.tickNanoseconds
+            if isEnding || !isEarly || !lines.thinner.withLock({ $0.cluster.members.isEmpty }) { tick() }
+        }
+        writer.end(at: Clock.now())
+        work.cancel()
+        let stopped = Completion()
+        Task.detached {
+            await logs.stop()
+            stopped.complete()
+        }
+        _ = qd_wait([stopped.descriptor], 1, FlightRecorder.tickNanoseconds)
+    }
+
+    private func start(_ monitor: ClusterMonitor) -> Task<Void, Never> {
+        let mailbox = mailbox, ways = AlertMonitor.Ways(members: { monitor.places() }, post: { mailbox.post($0) }, tell: { monitor.tell($0) })
+        let alerts = AlertMonitor(cluster: cluster.name, configuration: client.configuration, settings: AlertSettings(), ways: ways)
+        mailbox.tap("alerts") { alerts.receive($0) }
+        let writes = WriteSampler(client: client, scope: KeyScope(client: client)) { mailbox.post(.writes($0)) }
+        let reads = ReadCheck(client: client, members: { monitor.voters() }, post: { mailbox.post(.stalledReads($0)) })
+        return Task.detached {
+            await withTaskGroup { group in
+                group.addTask { await monitor.run() }
+                group.addTask { await alerts.run() }
+                group.addTask { await writes.run() }
+                group.addTask { await reads.run() }
+            }
+        }
+    }
+
+    private func tick() {
+        for case .writes(let sample) in mailbox.take() { writes = sample }
+        let now = Clock.now(), journal = (changes?.take() ?? []).map { LogLine(at: now, node: 0, level: .info, part: "journal", text: $0) }
+        let (fresh, opening, state) = lines.thinner.withLock { thinner in
+            thinner.receive(.logs(journal), at: now)
+            return (thinner.take(at: now), thinner.opening(at: now), thinner.cluster)
+        }
+        var events = fresh
+        if writer.needsSegment(at: now) {
+            writer.begin(RecordingHeader(program: "quarterdeck \(Version.text)", start: min(now, fresh.first?.at ?? now), cluster: state, logs: sources.map(\.name)))
+            events += opening
+        }
+        do {
+            try writer.append(events)
+            if failure.take() != nil { say("the recording is written again") }
+        } catch {
+            if failure?.number != error.number { say("\(error). The recording waits in memory, for about two hours") }
+            failure = error
+        }
+        tell(state)
+    }
+
+    /// Prints each thing that cannot be seen once, until it changes.
+    private func tell(_ state: ClusterState) {
+        let troubles: [String] =
+            switch state.connection {
+            case .connecting: []
+            case .connected: BlindSpots.of(state, writes: writes, logs: sources.map(\.name))
+            case .lost: ["The cluster: no endpoint answers."]
+            case .refused(_, let reason): ["The cluster: it does not accept the login (\(reason))."]
+            }
+        for trouble in troubles where !said.contains(trouble) { say("not seen: \(trouble)") }
+        said = Set(troubles)
+    }
+}

@@ -1,0 +1,64 @@
+/// The facts of a recording that matter days later. Each finished file of a recorder has them in its header, so that nothing else of it has to be read.
+public struct RecordingSummary: Hashable, Codable, Sendable {
+    /// The largest database at one moment.
+    public struct Size: Hashable, Codable, Sendable {
+        public var at: Moment
+        public var member: String
+        public var bytes: Int64
+        public var usedBytes: Int64?
+        public var quotaBytes: Int64?
+        public var revision: Int64?
+        public var compactRevision: Int64?
+
+        /// nil: no member that answers has reported its size.
+        package init?(_ cluster: ClusterState, at: Moment) {
+            let largest = cluster.members.filter(\.isUp).max { ($0.dbSizeBytes ?? 0) < ($1.dbSizeBytes ?? 0) }
+            guard let largest, let bytes = largest.dbSizeBytes else { return nil }
+            (self.at, member, self.bytes, usedBytes, quotaBytes) = (at, largest.name, bytes, largest.dbSizeInUseBytes, largest.quotaBytes)
+            (revision, compactRevision) = (cluster.revision, cluster.compactRevision)
+        }
+
+        fileprivate var bounded: Size {
+            func size(_ value: Int64) -> Int64 { value.clamped(to: -1...Int64(Bounds.bytes.upperBound)) }
+            var result = self
+            (result.at, result.bytes, result.usedBytes, result.quotaBytes) = (at.bounded, size(bytes), usedBytes.map(size), quotaBytes.map(size))
+            (result.revision, result.compactRevision) = (revision.map(size), compactRevision.map(size))
+            return result
+        }
+    }
+
+    public var start: Moment
+    public var end: Moment
+    /// Those that are trouble, by their start.
+    public var findings: [Finding] = []
+    /// The first and the last one.
+    public var sizes: [Size] = []
+    public var writes = WriteSample()
+
+    package init(start: Moment, end: Moment) { (self.start, self.end) = (start, end) }
+
+    package var bounded: RecordingSummary {
+        var result = RecordingSummary(start: start.bounded, end: max(start, end).bounded)
+        (result.findings, result.sizes, result.writes) = (findings.map(\.bounded), sizes.map(\.bounded), writes.bounded)
+        return result
+    }
+}
+
+/// The recorded past of the cluster on the screen.
+public struct RecordedPast: Hashable, Sendable {
+    public struct Incident: Hashable, Sendable {
+        public var at: Moment
+        public var title: String
+
+        package init(at: Moment, title: String) { (self.at, self.title) = (at, title) }
+    }
+
+    public var start: Moment
+    public var end: Moment
+    /// The directory of a recorder. nil: a single file.
+    public var folder: String?
+    /// Oldest first.
+    public var incidents: [Incident]
+
+    package init(start: Moment, end: Moment, folder: String?, incidents: [Incident]) { (self.start, self.end, self.folder, self.incidents) = (start, end, folder, incidents) }
+}

@@ -1,0 +1,180 @@
+import QuarterdeckIncidents
+import QuarterdeckValues
+import Testing
+
+/// Each incident begins at 03:12.
+@Suite struct CauseTests {
+    private func night(_ incident: (inout Night) -> Void) -> Night {
+        var night = Night()
+        night.pass(720)
+        incident(&night)
+        night.pass(60)
+        return night
+    }
+
+    @Test func aStalledDiskExplainsTheElectionAfterIt() {
+        let night = night { night in
+            night.elect()
+            night.pass(5) { if $0.node == 1 { $0.walFsync = Night.histogram(1_900) } }
+        }
+        #expect(
+            night.report(at: 720).markdown == """
+                # shop, 2026-12-25 03:12:00 UTC
+
+                The disk of n1 was slow: fsync on n1 took 1.90s, so n2 replaced n1 as the leader, in term 3.
+
+                ## What clients felt
+
+                - Writes waited for a leader for about 1.20s.
+
+                ## Time line
+
+                - 03:12:00 to 03:12:05: fsync on n1 took 1.90s
+                - 03:12:00: n2 replaced n1 as the leader, in term 3
+
+                ## Ruled out
+
+                - Slow links of n1, n2 and n3: no measured round trip took more than 1ms.
+                - A crash of n1, n2 or n3: the same process ran before and after.
+                - A full database: the largest had 5% of its quota.
+                - Wrong clocks: they differed by at most 200ms.
+                - A compaction: none ran.
+
+                ## Will it happen again?
+
+                - This is the only such incident in 13m05s of recording.
+
+                ## What to do
+
+                - Find out what else used the disk of n1 at that time: a backup, a volume snapshot, a neighbour.
+                - Give etcd a fast disk of its own.
+
+                """)
+    }
+
+    @Test func anFsyncOfAFractionOfTheTimeoutExplainsNoElection() {
+        let night = night { night in
+            night.elect()
+            night.pass(5) { if $0.node == 1 { $0.walFsync = Night.histogram(2, 150) } }
+        }
+        #expect(night.cause(at: 720) == "unknown -")
+        #expect(night.report(at: 720)["Time line"].contains("fsync on n1 took 128ms to 256ms"))
+        #expect(!night.report(at: 720)["Ruled out"].contains("disk"))
+    }
+
+    /// The fsync that was under way lasts as long as the pause.
+    @Test func aProcessThatStoodStillIsNotASlowDisk() {
+        let night = night { night in
+            night.cluster.members[0].health = .unreachable(since: night.now, reason: "no answer within 1 s")
+            night.elect()
+            night.pass(10)
+            (night.cluster.members[0].health, night.cluster.members[0].role) = (.up, .follower)
+            night.pass(5) { if $0.node == 1 { ($0.walFsync, $0.lateHeartbeats) = (Night.histogram(9_000), 2) } }
+        }
+        #expect(night.cause(at: 720) == "member-silent n1")
+        #expect(night.report(at: 720).summary.contains("Its disk or its whole process stood still: fsync on n1 took 9.00s"))
+    }
+
+    /// etcd answers no status request while a commit waits.
+    @Test func manyStallsOfTheDiskExplainASilence() {
+        let night = night { night in
+            night.cluster.members[0].health = .unreachable(since: night.now, reason: "no answer within 1 s")
+            night.elect()
+            night.pass(10)
+            (night.cluster.members[0].health, night.cluster.members[0].role) = (.up, .follower)
+            night.pass(5) { if $0.node == 1 { ($0.walFsync, $0.backendCommit) = (Night.histogram(1_900, 1_900), Night.histogram(3_800)) } }
+        }
+        #expect(night.cause(at: 720) == "slow-disk n1")
+    }
+
+    @Test(arguments: [-3_600_000, 3_600_000]) func theClockThatDiffersFromTheOthersIsNamed(offset: Int64) {
+        let night = night { $0.cluster.members[1].clock = ClockOffset(milliseconds: offset, toleranceMilliseconds: 100) }
+        #expect(night.cause(at: 725) == "clock n2")
+    }
+
+    @Test func aMemberThatIsDownForHoursIsOneIncident() {
+        let night = night { night in
+            night.cluster.members[0].health = .down(since: night.now, reason: "connection refused")
+            night.elect()
+            for _ in 0..<8 {
+                night.pass(900)
+                night.nextFile()
+            }
+            night.pass(5)
+            (night.cluster.members[0].health, night.cluster.members[0].role, night.cluster.members[0].startedAt) = (.up, .follower, night.now)
+        }
+        #expect(night.history.past(folder: nil).incidents.map(\.title) == ["n1 did not run (connection refused)"])
+        #expect(night.cause(at: 4_000) == "process-ended n1")
+        #expect(night.report(at: 4_000)["Time line"].hasPrefix("03:12:00 to 05:12:10: n1 did not run"))
+    }
+
+    @Test func aMemberThatAnswersWithoutALeaderIsCutOff() {
+        let night = night { night in
+            (night.cluster.members[2].hearsLeader, night.cluster.members[2].role) = (false, .unknown)
+            night.add(.stalledReads([StalledRead(node: 3, askedAt: night.now)]))
+            night.pass(15)
+            (night.cluster.members[2].hearsLeader, night.cluster.members[2].role) = (true, .follower)
+        }
+        #expect(night.cause(at: 720) == "link-cut n3")
+        #expect(night.report(at: 720)["What clients felt"].contains("reads through n3 got no answer"))
+    }
+
+    @Test func aRecorderWithoutAnswersBlamesNoMember() {
+        let night = night { night in
+            night.cluster.connection = .lost(since: night.now, reason: "no answer within 1 s")
+            for index in 0..<3 { night.cluster.members[index].health = .unreachable(since: night.now, reason: "no answer within 1 s") }
+            night.pass(60)
+        }
+        let report = night.report(at: 720)
+        #expect(night.cause(at: 720) == "unknown -" && report.summary.contains("or only the recorder's way to it"))
+        #expect(report["What clients felt"] == "Not known.")
+        #expect(!report["Ruled out"].contains("crash") && !report["Ruled out"].contains("disk"))
+    }
+
+    @Test func withoutMetricsNoDiskIsRuledOut() {
+        var night = Night()
+        night.cluster.metricsFailure = "HTTP 403 for /metrics"
+        night.pass(720)
+        night.elect()
+        night.pass(60)
+        let report = night.report(at: 720)
+        #expect(!report["Ruled out"].contains("disk") && report["Not seen"].contains("HTTP 403 for /metrics"))
+    }
+
+    @Test func aWrongClockExplainsOnlyItself() {
+        func cause(isElected: Bool) -> String {
+            night { night in
+                night.cluster.members[2].clock = ClockOffset(milliseconds: 30_000, toleranceMilliseconds: 100)
+                if isElected { night.elect() }
+            }.cause(at: 720)
+        }
+        #expect(cause(isElected: false) == "clock n3" && cause(isElected: true) == "unknown -")
+    }
+
+    @Test func oneCompactionIsRoutineAndManyAreAnIncident() {
+        func cause(compactions: Int) -> String {
+            night { night in
+                for _ in 0..<compactions {
+                    night.cluster.compactRevision! += 10
+                    night.pass(5)
+                }
+            }.cause(at: 720)
+        }
+        #expect(cause(compactions: 1) == "none" && cause(compactions: 4) == "compaction -")
+    }
+
+    @Test func aTimeWithoutARecordingIsNotAQuietOne() {
+        let night = night { $0.nextFile(after: 3_600) }
+        #expect(night.report(at: 2_000).summary.hasPrefix("Nothing was recorded from 03:12:00 to 04:12:00"))
+        #expect(night.report(at: 90_000).summary.hasPrefix("Nothing was recorded at that time."))
+        #expect(night.report(at: 300).summary == "The recording shows no trouble from 03:00:00 to 03:10:00.")
+    }
+
+    @Test func namesAndLogLinesStayText() {
+        let night = night { night in
+            night.elect()
+            night.add(.logs([LogLine(at: night.now, node: 0, level: .error, part: "etcd", text: "<b>[x](http://y)\n# *z*", source: "n1")]))
+        }
+        #expect(night.report(at: 720).markdown.contains(#"n1 logged: \<b\>\[x\](http://y) # \*z\*"#))
+    }
+}
