@@ -28,7 +28,7 @@ struct Quarterdeck: ParsableCommand {
         if let tool = Ctl.tool(namedBy: CommandLine.arguments.first ?? "") { tool.run(Ctl.arguments(behind: 1)) }
         let arguments = Array(CommandLine.arguments.dropFirst())
         CtlCommand.runIfMeant(by: arguments)
-        let root: any ParsableCommand.Type = Synopsis.isAsked(by: arguments) ? Synopsis.self : self
+        let root: any ParsableCommand.Type = Synopsis.isAsked(by: arguments) ? Synopsis.self : NamedCommand.suffices(for: arguments) ? NamedCommand.self : self
         if let line = CommandLineFault.ofHelp(arguments, in: self) {
             complain(line)
             StandardStream.exit(EX_USAGE)
