@@ -42,6 +42,8 @@ extension Integration.ReadmeTests {
         "./run snapshot save backup.db": .prints("Snapshot saved at backup.db"),
         "./run backup run --to backups": .serves("backup"),
         "./run exporter": .serves("/metrics"),
+        "./run record --to night": .serves("not seen: "),
+        "./run report night": .prints("shows no trouble"),
         "./run serve --data-dir n1": .serves("serving"),
         "./run check n1": .prints("n1 is sound."),
         "./run apply dev.yaml": .asks("Do it? [y/N]"),
