@@ -53,44 +53,59 @@ package struct MetricsReading: Sendable {
 
     /// Reads Prometheus text.
     package init(_ text: String) {
-        // Splitting by characters took most of the time for a page.
-        for bytes in text.utf8.split(separator: UInt8(ascii: "\n")) where MetricsReading.isWanted(bytes) {
-            let line = Substring(bytes.last == UInt8(ascii: "\r") ? bytes.dropLast() : bytes)
-            guard let blank = line.utf8.lastIndex(of: UInt8(ascii: " ")), let value = Double(line[line.index(after: blank)...]), value.isFinite else { continue }
-            let series = line[..<blank]
-            let nameEnd = series.utf8.firstIndex(of: UInt8(ascii: "{")) ?? series.endIndex
-            let name = series[..<nameEnd]
-            switch name {
-            case "etcd_disk_wal_fsync_duration_seconds_bucket": walFsync.add(upTo: MetricsReading.bound(series), value)
-            case "etcd_disk_wal_fsync_duration_seconds_sum": walFsync.sum += value
-            case "etcd_disk_backend_commit_duration_seconds_bucket": backendCommit.add(upTo: MetricsReading.bound(series), value)
-            case "etcd_disk_backend_commit_duration_seconds_sum": backendCommit.sum += value
-            case "etcd_network_peer_round_trip_time_seconds_bucket": peerRoundTrip.add(upTo: MetricsReading.bound(series), value)
-            case "etcd_network_peer_round_trip_time_seconds_sum": peerRoundTrip.sum += value
-            case "etcd_server_proposals_committed_total": proposalsCommitted = value
-            case "etcd_server_proposals_pending": proposalsPending = value
-            case "etcd_server_proposals_failed_total": proposalsFailed = value
-            case "etcd_server_slow_apply_total": slowApplies = value
-            case "etcd_server_leader_changes_seen_total": leaderChanges = value
-            case "etcd_server_heartbeat_send_failures_total": lateHeartbeats = value
-            case "grpc_server_handled_total": if MetricsReading.isServersFault(series) { failedCalls += value }
-            case "etcd_server_quota_backend_bytes": quota = value
-            case "process_start_time_seconds": startedAt = value
-            case "etcd_server_id": if value == 1 { member = MetricsReading.member("server_id", series) }
-            case "etcd_network_active_peers": if let peer = MetricsReading.member("Remote", series) { connectedPeers[peer] = value > 0 }
-            // Keep-alive messages come from member 0.
-            case "etcd_network_peer_received_bytes_total": if let peer = MetricsReading.member("From", series), peer != 0 { receivedBytes[peer, default: 0] += value }
-            case "etcd_debugging_mvcc_compact_revision": compactRevision = value < 0 ? -1 : Int64(Bounds.count(value))
-            default: break
+        var text = text
+        // A page of etcd has some 1,500 lines. Splitting it as a collection took a sixth of the recorder's time.
+        text.withUTF8 { page in
+            var rest = page
+            while let start = rest.baseAddress, !rest.isEmpty {
+                let length = memchr(start, 10, rest.count).map { UnsafeRawPointer($0) - UnsafeRawPointer(start) } ?? rest.count
+                let line = UnsafeBufferPointer(start: start, count: length > 0 && rest[length - 1] == 13 ? length - 1 : length)
+                if MetricsReading.isWanted(line) { read(String(decoding: line, as: UTF8.self)) }
+                rest = UnsafeBufferPointer(rebasing: rest.dropFirst(length + 1))
             }
         }
     }
 
+    private mutating func read(_ line: String) {
+        guard let blank = line.utf8.lastIndex(of: UInt8(ascii: " ")), let value = Double(line[line.index(after: blank)...]), value.isFinite else { return }
+        let series = line[..<blank]
+        let nameEnd = series.utf8.firstIndex(of: UInt8(ascii: "{")) ?? series.endIndex
+        let name = series[..<nameEnd]
+        switch name {
+        case "etcd_disk_wal_fsync_duration_seconds_bucket": walFsync.add(upTo: MetricsReading.bound(series), value)
+        case "etcd_disk_wal_fsync_duration_seconds_sum": walFsync.sum += value
+        case "etcd_disk_backend_commit_duration_seconds_bucket": backendCommit.add(upTo: MetricsReading.bound(series), value)
+        case "etcd_disk_backend_commit_duration_seconds_sum": backendCommit.sum += value
+        case "etcd_network_peer_round_trip_time_seconds_bucket": peerRoundTrip.add(upTo: MetricsReading.bound(series), value)
+        case "etcd_network_peer_round_trip_time_seconds_sum": peerRoundTrip.sum += value
+        case "etcd_server_proposals_committed_total": proposalsCommitted = value
+        case "etcd_server_proposals_pending": proposalsPending = value
+        case "etcd_server_proposals_failed_total": proposalsFailed = value
+        case "etcd_server_slow_apply_total": slowApplies = value
+        case "etcd_server_leader_changes_seen_total": leaderChanges = value
+        case "etcd_server_heartbeat_send_failures_total": lateHeartbeats = value
+        case "grpc_server_handled_total": if MetricsReading.isServersFault(series) { failedCalls += value }
+        case "etcd_server_quota_backend_bytes": quota = value
+        case "process_start_time_seconds": startedAt = value
+        case "etcd_server_id": if value == 1 { member = MetricsReading.member("server_id", series) }
+        case "etcd_network_active_peers": if let peer = MetricsReading.member("Remote", series) { connectedPeers[peer] = value > 0 }
+        // Keep-alive messages come from member 0.
+        case "etcd_network_peer_received_bytes_total": if let peer = MetricsReading.member("From", series), peer != 0 { receivedBytes[peer, default: 0] += value }
+        case "etcd_debugging_mvcc_compact_revision": compactRevision = value < 0 ? -1 : Int64(Bounds.count(value))
+        default: break
+        }
+    }
+
+    /// Each name in `read` begins with one of these.
+    private static let prefixes = [
+        "etcd_disk_wal_fsync_", "etcd_disk_backend_commit_", "etcd_network_peer_r", "etcd_network_active_", "etcd_server_", "etcd_debugging_mvcc_compact_", "process_start_",
+    ].map { Array($0.utf8) }
+
     /// Skips most lines early. Nearly all counts of calls are 0.
-    private static func isWanted(_ line: Substring.UTF8View) -> Bool {
+    private static func isWanted(_ line: UnsafeBufferPointer<UInt8>) -> Bool {
         switch line.first {
-        case UInt8(ascii: "e"), UInt8(ascii: "p"): true
-        case UInt8(ascii: "g"): !line.reversed().starts(with: "0 ".utf8) && line.starts(with: "grpc_server_handled_total".utf8)
+        case UInt8(ascii: "e"), UInt8(ascii: "p"): prefixes.contains { line.starts(with: $0) }
+        case UInt8(ascii: "g"): !line.suffix(2).elementsEqual(" 0".utf8) && line.starts(with: "grpc_server_handled_total".utf8)
         default: false
         }
     }
