@@ -27,7 +27,8 @@ extension Integration.JobControlTests {
         // The shell may still count the job as stopped. Then `wait` returns at once.
         shell.send("clear; kill %1; while wait %1; end=$?; [ $end -eq \(128 + SIGTSTP) ]; do sleep 0.1; done; echo status $end")
         shell.send(.enter)
-        try shell.wait(for: "status \(128 + SIGTERM)")
+        // If the job ends during the `sleep`, the shell reports its status and forgets it.
+        try shell.wait("the status of SIGTERM") { screen in ["status", "Exit"].contains { screen.text.contains("\($0) \(128 + SIGTERM)") } }
         // Its node's data went with it.
         #expect(try !FileManager.default.contentsOfDirectory(atPath: scratch.path).contains { $0.hasPrefix("quarterdeck-") })
         shell.send("exit")
