@@ -1,6 +1,6 @@
 import QuarterdeckValues
 
-/// What a recording has measured during a span of time, and what it lacks. A cause is ruled out only by a measurement.
+/// The measurements that a recording has for a span of time, and those that it lacks. A cause is ruled out only by a measurement.
 struct Coverage {
     private let span: ClosedRange<Moment>
     private let header: RecordingHeader

@@ -85,7 +85,7 @@ struct FindingReader {
         guard member.hasStarted else { return nil }
         if case .down(_, let reason) = member.health { return finding(.down, "did not run (\(reason))") }
         if verdict.state == .cutOff { return finding(.cutOff, "ran, and the others worked without it" + (verdict.report.map { " (\($0))" } ?? "")) }
-        // Figures are also old after the recorder itself stood still.
+        // Figures are also old after the recorder itself was paused.
         guard member.isUnreachable || verdict.state == .paused else { return nil }
         var silence: Finding? =
             switch verdict.state {

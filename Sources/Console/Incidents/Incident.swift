@@ -4,7 +4,7 @@ import QuarterdeckValues
 struct Incident {
     /// An election follows its cause within seconds, and measurements come five seconds late.
     private static let chainMilliseconds: Int64 = 20_000
-    /// Trouble without a pause is told in parts of this length.
+    /// Continuous trouble is split into incidents of this length.
     private static let longestMilliseconds: Int64 = 10 * 60_000
 
     /// By their start. Never empty.

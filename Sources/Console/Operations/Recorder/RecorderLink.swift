@@ -63,7 +63,7 @@ final class RecorderLink: Sendable {
 
     func run(cluster: @Sendable () -> ClusterState) async {
         let start = Clock.now()
-        // The members tell clusters apart.
+        // The members identify a cluster.
         for _ in 0..<40 where given == nil && cluster().members.isEmpty && cluster().connection == .connecting { try? await Task.sleep(for: .milliseconds(50)) }
         var isFirst = true
         while !Task.isCancelled {

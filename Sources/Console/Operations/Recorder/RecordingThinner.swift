@@ -23,7 +23,7 @@ struct RecordingThinner {
     /// The limit for waiting lines while the disk stands still.
     private static let waitingLimit = 20_000
     private static let logLineCells = 500
-    /// Lines of etcd below a warning that tell the story of an incident.
+    /// Lines of etcd below a warning that help to explain an incident.
     private static let logWords = ["election", "elected", "leader", "compact", "defragment", "received signal"]
 
     private let start: Moment

@@ -18,7 +18,7 @@ package struct RecordingLimits: Sendable {
 /// renamed before the plain one is removed. While the disk is full, lines wait in memory, and nothing is deleted for them: another program may be filling it.
 final class SegmentWriter {
     private static let segmentMilliseconds: Int64 = 15 * 60_000
-    /// A longer time without a line means that this process stood still. Readers see a gap only between two files.
+    /// A longer time without a line means that this process was paused. Readers see a gap only between two files.
     private static let pauseMilliseconds: Int64 = 15_000
     /// About two hours.
     private static let waitingLimitBytes = 16 << 20
