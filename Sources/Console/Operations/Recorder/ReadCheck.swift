@@ -34,7 +34,7 @@ struct ReadCheck: Sendable {
             _ = try await client.range(RangeQuery(.single(Key(ReadCheck.key)), countOnly: true), options: options)
             return true
         } catch EtcdError.service(let refusal) {
-            // A server checks permissions after it has heard from the majority. Other refusals come at once, and show nothing.
+            // A server checks permissions after a majority has confirmed the read. Other refusals come at once, and show nothing.
             return ![.unavailable, .deadlineExceeded, .unknown].contains(refusal.code)
         } catch {
             return false
