@@ -73,7 +73,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
-        .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.7.3"),
@@ -94,6 +93,7 @@ let package = Package(
         .systemLibrary(name: "CQuarterdeckLMDB", path: "Sources/ClusterCore/CLMDB", pkgConfig: "lmdb", providers: [.apt(["liblmdb-dev"])]),
         .systemLibrary(name: "CQuarterdeckNghttp2", path: "Sources/ClusterCore/CNghttp2", pkgConfig: "libnghttp2", providers: [.apt(["libnghttp2-dev"])]),
         .systemLibrary(name: "CQuarterdeckOpenSSL", path: "Sources/ClusterCore/COpenSSL", pkgConfig: "libssl", providers: [.apt(["libssl-dev"]), .brew(["openssl"])]),
+        core("QuarterdeckPlatform"),
         core("QuarterdeckCrypto", ["CQuarterdeckOpenSSL"]),
         core("QuarterdeckTLS", ["CQuarterdeckOpenSSL", "QuarterdeckCrypto", .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOTLS", package: "swift-nio")]),
         core("PosixDisk", ["Base", "Log"]),
@@ -102,7 +102,7 @@ let package = Package(
         core("QuarterdeckGRPC", ["Base", "CQuarterdeckNghttp2", "CQuarterdeckISAL"]),
         core("QuarterdeckGatewayJSON", ["Base", "QuarterdeckWire"]),
         core("Server", [
-            algorithms, "Base", "Raft", "Log", "Store", "QuarterdeckAuth", "QuarterdeckBoltFile", "Replica", "QuarterdeckWire", "QuarterdeckGatewayJSON", "QuarterdeckGRPC", "QuarterdeckCrypto", "QuarterdeckTLS", "PosixDisk", "LMDBBackend", "CQuarterdeckCrypt",
+            "QuarterdeckPlatform", algorithms, "Base", "Raft", "Log", "Store", "QuarterdeckAuth", "QuarterdeckBoltFile", "Replica", "QuarterdeckWire", "QuarterdeckGatewayJSON", "QuarterdeckGRPC", "QuarterdeckCrypto", "QuarterdeckTLS", "PosixDisk", "LMDBBackend", "CQuarterdeckCrypt",
             .product(name: "Logging", package: "swift-log"),
             .product(name: "NIOHTTP1", package: "swift-nio"), .product(name: "NIOWebSocket", package: "swift-nio"), .product(name: "NIOTLS", package: "swift-nio"),
         ] + nio),
@@ -122,57 +122,56 @@ let package = Package(
 
         // MARK: Console
         .target(name: "CQuarterdeckNcurses", dependencies: ["CQuarterdeckProcesses"], path: "Sources/Console/CNcurses", linkerSettings: [.linkedLibrary("ncursesw"), .linkedLibrary("tinfo")]),
+        .systemLibrary(name: "CQuarterdeckYAML", path: "Sources/Console/CYAML", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"]), .brew(["libyaml"])]),
         .target(name: "CQuarterdeckResolver", path: "Sources/Console/CResolver", linkerSettings: [.linkedLibrary("resolv")]),
         .target(name: "CQuarterdeckProcesses", path: "Sources/Console/CProcesses"),
         .target(name: "CQuarterdeckIncluded", path: "Sources/Console/CIncluded"),
         .target(name: "CQuarterdeckAllocator", path: "Sources/Console/CAllocator"),
-        target("QuarterdeckProcesses", in: "Console", ["CQuarterdeckProcesses", .product(name: "DequeModule", package: "swift-collections")] + nio),
-        target("QuarterdeckSystem", in: "Console", ["CQuarterdeckIncluded", "CQuarterdeckProcesses", ofConsole("Yams", "Yams")]),
-        target("QuarterdeckHTTP", in: "Console", ["QuarterdeckSystem", "QuarterdeckCrypto", "QuarterdeckTLS", .product(name: "NIOHTTP1", package: "swift-nio")] + nio),
+        target("QuarterdeckProcesses", in: "Console", ["QuarterdeckPlatform", "CQuarterdeckProcesses", .product(name: "DequeModule", package: "swift-collections")] + nio),
+        target("QuarterdeckSystem", in: "Console", ["QuarterdeckPlatform", "CQuarterdeckIncluded", "CQuarterdeckProcesses", "CQuarterdeckYAML"]),
+        target("QuarterdeckHTTP", in: "Console", ["QuarterdeckPlatform", "QuarterdeckSystem", "QuarterdeckCrypto", "QuarterdeckTLS", .product(name: "NIOHTTP1", package: "swift-nio")] + nio),
         target("QuarterdeckTunnels", in: "Console", [
-            "Base", "Client", "CQuarterdeckProcesses", "QuarterdeckProcesses", "QuarterdeckSystem", ofConsole("Yams", "Yams"), .product(name: "NIOCore", package: "swift-nio"),
+            "QuarterdeckPlatform", "Base", "Client", "CQuarterdeckProcesses", "QuarterdeckProcesses", "QuarterdeckSystem", .product(name: "NIOCore", package: "swift-nio"),
         ]),
         // Without `Server`, so that it compiles beside it.
         target("QuarterdeckConnections", in: "Console", [
-            "Base", "Client", "QuarterdeckCrypto", "QuarterdeckTLS", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckTunnels", "QuarterdeckValues", ofConsole("Yams", "Yams"),
+            "QuarterdeckPlatform", "Base", "Client", "QuarterdeckCrypto", "QuarterdeckTLS", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckTunnels", "QuarterdeckValues",
             .product(name: "NIOHTTP1", package: "swift-nio"),
         ] + nio),
         target("QuarterdeckNode", in: "Console", [
-            "Base", "Replica", "PosixDisk", "Client", "Server", "CQuarterdeckProcesses", "CQuarterdeckResolver", "QuarterdeckSystem", "QuarterdeckHTTP", "QuarterdeckConnections", "QuarterdeckValues",
-            ofConsole("ArgumentParser", "swift-argument-parser"), ofConsole("Yams", "Yams"), .product(name: "Logging", package: "swift-log"),
+            "QuarterdeckPlatform", "Base", "Replica", "PosixDisk", "Client", "Server", "CQuarterdeckProcesses", "CQuarterdeckResolver", "QuarterdeckSystem", "QuarterdeckHTTP", "QuarterdeckConnections", "QuarterdeckValues",
+            ofConsole("ArgumentParser", "swift-argument-parser"), .product(name: "Logging", package: "swift-log"),
         ] + nio),
         target("QuarterdeckValues", in: "Console", ["Base", "QuarterdeckAuth", algorithms]),
         target("QuarterdeckIncidents", in: "Console", ["Base", "QuarterdeckValues"]),
-        target("QuarterdeckTransfer", in: "Console", ["Base", "Client", "QuarterdeckSystem", "QuarterdeckValues", ofConsole("Yams", "Yams")]),
+        target("QuarterdeckTransfer", in: "Console", ["QuarterdeckPlatform", "Base", "Client", "QuarterdeckSystem", "QuarterdeckValues"]),
         target("QuarterdeckKubernetes", in: "Console", ["Base", "CQuarterdeckIncluded", "QuarterdeckValues"]),
         target("QuarterdeckPlayground", in: "Console", [
-            "Base", "Raft", "Replica", "Server", "CQuarterdeckProcesses", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckNode", "QuarterdeckValues",
-            ofConsole("Yams", "Yams"), .product(name: "Logging", package: "swift-log"),
+            "QuarterdeckPlatform", "Base", "Raft", "Replica", "Server", "CQuarterdeckProcesses", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckNode", "QuarterdeckValues",
+            .product(name: "Logging", package: "swift-log"),
         ] + nio),
         target("QuarterdeckOperations", in: "Console", [
-            algorithms, "Base", "QuarterdeckAuth", "Store", "Client", "Server", "CQuarterdeckProcesses", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckPlayground", "QuarterdeckValues",
-            "QuarterdeckKubernetes", "QuarterdeckTransfer", "QuarterdeckBackup", "QuarterdeckIncidents", ofConsole("Yams", "Yams"),
+            "QuarterdeckPlatform", algorithms, "Base", "QuarterdeckAuth", "Store", "Client", "Server", "CQuarterdeckProcesses", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckPlayground", "QuarterdeckValues",
+            "QuarterdeckKubernetes", "QuarterdeckTransfer", "QuarterdeckBackup", "QuarterdeckIncidents",
         ]),
         target("QuarterdeckUI", in: "Console", ["Base", "QuarterdeckAuth", "QuarterdeckKubernetes", "QuarterdeckValues", algorithms]),
         target("QuarterdeckTerminal", in: "Console", [
-            "CQuarterdeckNcurses", "CQuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckValues", "QuarterdeckOperations", "QuarterdeckUI",
-            ofConsole("Yams", "Yams"),
+            "QuarterdeckPlatform", "CQuarterdeckNcurses", "CQuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckValues", "QuarterdeckOperations", "QuarterdeckUI",
         ]),
-        target("QuarterdeckCtl", in: "Console", ["Base", "Client", "Server", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckNode"]),
+        target("QuarterdeckCtl", in: "Console", ["QuarterdeckPlatform", "Base", "Client", "Server", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckNode"]),
         target("QuarterdeckBackup", in: "Console", [
-            algorithms, "Base", "Store", "Replica", "QuarterdeckBoltFile", "QuarterdeckCrypto", "CQuarterdeckISAL", "Client", "Server", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckHTTP", "QuarterdeckConnections", "QuarterdeckValues",
-            ofConsole("Yams", "Yams"),
+            "QuarterdeckPlatform", algorithms, "Base", "Store", "Replica", "QuarterdeckBoltFile", "QuarterdeckCrypto", "CQuarterdeckISAL", "Client", "Server", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckHTTP", "QuarterdeckConnections", "QuarterdeckValues",
         ]),
         target("QuarterdeckDeployment", in: "Console", [
-            algorithms, "Base", "Client", "Server", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckBackup", "QuarterdeckConnections", "QuarterdeckTunnels", "QuarterdeckValues", ofConsole("Yams", "Yams"),
+            "QuarterdeckPlatform", algorithms, "Base", "Client", "Server", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckBackup", "QuarterdeckConnections", "QuarterdeckTunnels", "QuarterdeckValues",
         ]),
-        target("QuarterdeckProcfile", in: "Console", ["QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckValues"]),
+        target("QuarterdeckProcfile", in: "Console", ["QuarterdeckPlatform", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckValues"]),
         target("QuarterdeckExporter", in: "Console", ["Base", "Client", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckValues", "QuarterdeckBackup"]),
         .executableTarget(name: "quarterdeck", dependencies: [
-            "Base", "Client", "Replica", "Server", "CQuarterdeckAllocator", "CQuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckHTTP", "QuarterdeckConnections", "QuarterdeckNode", "QuarterdeckValues",
+            "QuarterdeckPlatform", "Base", "Client", "Replica", "Server", "CQuarterdeckAllocator", "CQuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckHTTP", "QuarterdeckConnections", "QuarterdeckNode", "QuarterdeckValues",
             "QuarterdeckTransfer", "QuarterdeckPlayground", "QuarterdeckOperations", "QuarterdeckCtl", "QuarterdeckUI", "QuarterdeckTerminal", "QuarterdeckBackup", "QuarterdeckDeployment", "QuarterdeckProcfile", "QuarterdeckExporter", "QuarterdeckSimulation",
             "QuarterdeckIncidents",
-            ofConsole("ArgumentParser", "swift-argument-parser"), ofConsole("Yams", "Yams"),
+            ofConsole("ArgumentParser", "swift-argument-parser"),
         ], path: "Sources/Console/App", linkerSettings: [
             // A node makes and frees many small things: with this a write takes a quarter less processor time than with glibc's allocator. The program asks for it before libc.
             .linkedLibrary("jemalloc", .when(platforms: [.linux], configuration: .release)),
@@ -180,7 +179,7 @@ let package = Package(
 
         // MARK: Simulator
         // A library for `quarterdeck simulate`, the tests, and the program `simulate`, which builds in a minute.
-        .target(name: "QuarterdeckSimulation", dependencies: [algorithms, "QuarterdeckAuth", "Base", "Raft", "Log", "Store", "Replica", .product(name: "HeapModule", package: "swift-collections"),
+        .target(name: "QuarterdeckSimulation", dependencies: ["QuarterdeckPlatform", algorithms, "QuarterdeckAuth", "Base", "Raft", "Log", "Store", "Replica", .product(name: "HeapModule", package: "swift-collections"),
                                                .product(name: "DequeModule", package: "swift-collections"), ofConsole("ArgumentParser", "swift-argument-parser")],
                 path: "Sources/ClusterCore/Simulation", swiftSettings: [.define("PLANTED_FAULTS", .when(traits: ["PlantedFaults"]))]),
         .executableTarget(name: "QuarterdeckSimulate", dependencies: ["QuarterdeckSimulation"], path: "Sources/ClusterCore/Simulate"),
@@ -238,7 +237,7 @@ let package = Package(
         tests("DeploymentTests", ["Base", "QuarterdeckTestSupport", "QuarterdeckDeployment", "QuarterdeckSystem", "QuarterdeckValues"]),
         tests("ProcfileTests", ["QuarterdeckTestSupport", "QuarterdeckProcfile", "QuarterdeckSystem", "Base"]),
         tests("ExporterTests", ["QuarterdeckTestSupport", "QuarterdeckExporter", "QuarterdeckSystem", "QuarterdeckValues", "Client"]),
-        tests("TerminalTests", ["QuarterdeckTestSupport", "quarterdeck", "QuarterdeckConnections", "QuarterdeckIncidents", "QuarterdeckNode", "QuarterdeckOperations", "QuarterdeckPlayground", "QuarterdeckSystem", "QuarterdeckTerminal", "QuarterdeckUI", "QuarterdeckValues", "Base", "CQuarterdeckNcurses", "CQuarterdeckProcesses", "Client", "Server", .product(name: "Logging", package: "swift-log"),
+        tests("TerminalTests", ["QuarterdeckPlatform", "QuarterdeckTestSupport", "quarterdeck", "QuarterdeckConnections", "QuarterdeckIncidents", "QuarterdeckNode", "QuarterdeckOperations", "QuarterdeckPlayground", "QuarterdeckSystem", "QuarterdeckTerminal", "QuarterdeckUI", "QuarterdeckValues", "Base", "CQuarterdeckNcurses", "CQuarterdeckProcesses", "Client", "Server", .product(name: "Logging", package: "swift-log"),
                                 ofConsole("ArgumentParser", "swift-argument-parser")]),
         // Decoders of bytes from outside. The corpus is read from the source folder.
         tests("FuzzTests", ["quarterdeck", "QuarterdeckConnections", "QuarterdeckKubernetes", "QuarterdeckNode", "QuarterdeckOperations", "QuarterdeckPlayground", "QuarterdeckSystem", "QuarterdeckTerminal", "QuarterdeckUI", "QuarterdeckValues", "CQuarterdeckNcurses", "Base", "Raft", "Log", "Store", "QuarterdeckAuth", "Replica", "QuarterdeckGRPC", "QuarterdeckWire", "QuarterdeckGatewayJSON", "Server", "Client", "QuarterdeckTestCertificates",

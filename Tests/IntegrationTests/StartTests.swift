@@ -16,6 +16,12 @@ extension Integration.StartTests {
                           "--initial-advertise-peer-urls", "http://127.0.0.1:\(peer)"] + more, in: scratch)
     }
 
+    /// One `import Foundation` anywhere would nearly double the program.
+    @Test func theProgramHasNoDataOfICU() throws {
+        let program = try Data(contentsOf: URL(fileURLWithPath: quarterdeck), options: .alwaysMapped)
+        #expect(program.range(of: Data("icudt".utf8)) == nil)
+    }
+
     @Test func firstMembersFindEachOtherByDiscovery() async throws {
         try await withServers { registry in
             let scratch = try Scratch()

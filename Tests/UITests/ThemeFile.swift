@@ -1,7 +1,7 @@
 import Foundation
 @testable import QuarterdeckUI
 
-/// Reads just as much YAML as our theme files use; the app reads them with Yams.
+/// Reads just as much YAML as our theme files use; the app reads them with libyaml.
 enum ThemeFile {
     static func read(_ name: String) throws -> Theme {
         let here = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()

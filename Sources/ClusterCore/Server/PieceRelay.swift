@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 
 /// Runs `read` here, and on a thread of its own `take` with each piece that it hands on, in order. Returns when both are done.
 func relayAtOnce<Piece: Sendable>(_ read: (_ handOn: (Piece) -> Void) -> Void, _ take: @escaping (Piece) -> Void) {
@@ -14,7 +14,7 @@ func relayAtOnce<Piece: Sendable>(_ read: (_ handOn: (Piece) -> Void) -> Void, _
 /// Pieces between two threads. Whoever is much faster waits for the other, so that few are in memory.
 private final class PieceQueue<Piece: Sendable>: @unchecked Sendable {
     // @unchecked: all is only touched under `condition`'s lock.
-    private let condition = NSCondition()
+    private let condition = ThreadCondition()
     private var pieces: [Piece] = []
     private var isClosed = false
     private static var mostPieces: Int { 8 }

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 
 extension EmbeddedCluster {
     /// Where clients reach the nodes.
@@ -18,8 +18,8 @@ extension EmbeddedCluster {
 public func withCluster<Result>(
     nodes: Int = 1, isolation: isolated (any Actor)? = #isolation, _ body: (EmbeddedCluster) async throws -> Result
 ) async throws -> Result {
-    var place = Array((NSTemporaryDirectory() + "/quarterdeck-cluster-XXXXXX").utf8CString)
-    guard mkdtemp(&place) != nil else { throw NodeError.configuration("no temporary directory in \(NSTemporaryDirectory()): \(String(cString: strerror(errno)))") }
+    var place = Array((temporaryFolder() + "/quarterdeck-cluster-XXXXXX").utf8CString)
+    guard mkdtemp(&place) != nil else { throw NodeError.configuration("no temporary directory in \(temporaryFolder()): \(String(cString: strerror(errno)))") }
     let directory = place.withUnsafeBufferPointer { String(cString: $0.baseAddress!) }
     defer { try? FileManager.default.removeItem(atPath: directory) }
     let cluster = EmbeddedCluster(nodes: nodes, dataDirectory: directory)

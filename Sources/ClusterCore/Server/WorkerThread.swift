@@ -1,25 +1,20 @@
-import Foundation
 import NIOConcurrencyHelpers
+import QuarterdeckPlatform
 
 /// Runs `body` on a thread of its own, for calls that may block for long: in a shared pool they would hold others up.
 func onOwnThread<T: Sendable>(_ name: String, _ body: @escaping @Sendable () throws -> T) async throws -> T {
     try await withCheckedThrowingContinuation { continuation in
-        let thread = Thread { continuation.resume(with: Result { try body() }) }
-        thread.name = name
-        thread.stackSize = 8 << 20
-        thread.start()
+        startThread(name: name, stackBytes: 8 << 20) { continuation.resume(with: Result { try body() }) }
     }
 }
 
 /// Does `one` on a thread of its own and `other` here, and waits for both.
 func doAtOnce(_ one: @escaping () -> Void, _ other: () -> Void) {
     let work = UncheckedBox(one), done = DispatchSemaphore(value: 0)
-    let thread = Thread {
+    startThread(stackBytes: 8 << 20) {
         work.value()
         done.signal()
     }
-    thread.stackSize = 8 << 20
-    thread.start()
     other()
     done.wait()
 }
@@ -27,7 +22,7 @@ func doAtOnce(_ one: @escaping () -> Void, _ other: () -> Void) {
 /// A thread of its own for calls that block (disk), taking everything that waits as one batch.
 final class WorkerThread<Job: Sendable>: @unchecked Sendable {
     // @unchecked: `state` is only touched under `condition`'s lock.
-    private let condition = NSCondition()
+    private let condition = ThreadCondition()
     private var jobs: [Job] = []
     private var isStopping = false
     private var dropsWaiting = false
@@ -35,7 +30,7 @@ final class WorkerThread<Job: Sendable>: @unchecked Sendable {
 
     /// `work` runs on the thread with every job that waits, in order. Returning false ends the thread.
     init(name: String, work: @escaping @Sendable ([Job]) -> Bool, end: @escaping @Sendable () -> Void) {
-        let thread = Thread { [self] in
+        startThread(name: name, stackBytes: 1 << 20) { [self] in
             run(work)
             end()
             condition.lock()
@@ -43,9 +38,6 @@ final class WorkerThread<Job: Sendable>: @unchecked Sendable {
             condition.broadcast()
             condition.unlock()
         }
-        thread.name = name
-        thread.stackSize = 1 << 20
-        thread.start()
     }
 
     private func run(_ work: ([Job]) -> Bool) {

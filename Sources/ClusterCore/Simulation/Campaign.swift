@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 
 /// Many seeds, several at a time.
 public struct Campaign: Sendable {
@@ -42,15 +42,13 @@ public struct Campaign: Sendable {
         let group = DispatchGroup()
         for _ in 0..<max(1, min(jobs, Int(clamping: count))) {
             group.enter()
-            let thread = Thread { [self] in
+            startThread(stackBytes: 8 << 20) { [self] in
                 while let seed = shared.take(below: first &+ count) {
                     let result = Simulation.run(seed: seed, profile: profile, simulated: simulated)
                     shared.add(result, elapsed: Date().timeIntervalSince(start), finished)
                 }
                 group.leave()
             }
-            thread.stackSize = 8 << 20
-            thread.start()
         }
         group.wait()
         return shared.summary
@@ -58,7 +56,7 @@ public struct Campaign: Sendable {
 
     private final class Shared: @unchecked Sendable {
         // @unchecked: everything under the lock.
-        private let lock = NSLock()
+        private let lock = ThreadLock()
         private var next: UInt64
         private var total: Summary
         init(_ total: Summary, next: UInt64) {
@@ -91,14 +89,14 @@ public struct Campaign: Sendable {
 extension RunResult {
     /// One object; keys are stable.
     public var json: String {
-        let object: [String: Any] = [
-            "seed": seed, "profile": profile.rawValue, "simulated_seconds": Double(simulated) / 1e9, "events": events, "digest": hex(digest),
-            "violation": violation?.invariant ?? NSNull(), "detail": violation?.detail ?? NSNull(), "replay": failure ?? NSNull(), "dials": dials,
+        func text(_ value: String?) -> String { value.map { JSONString.quoted($0) } ?? "null" }
+        let object: [String: any CustomStringConvertible] = [
+            "seed": seed, "profile": text(profile.rawValue), "simulated_seconds": Double(simulated) / 1e9, "events": events, "digest": text(hex(digest)),
+            "violation": text(violation?.invariant), "detail": text(violation?.detail), "replay": text(failure), "dials": text(dials),
             "calls": statistics.calls, "acknowledged": statistics.acknowledged, "unknown": statistics.unknown, "revisions": statistics.revisions,
             "faults": statistics.faults, "deaths": statistics.deaths, "snapshots": statistics.snapshots, "watch_events": statistics.watchEvents,
             "rests": statistics.rests,
         ]
-        guard let data = try? JSONSerialization.data(withJSONObject: object, options: [.sortedKeys]) else { return "{}" }
-        return String(decoding: data, as: UTF8.self)
+        return "{" + object.sorted { $0.key < $1.key }.map { "\"\($0.key)\":\($0.value)" }.joined(separator: ",") + "}"
     }
 }

@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 
 /// Looks for planted faults: proves that the simulator and the crash enumeration can see. Each is hunted in a process of its own, since a fault may
 /// well stop the engine at one of its own checks, which counts as noticed.
@@ -13,7 +13,7 @@ public struct PlantedFaultHunt {
         public var noticed: String?
         public var seconds: Double
         public var text: String {
-            let name = fault.rawValue.padding(toLength: 38, withPad: " ", startingAt: 0)
+            let name = fault.rawValue + String(repeating: " ", count: max(0, 38 - fault.rawValue.count))
             return "\(noticed == nil ? "MISSED" : "noticed") \(name) \(noticed ?? "by nobody") (\(Int(seconds.rounded())) s)"
         }
     }
@@ -46,41 +46,38 @@ public struct PlantedFaultHunt {
     /// Hunts all of them, `jobs` at a time, each in a child process of this program.
     public static func huntAll(_ faults: [PlantedFault] = PlantedFault.allCases, from first: UInt64 = 1, jobs: Int, report: @escaping @Sendable (Outcome) -> Void) -> [Outcome] {
         let collected = Collected()
-        let queue = OperationQueue()
-        queue.maxConcurrentOperationCount = jobs
+        let places = DispatchSemaphore(value: jobs), group = DispatchGroup()
         for fault in faults {
-            queue.addOperation {
+            places.wait()
+            group.enter()
+            startThread {
                 let outcome = huntInChild(fault, from: first)
                 collected.add(outcome)
                 report(outcome)
+                places.signal()
+                group.leave()
             }
         }
-        queue.waitUntilAllOperationsAreFinished()
+        group.wait()
         return collected.all
     }
 
     private static func huntInChild(_ fault: PlantedFault, from first: UInt64) -> Outcome {
         let start = Date()
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
-        process.arguments = ["--plant", fault.rawValue, "--seed", "\(first)"]
-        let output = Pipe()
-        process.standardOutput = output
-        process.standardError = FileHandle.nullDevice
-        do { try process.run() } catch { return Outcome(fault: fault, noticed: nil, seconds: 0) }
-        let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-        process.waitUntilExit()
-        let noticed: String? = switch (process.terminationReason, process.terminationStatus) {
-        case (.uncaughtSignal, let signal): "by a check of the engine itself (signal \(signal))"
-        case (_, 1): text.split(separator: "\n").first.map(String.init) ?? "by something that does not say what"
-        default: nil
+        guard let output = popen("exec /proc/\(getpid())/exe --plant \(fault.rawValue) --seed \(first) 2>/dev/null", "re") else {
+            return Outcome(fault: fault, noticed: nil, seconds: 0)
         }
+        var bytes: [UInt8] = []
+        while case let byte = fgetc(output), byte != EOF { bytes.append(UInt8(byte)) }
+        let status = pclose(output), signal = status & 0x7f
+        let line = String(decoding: bytes, as: UTF8.self).split(separator: "\n").first.map(String.init) ?? "by something that does not say what"
+        let noticed = status > 0 && signal != 0 ? "by a check of the engine itself (signal \(signal))" : status >> 8 == 1 ? line : nil
         return Outcome(fault: fault, noticed: noticed, seconds: Date().timeIntervalSince(start))
     }
 
     private final class Collected: @unchecked Sendable {
         // @unchecked: under the lock.
-        private let lock = NSLock()
+        private let lock = ThreadLock()
         private var outcomes: [Outcome] = []
         func add(_ outcome: Outcome) { lock.withLock { outcomes.append(outcome) } }
         var all: [Outcome] { lock.withLock { outcomes } }

@@ -1,6 +1,6 @@
 import ArgumentParser
 import Base
-import Foundation
+import QuarterdeckPlatform
 
 /// The command `quarterdeck simulate`, and the small program `simulate`.
 public struct SimulateCommand: ParsableCommand {
@@ -68,10 +68,10 @@ public struct SimulateCommand: ParsableCommand {
         let total = campaign.run { [seeds, json, always = verbose || json] result, summary in
             Self.report(result, always: always, json: json)
             if showsProgress {
-                FileHandle.standardError.write(Data("\r\(summary.runs) of \(seeds) runs, \(summary.failures) failed, \(Int(summary.speed)) simulated s/s \u{1b}[K".utf8))
+                showProgress("\r\(summary.runs) of \(seeds) runs, \(summary.failures) failed, \(Int(summary.speed)) simulated s/s \u{1b}[K")
             }
         }
-        if showsProgress { FileHandle.standardError.write(Data("\r\u{1b}[K".utf8)) }
+        if showsProgress { showProgress("\r\u{1b}[K") }
         if !json { say(total.text) }
         if total.failures > 0 { throw ExitCode(1) }
     }
@@ -119,3 +119,5 @@ private func say(_ text: some CustomStringConvertible) {
     print(text)
     fflush(nil)
 }
+
+private func showProgress(_ text: String) { _ = write(STDERR_FILENO, text, text.utf8.count) }

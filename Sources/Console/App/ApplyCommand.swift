@@ -1,8 +1,8 @@
 import ArgumentParser
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckDeployment
 import QuarterdeckNode
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
@@ -69,7 +69,7 @@ struct ApplyCommand: ParsableCommand {
         do throws(TextFile.Fault) {
             guard let text = try TextFile.read(path) else { throw TextFile.Fault("there is no such file. Two lines make one: name: dev, and members: 3") }
             let rules = FlagRules(names: FlagTable.names) { FlagTable.objection(to: $0, of: $1) }
-            let blueprint = try Blueprint.parse(text, in: (full as NSString).deletingLastPathComponent, program: OwnExecutable.path, rules: rules)
+            let blueprint = try Blueprint.parse(text, in: full.parentFolder, program: OwnExecutable.path, rules: rules)
             if let refusal = Safeguard().refusal(of: WriteEffect(added: 1), blueprint.doubts, flag: nil) { throw TextFile.Fault(refusal) }
             return blueprint
         } catch { throw CommandFailure(description: error.described(in: file), status: 2) }

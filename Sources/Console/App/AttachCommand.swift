@@ -1,9 +1,9 @@
 import ArgumentParser
 import Base
 import Client
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckOperations
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 
@@ -161,7 +161,7 @@ struct AttachCommand: ParsableCommand {
     static func clusterName(_ endpoints: [String]) -> String {
         if let name = ConnectionOptions.tunnelTitle(of: endpoints) { return name }
         var name = Substring(endpoints.first ?? "cluster")
-        if let scheme = name.range(of: "://") { name = name[scheme.upperBound...] }
+        if let scheme = name.firstRange(of: "://") { name = name[scheme.upperBound...] }
         while name.hasSuffix("/") { name.removeLast() }
         return String(name)
     }

@@ -1,8 +1,8 @@
 import ArgumentParser
-import Foundation
 import QuarterdeckBackup
 import QuarterdeckConnections
 import QuarterdeckCtl
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 import Server

@@ -1,8 +1,9 @@
 import ArgumentParser
-import Foundation
+import Base
 import QuarterdeckBackup
 import QuarterdeckConnections
 import QuarterdeckHTTP
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 import Server
@@ -29,8 +30,7 @@ struct BackupCommand: ParsableCommand {
         return BackupLog { level, text in
             let now = Format.iso(Clock.now())
             if json {
-                let line = try? JSONSerialization.data(withJSONObject: ["at": now, "level": level.rawValue, "text": text], options: [.sortedKeys, .withoutEscapingSlashes])
-                if let line { Say.out(String(decoding: line, as: UTF8.self)) }
+                Say.out(#"{"at":"\#(now)","level":"\#(level.rawValue)","text":\#(JSONString.quoted(text))}"#)
             } else {
                 Say.error((hasJournal ? "" : now + " ") + (level == .info ? "" : level.rawValue + ": ") + text)
             }
@@ -308,7 +308,7 @@ extension BackupState.Proof {
 /// A progress line that several threads write.
 final class SharedProgress: @unchecked Sendable {
     // @unchecked: the line is only touched under the lock.
-    private let lock = NSLock(), line = ProgressLine()
+    private let lock = ThreadLock(), line = ProgressLine()
     func show(_ text: String) { lock.withLock { line.show(text) } }
     func clear() { lock.withLock { line.clear() } }
 }

@@ -1,7 +1,7 @@
 import ArgumentParser
-import Foundation
 import QuarterdeckBackup
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 
@@ -43,7 +43,7 @@ struct BackupPlaceFlags: ParsableArguments {
         if place.hasPrefix(BackupPlaceFlags.rclone), !place.dropFirst(BackupPlaceFlags.rclone.count).contains(":") {
             throw ValidationError("--to \(place): rclone wants REMOTE:PATH behind rclone:")
         }
-        if !place.hasPrefix(BackupPlaceFlags.rclone), let colon = place.range(of: "://") {
+        if !place.hasPrefix(BackupPlaceFlags.rclone), let colon = place.firstRange(of: "://") {
             throw ValidationError("--to \(place): \(place[..<colon.lowerBound]) is reached by rclone:REMOTE:PATH, or by your own commands: --put, --get, --list, --delete")
         }
     }
@@ -92,6 +92,6 @@ enum LocalTime {
     /// `2026-12-23 06:20:01`.
     static func text(_ moment: Moment) -> String {
         let words = Format.iso(moment.advanced(byMilliseconds: Int64(Clock.timeZoneOffsetSeconds()) * 1_000))
-        return String(words.prefix(19)).replacingOccurrences(of: "T", with: " ")
+        return String(words.prefix(19)).replacing("T", with: " ")
     }
 }

@@ -1,6 +1,6 @@
 import ArgumentParser
 import CQuarterdeckProcesses
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// Runs another program in this process's place, so that it is killed when the console that started it ends. Hidden: only the console uses it.

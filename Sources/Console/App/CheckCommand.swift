@@ -1,5 +1,5 @@
 import ArgumentParser
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckUI
 import Replica
@@ -89,7 +89,7 @@ struct CheckReport: Encodable {
         members = found.members.count
     }
 
-    private static func short(_ text: String, in directory: String) -> String { text.replacingOccurrences(of: directory + "/", with: "") }
+    private static func short(_ text: String, in directory: String) -> String { text.replacing(directory + "/", with: "") }
 
     func json() throws -> String {
         let encoder = JSONEncoder()

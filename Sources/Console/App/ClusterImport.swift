@@ -1,10 +1,9 @@
 import Client
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckNode
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
-import Yams
 
 /// A cluster as other programs' settings describe it.
 package struct ClusterImport: Sendable {
@@ -46,14 +45,14 @@ package struct ClusterImport: Sendable {
         _ text: String, path: String, context: String? = nil, given: ClusterFile, exists: (String) -> Bool = { access($0, F_OK) == 0 }
     ) throws(CommandFailure) -> ClusterImport {
         func refusal(_ reason: String) -> CommandFailure { CommandFailure(description: "\(path): \(reason)") }
-        let root: Node?
+        let root: YAMLNode?
         do { root = try YAMLFile.compose(text, allowsAliases: true) } catch { throw CommandFailure(description: error.described(in: path)) }
         switch root?["kind"]?.string {
         case "Pod": return try pod(root!, exists, refusal)
         // kubectl get pods -o yaml
         case "List", "PodList":
-            let items = root?["items"]?.array() ?? []
-            guard let pod = items.first(where: { ($0["spec"]?["containers"]?.array() ?? []).contains { runsEtcd(flags(of: $0)) } }) else {
+            let items = root?["items"]?.items ?? []
+            guard let pod = items.first(where: { ($0["spec"]?["containers"]?.items ?? []).contains { runsEtcd(flags(of: $0)) } }) else {
                 throw refusal("none of its \(items.count) objects is a pod that runs etcd")
             }
             return try self.pod(pod, exists, refusal)
@@ -62,18 +61,18 @@ package struct ClusterImport: Sendable {
         }
     }
 
-    private static func pod(_ root: Node, _ exists: (String) -> Bool, _ refusal: (String) -> CommandFailure) throws(CommandFailure) -> ClusterImport {
+    private static func pod(_ root: YAMLNode, _ exists: (String) -> Bool, _ refusal: (String) -> CommandFailure) throws(CommandFailure) -> ClusterImport {
         var flags: [String: String] = [:]
         var mounts: [(inside: String, outside: String)] = []
         /// Where etcd reads its settings, if not from flags.
         var settingsPath: String?
-        let volumes = root["spec"]?["volumes"]?.array() ?? []
-        for container in root["spec"]?["containers"]?.array() ?? [] {
+        let volumes = root["spec"]?["volumes"]?.items ?? []
+        for container in root["spec"]?["containers"]?.items ?? [] {
             let found = self.flags(of: container)
             guard runsEtcd(found) else { continue }
             flags = found
             settingsPath = found["config-file"]
-            for mount in container["volumeMounts"]?.array() ?? [] {
+            for mount in container["volumeMounts"]?.items ?? [] {
                 let volume = volumes.first { $0["name"]?.string == mount["name"]?.string }
                 if let inside = mount["mountPath"]?.string, let outside = volume?["hostPath"]?["path"]?.string { mounts.append((inside, outside)) }
             }
@@ -100,7 +99,7 @@ package struct ClusterImport: Sendable {
         found.file.certificateAuthority = flags["trusted-ca-file"].map(place)
         if let certificate = flags["cert-file"].map(place), let key = flags["key-file"].map(place) {
             // kubeadm makes a pair for clients. The server's own is good for both there, and the only one elsewhere.
-            let folder = (certificate as NSString).deletingLastPathComponent
+            let folder = certificate.parentFolder
             let client = (folder + "/healthcheck-client.crt", folder + "/healthcheck-client.key")
             (found.file.certificate, found.file.key) = exists(client.0) && exists(client.1) ? client : (certificate, key)
             if !exists(certificate) { found.notes.append("\(certificate) is not on this machine: copy the certificates, and write their paths into the file") }
@@ -114,13 +113,13 @@ package struct ClusterImport: Sendable {
     }
 
     /// `--name=value`, `--name value`, and variables such as ETCD_NAME, which count less.
-    private static func flags(of container: Node) -> [String: String] {
+    private static func flags(of container: YAMLNode) -> [String: String] {
         var flags: [String: String] = [:]
-        for variable in container["env"]?.array() ?? [] {
+        for variable in container["env"]?.items ?? [] {
             guard let name = variable["name"]?.string, name.hasPrefix("ETCD_"), let value = variable["value"]?.string else { continue }
             flags[name.dropFirst("ETCD_".count).lowercased().replacing("_", with: "-")] = value
         }
-        let written = ((container["command"]?.array() ?? []) + (container["args"]?.array() ?? [])).compactMap(\.string)
+        let written = ((container["command"]?.items ?? []) + (container["args"]?.items ?? [])).compactMap(\.string)
         // A line for a shell has all of them in one.
         let words = written.flatMap { $0.contains(" --") ? shellWords($0) : [$0] }
         for (index, word) in words.enumerated() where word.hasPrefix("--") {
@@ -158,13 +157,13 @@ package struct ClusterImport: Sendable {
     }
 
     /// It leads to the API server, which has etcd's certificates and hands them to nobody. With those in hand, only the address is missing.
-    private static func kubeconfig(_ root: Node, _ context: String?, _ given: ClusterFile, _ refusal: (String) -> CommandFailure) throws(CommandFailure) -> ClusterImport {
-        let contexts = root["contexts"]?.array() ?? []
+    private static func kubeconfig(_ root: YAMLNode, _ context: String?, _ given: ClusterFile, _ refusal: (String) -> CommandFailure) throws(CommandFailure) -> ClusterImport {
+        let contexts = root["contexts"]?.items ?? []
         guard let wanted = context ?? root["current-context"]?.string, !wanted.isEmpty else { throw refusal("it has no current context: name one with --context") }
         guard let entry = contexts.first(where: { $0["name"]?.string == wanted }) else {
             throw refusal("no context is called \"\(wanted)\"; there are: \(contexts.compactMap { $0["name"]?.string }.joined(separator: ", "))")
         }
-        let cluster = (root["clusters"]?.array() ?? []).first { $0["name"]?.string == entry["context"]?["cluster"]?.string }
+        let cluster = (root["clusters"]?.items ?? []).first { $0["name"]?.string == entry["context"]?["cluster"]?.string }
         guard let server = cluster?["cluster"]?["server"]?.string else { throw refusal("the context \(wanted) has no server") }
         let host = host(of: server)
         if [".eks.amazonaws.com", ".azmk8s.io", ".gke.goog"].contains(where: host.hasSuffix) {
@@ -194,7 +193,7 @@ package struct ClusterImport: Sendable {
     /// `https://[::1]:6443/x` → `::1`.
     private static func host(of url: String) -> String {
         var rest = url[...]
-        if let scheme = rest.range(of: "://") { rest = rest[scheme.upperBound...] }
+        if let scheme = rest.firstRange(of: "://") { rest = rest[scheme.upperBound...] }
         rest = rest.prefix { $0 != "/" }
         if rest.first == "[" { return String(rest.dropFirst().prefix { $0 != "]" }) }
         return String(rest.prefix { $0 != ":" })

@@ -1,7 +1,7 @@
 import ArgumentParser
 import Base
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 
@@ -47,7 +47,7 @@ struct ClusterNames {
     /// - Parameter words: given in place of endpoints.
     /// - Returns: nil for endpoints.
     func cluster(in words: [String]) throws -> (name: String, file: ClusterFile)? {
-        guard words.count == 1, var name = words.first?.trimmingCharacters(in: .whitespaces) else { return nil }
+        guard words.count == 1, var name = words.first?.trimmedOfBlanks else { return nil }
         let isMarked = name.hasPrefix("@")
         if isMarked { name.removeFirst() }
         let mayBeName = ClusterBook.problem(withName: name) == nil

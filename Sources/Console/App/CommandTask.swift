@@ -1,6 +1,6 @@
 import ArgumentParser
 import CQuarterdeckProcesses
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
@@ -53,7 +53,7 @@ struct CommandTask {
             }
             guard ready & 1 != 0 || ready >> QD_HUNG_UP_SHIFT & 1 != 0 else { continue }
             var byte: UInt8 = 0
-            guard read(terminal, &byte, 1) == 1, byte != 10 else { return String(decoding: line, as: UTF8.self).trimmingCharacters(in: .whitespaces) }
+            guard read(terminal, &byte, 1) == 1, byte != 10 else { return String(decoding: line, as: UTF8.self).trimmedOfBlanks }
             line.append(byte)
         }
     }

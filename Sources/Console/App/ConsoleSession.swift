@@ -1,8 +1,8 @@
 import ArgumentParser
 import CQuarterdeckProcesses
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckOperations
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTerminal
 import QuarterdeckUI

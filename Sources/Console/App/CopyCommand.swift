@@ -1,7 +1,7 @@
 import ArgumentParser
 import Base
 import Client
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTransfer
 import QuarterdeckValues
@@ -90,7 +90,7 @@ struct CopyCommand: ParsableCommand {
 /// What the passes of a copy know of each other.
 private final class CopyState: @unchecked Sendable {
     // @unchecked: all of it is under the lock.
-    private let lock = NSLock()
+    private let lock = ThreadLock()
     private var first = Revision.zero
     private var turns = 0
 

@@ -1,9 +1,9 @@
 import ArgumentParser
 import Base
 import Client
-import Foundation
 import QuarterdeckHTTP
 import QuarterdeckNode
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 

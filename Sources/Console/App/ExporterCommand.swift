@@ -1,10 +1,10 @@
 import ArgumentParser
 import Base
 import Client
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckExporter
 import QuarterdeckHTTP
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 

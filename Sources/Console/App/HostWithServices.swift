@@ -1,6 +1,6 @@
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckOperations
+import QuarterdeckPlatform
 import QuarterdeckPlayground
 import QuarterdeckProcesses
 import QuarterdeckProcfile

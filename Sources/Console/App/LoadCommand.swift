@@ -1,7 +1,7 @@
 import ArgumentParser
 import Base
 import Client
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTransfer
 import QuarterdeckValues

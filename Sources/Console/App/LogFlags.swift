@@ -1,5 +1,5 @@
 import ArgumentParser
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 

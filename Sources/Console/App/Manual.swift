@@ -1,5 +1,5 @@
-import Foundation
 import QuarterdeckNode
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// quarterdeck(1), made of what the commands say about themselves and of the table of `serve`'s flags.
@@ -154,7 +154,7 @@ private struct Page {
 
     /// A hyphen that is typed must not become a dash; a full stop or a quotation mark must not begin a line.
     private static func escaped(_ text: String) -> String {
-        let text = text.replacingOccurrences(of: "\\", with: "\\e").replacingOccurrences(of: "-", with: "\\-")
+        let text = text.replacing("\\", with: "\\e").replacing("-", with: "\\-")
         return text.hasPrefix(".") || text.hasPrefix("'") ? "\\&" + text : text
     }
 

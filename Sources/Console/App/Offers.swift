@@ -1,6 +1,6 @@
 import ArgumentParser
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckPlayground
 import QuarterdeckSystem
 import QuarterdeckTerminal
@@ -28,9 +28,9 @@ enum Offers {
         let names = (try? FileManager.default.contentsOfDirectory(atPath: place)) ?? []
         return names.sorted().compactMap { name in
             guard !name.hasPrefix(".") else { return nil }
-            var isFolder: ObjCBool = false
+            var isFolder = false
             guard FileManager.default.fileExists(atPath: place + "/" + name, isDirectory: &isFolder) else { return nil }
-            return isFolder.boolValue ? folder + name + "/" : name.hasSuffix(ending) ? folder + name : nil
+            return isFolder ? folder + name + "/" : name.hasSuffix(ending) ? folder + name : nil
         }
     }
 }

@@ -1,6 +1,6 @@
 import ArgumentParser
-import Foundation
 import QuarterdeckOperations
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import Server
 

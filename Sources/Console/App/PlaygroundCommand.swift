@@ -1,8 +1,8 @@
 import ArgumentParser
 import CQuarterdeckProcesses
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckOperations
+import QuarterdeckPlatform
 import QuarterdeckPlayground
 import QuarterdeckSystem
 import QuarterdeckValues
@@ -54,9 +54,9 @@ struct PlaygroundCommand: ParsableCommand {
         if let procfile { host = try HostWithServices(host, procfile: procfile, logs: funnel) }
         // Even a SIGKILL leaves nothing behind. Without the helper all other ends still clean up.
         if host.isTemporary { _ = qd_remove_at_end(host.dataDirectory) }
-        Thread.detachNewThread { TemporaryDirectory.sweep() }
+        startThread { TemporaryDirectory.sweep() }
         // Two playgrounds beside each other are told apart by where their data are kept.
-        let name = options.dataDirectory.map { ($0 as NSString).lastPathComponent } ?? "demo"
+        let name = options.dataDirectory.map { $0.fileName } ?? "demo"
         var cluster = ClusterState(name: name, kind: .playground, mode: console.isReadOnly ? .readOnly : .readWrite,
                                    members: host.nodes.map { MemberState(id: $0.id, name: $0.name, endpoint: $0.clientEndpoint) })
         cluster.engine = host.engine

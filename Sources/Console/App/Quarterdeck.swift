@@ -1,8 +1,8 @@
 import ArgumentParser
 import Base
-import Foundation
 import QuarterdeckCtl
 import QuarterdeckNode
+import QuarterdeckPlatform
 import QuarterdeckSimulation
 import QuarterdeckSystem
 

@@ -1,7 +1,7 @@
 import ArgumentParser
 import Client
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTransfer
 import QuarterdeckValues

@@ -1,7 +1,7 @@
 import ArgumentParser
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckOperations
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 

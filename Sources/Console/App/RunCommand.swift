@@ -1,5 +1,5 @@
 import ArgumentParser
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckProcfile
 import QuarterdeckSystem
 import QuarterdeckValues
@@ -130,7 +130,7 @@ struct RunCommand: ParsableCommand {
 
     /// Ports go by the place in the file, whichever services are chosen.
     static func services(of file: Procfile, basePort: Int?, only: [String]) throws -> [ServiceGroup.Service] {
-        let wanted = only.flatMap { $0.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) } }.filter { !$0.isEmpty }
+        let wanted = only.flatMap { $0.split(separator: ",").map { $0.trimmedOfBlanks } }.filter { !$0.isEmpty }
         let names = file.entries.map(\.name)
         if let stranger = wanted.first(where: { !names.contains($0) }) { throw CommandFailure(description: "there is no service \(stranger): \(names.joined(separator: ", "))") }
         if let basePort, basePort < 1 || basePort + 100 * (names.count - 1) > 65_535 {

@@ -1,8 +1,8 @@
 import ArgumentParser
 import CQuarterdeckProcesses
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckOperations
+import QuarterdeckPlatform
 import QuarterdeckPlayground
 import QuarterdeckSystem
 import QuarterdeckValues
@@ -137,7 +137,7 @@ struct ScenarioCommand: ParsableCommand {
         case .caption(let text): return "\n  \(text)\n"
         case .step(let step):
             guard step.action != "say", !step.detail.isEmpty else { return nil }
-            return String(format: "%7.2fs  ", step.startSeconds) + (step.failed ? "FAILED  " : "") + "\(step.action): \(step.detail)\n"
+            return String(printf: "%7.2fs  ", step.startSeconds) + (step.failed ? "FAILED  " : "") + "\(step.action): \(step.detail)\n"
         }
     }
 }

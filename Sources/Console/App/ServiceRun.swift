@@ -1,6 +1,6 @@
 import ArgumentParser
 import CQuarterdeckProcesses
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckProcfile
 import QuarterdeckSystem
 import Synchronization

@@ -1,9 +1,9 @@
 import ArgumentParser
 import Base
 import Client
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckCtl
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckUI
 import Server

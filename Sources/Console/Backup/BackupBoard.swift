@@ -1,6 +1,6 @@
 import Base
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization

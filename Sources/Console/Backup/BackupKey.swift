@@ -1,5 +1,5 @@
-import Foundation
 import QuarterdeckCrypto
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 
@@ -29,7 +29,7 @@ package struct BackupKey: Sendable {
         guard let text else {
             throw CommandFailure(description: "\(shown): there is no such key file. Backups that exist need the key that wrote them; new ones get a new key: \(BackupKey.recipe)")
         }
-        let word = text.split(whereSeparator: \.isNewline).map { $0.trimmingCharacters(in: .whitespaces) }.filter { !$0.isEmpty && !$0.hasPrefix("#") }.joined()
+        let word = text.split(whereSeparator: \.isNewline).map { $0.trimmedOfBlanks }.filter { !$0.isEmpty && !$0.hasPrefix("#") }.joined()
         guard let secret = BackupKey.hexadecimal(word) ?? Data(base64Encoded: word).map({ [UInt8]($0) }), secret.count == AuthenticatedCipher.keyBytes else {
             let found = word.isEmpty ? "it is empty" : "it has \(Format.plural(Int64(word.count), "character")), and a key has 64 hexadecimal digits"
             throw CommandFailure(description: "\(shown) is not a whole key: \(found). Keep the file: backups that it wrote need this key, so look for another copy")

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckValues
 
 /// The file beside a full backup: it says that the backup is whole, what the cluster had at its revision, and how the last proof went.

@@ -1,6 +1,6 @@
 import Base
-import Foundation
 import QuarterdeckCrypto
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// A step of the way that the bytes of a file take. Confined to one thread.
@@ -75,7 +75,7 @@ final class FileSink: ByteSink, @unchecked Sendable {
     func write(_ bytes: UnsafeRawBufferPointer) throws {
         var offset = 0
         while offset < bytes.count {
-            let moved = Foundation.write(descriptor, bytes.baseAddress! + offset, bytes.count - offset)
+            let moved = Glibc.write(descriptor, bytes.baseAddress! + offset, bytes.count - offset)
             if moved < 0, errno == EINTR { continue }
             guard moved > 0 else { throw FileSink.failure("write", path) }
             offset += moved

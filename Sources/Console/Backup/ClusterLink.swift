@@ -1,7 +1,7 @@
 import Client
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckCrypto
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 import Server

@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckValues
 import Server
 

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import Synchronization
 
 /// Tells blocking work that nobody wants it any more.
@@ -48,10 +48,7 @@ package enum BlockingWork {
         let sign = StopSign()
         return try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
-                let thread = Thread { continuation.resume(with: Result { try body(sign) }) }
-                thread.name = "backup"
-                thread.stackSize = 1 << 20
-                thread.start()
+                startThread(name: "backup", stackBytes: 1 << 20) { continuation.resume(with: Result { try body(sign) }) }
             }
         } onCancel: {
             sign.set()

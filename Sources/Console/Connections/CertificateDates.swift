@@ -1,9 +1,9 @@
 import Base
 import Client
-import Foundation
 import NIOCore
 import NIOPosix
 import QuarterdeckCrypto
+import QuarterdeckPlatform
 import QuarterdeckTLS
 import QuarterdeckValues
 
@@ -63,7 +63,7 @@ package struct CertificateDates: Sendable {
 
         /// The end of the handshake is one of these events.
         func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-            if let certificate = try? context.pipeline.syncOperations.peerCertificate() {
+            if let certificate = context.pipeline.syncOperations.peerCertificate() {
                 promise.succeed(certificate)
                 context.close(promise: nil)
             }

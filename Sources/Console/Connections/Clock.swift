@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckValues
 
 /// The clocks. Everything that the UI sees is wall-clock time; pacing uses the monotonic one.

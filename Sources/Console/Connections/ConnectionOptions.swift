@@ -1,6 +1,6 @@
 import Base
 import Client
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTunnels
 
@@ -48,7 +48,7 @@ extension ConnectionOptions {
     package func openTunnelInBackground() async throws {
         guard endpoints.contains(where: TunnelAddress.isMeant) else { return }
         try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Void, any Error>) in
-            Thread.detachNewThread { continuation.resume(with: Result { _ = try configuration() }) }
+            startThread { continuation.resume(with: Result { _ = try configuration() }) }
         }
     }
 
@@ -62,7 +62,7 @@ extension ConnectionOptions {
     package static func checked(endpoint text: String) throws -> String {
         guard TunnelAddress.isMeant(by: text) else { return try Endpoint(text).text }
         _ = try TunnelAddress(text)
-        return text.trimmingCharacters(in: .whitespaces)
+        return text.trimmedOfBlanks
     }
 
     private var givenToTunnel: Tunnels.Given { Tunnels.Given(authority: certificateAuthority != nil || skipsVerification, certificate: certificate != nil) }

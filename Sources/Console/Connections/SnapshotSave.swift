@@ -1,7 +1,7 @@
 import Base
 import Client
-import Foundation
 import QuarterdeckCrypto
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// Saves a member's database to a file. The file gets its name only when it is complete and its checksum is right.
@@ -64,7 +64,7 @@ package enum SnapshotSave {
     private static func write(_ bytes: [UInt8], _ descriptor: Int32, _ path: String) throws {
         var done = 0
         while done < bytes.count {
-            let moved = bytes.withUnsafeBytes { Foundation.write(descriptor, $0.baseAddress! + done, $0.count - done) }
+            let moved = bytes.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress! + done, $0.count - done) }
             if moved < 0, errno == EINTR { continue }
             guard moved > 0 else { throw failure("write \(path)") }
             done += moved

@@ -1,7 +1,7 @@
 import Base
 import Client
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 
 /// What may stand at the cursor: commands, flags, their values, and what the cluster has: keys, users, roles, members, leases.
 package struct Completions: Sendable {

@@ -1,8 +1,8 @@
 import Base
 import Client
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckNode
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// A command's way to the cluster, and to its reader.

@@ -1,5 +1,5 @@
 import Dispatch
-import Foundation
+import QuarterdeckPlatform
 import Synchronization
 
 /// ^C and SIGTERM, for commands that have to give something back before they end.

@@ -2,7 +2,6 @@ import Base
 import Client
 import QuarterdeckSystem
 import QuarterdeckValues
-import Yams
 
 /// Users, roles and the switch for authentication, as the file wants them. Those that it does not name are left alone.
 package struct AccessSettings: Hashable, Sendable {
@@ -47,7 +46,7 @@ extension AccessSettings {
         }
         for (name, key, value) in try top.sections("users") {
             var user = User(name: name, roles: name == "root" ? ["root"] : [])
-            if !Entries.isNull(value) {
+            if !value.isNull {
                 if let mapping = value.mapping, let (entry, _) = mapping.first(where: { ["password", "passwd", "pass"].contains(Spelling.folded($0.key.scalar?.string ?? "")) }) {
                     throw Entries.fault(entry, "a password is not kept in a file: write password-command, such as: pass show etcd/\(name)")
                 }
@@ -78,7 +77,7 @@ extension AccessSettings {
     }
 
     /// `KEY`, `FOLDER/` with all that is in it, `BEGINNING*`. A star alone is every key.
-    private static func range(_ text: String, _ node: Node, _ entry: String) throws(TextFile.Fault) -> KeyRange {
+    private static func range(_ text: String, _ node: YAMLNode, _ entry: String) throws(TextFile.Fault) -> KeyRange {
         do throws(KeyNotation.Problem) {
             if text.hasSuffix("*") { return .prefix(Key(try KeyNotation.read(String(text.dropLast()), isPart: true))) }
             let key = Key(try KeyNotation.read(text))

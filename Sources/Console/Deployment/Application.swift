@@ -1,5 +1,5 @@
 import Client
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 import enum Server.Identifiers

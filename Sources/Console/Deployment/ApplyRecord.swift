@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// What `apply` has to remember since nothing else tells it: whether the cluster was ever founded, and where members run that the file names no more.
@@ -64,7 +64,7 @@ package final class ApplyLock: Sendable {
     /// - Throws: who works on it already.
     package init(directory: String, name: String) throws(CommandFailure) {
         do { try Paths.makePrivateDirectory(directory) } catch {
-            throw CommandFailure(description: "\(Paths.abbreviated(directory)) cannot be made: \(error.localizedDescription)")
+            throw CommandFailure(description: "\(Paths.abbreviated(directory)) cannot be made: \(error.fileReason)")
         }
         let path = ApplyLock.path(in: directory)
         let file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)

@@ -1,16 +1,15 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTunnels
 import QuarterdeckValues
 import struct Server.NodeURL
-import Yams
 
 extension Blueprint {
     /// - Parameters:
     ///   - folder: where paths begin that do not begin with `/` or `~`.
     ///   - program: what members run when the file names nothing else.
     package static func parse(_ text: String, in folder: String, program: String, rules: FlagRules) throws(TextFile.Fault) -> Blueprint {
-        guard let root = try YAMLFile.compose(text), !Entries.isNull(root) else {
+        guard let root = try YAMLFile.compose(text), !root.isNull else {
             throw TextFile.Fault("nothing is in it: two lines make a cluster on this machine, such as name: dev and members: 3")
         }
         return try BlueprintReader(Entries(root, of: "the cluster", known: BlueprintReader.names), folder: folder, program: program, rules: rules).read()
@@ -98,14 +97,14 @@ struct BlueprintReader {
 
     private struct Part {
         var name: String
-        var node: Node
+        var node: YAMLNode
         var entries: Entries?
     }
 
     private struct Placement {
         var values: [String: String]
         var isHere: Bool
-        var node: Node
+        var node: YAMLNode
     }
 
     /// `3`, `[a, b, c]`, a list of entries, or a name before each.
@@ -132,10 +131,9 @@ struct BlueprintReader {
             }
         case .mapping:
             for (name, key, value) in try top.sections("members") {
-                let entries = Entries.isNull(value) ? nil : try Entries(value, of: "member \(name)", known: BlueprintReader.memberNames.filter { $0 != "name" })
+                let entries = value.isNull ? nil : try Entries(value, of: "member \(name)", known: BlueprintReader.memberNames.filter { $0 != "name" })
                 parts.append(Part(name: name, node: key, entries: entries))
             }
-        case .alias: break
         }
         guard !parts.isEmpty, parts.count <= BlueprintReader.memberLimit else { throw Entries.fault(node, "members: give 1 to \(BlueprintReader.memberLimit)") }
         for (index, part) in parts.enumerated() {
@@ -146,14 +144,14 @@ struct BlueprintReader {
     }
 
     /// Names become those of files, units and flags.
-    private static func check(_ name: String, _ node: Node, _ entry: String) throws(TextFile.Fault) {
+    private static func check(_ name: String, _ node: YAMLNode, _ entry: String) throws(TextFile.Fault) {
         guard name.count <= 64, name.first != "-", name.first != ".", name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }) else {
             throw Entries.fault(node, "\(entry): \"\(name)\" cannot be a name: use letters, digits, -, _ and .")
         }
     }
 
     /// What would only show when the second one starts.
-    private static func compare(_ member: Blueprint.Member, with others: [Blueprint.Member], _ node: Node) throws(TextFile.Fault) {
+    private static func compare(_ member: Blueprint.Member, with others: [Blueprint.Member], _ node: YAMLNode) throws(TextFile.Fault) {
         for other in others {
             let taken = Set(other.clientURLs + other.peerURLs).intersection(member.clientURLs + member.peerURLs)
             if let url = taken.min() { throw Entries.fault(node, "\(other.name) and \(member.name) both have \(url): give each a client and a peer address") }
@@ -175,7 +173,7 @@ struct BlueprintReader {
     // MARK: Addresses and paths
 
     /// `2379`, `host:2379`, a URL, or several of them.
-    private func urls(_ entry: String, _ entries: Entries?, _ address: String, _ port: Int, _ node: Node, isTLS: Bool) throws(TextFile.Fault) -> [MemberURL] {
+    private func urls(_ entry: String, _ entries: Entries?, _ address: String, _ port: Int, _ node: YAMLNode, isTLS: Bool) throws(TextFile.Fault) -> [MemberURL] {
         guard let entries, let value = entries[entry] else {
             guard port <= 65_535 else { throw Entries.fault(node, "there is no port \(port): give \(entry) an address, or the cluster another base-port") }
             return [MemberURL(isTLS: isTLS, host: address, port: port)]

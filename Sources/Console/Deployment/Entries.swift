@@ -2,19 +2,18 @@ import Base
 import Client
 import QuarterdeckSystem
 import QuarterdeckValues
-import Yams
 
 /// The entries of one mapping of the file, each with a name that is known there.
 struct Entries {
     /// For messages: `the cluster`, `member n1`.
     let owner: String
-    let node: Node
-    private var values: [String: Node] = [:]
-    private var names: [String: Node] = [:]
+    let node: YAMLNode
+    private var values: [String: YAMLNode] = [:]
+    private var names: [String: YAMLNode] = [:]
 
     /// - Parameter known: as they are written; people also write them in other letters, and with `_`.
     /// - Throws: where an entry is not known, with the word that was probably meant.
-    init(_ node: Node, of owner: String, known: [String]) throws(TextFile.Fault) {
+    init(_ node: YAMLNode, of owner: String, known: [String]) throws(TextFile.Fault) {
         self.owner = owner
         self.node = node
         guard case .mapping(let mapping) = node else { throw Entries.fault(node, "\(owner): expected lines of the form name: value") }
@@ -26,17 +25,16 @@ struct Entries {
             }
             guard names.updateValue(name, forKey: entry) == nil else { throw Entries.fault(name, "\(entry) is there twice") }
             // A name without a value is as if it were not there.
-            if !Entries.isNull(value) { values[entry] = value }
+            if !value.isNull { values[entry] = value }
         }
     }
 
-    subscript(_ name: String) -> Node? { values[name] }
+    subscript(_ name: String) -> YAMLNode? { values[name] }
 
     /// At an entry's name, for what is wrong with it among the others.
     func fault(at name: String, _ reason: String) -> TextFile.Fault { Entries.fault(names[name] ?? node, reason) }
 
-    static func fault(_ node: Node, _ reason: String) -> TextFile.Fault { TextFile.Fault(reason, line: node.mark?.line, column: node.mark?.column) }
-    static func isNull(_ node: Node) -> Bool { node.scalar != nil && node.tag.description == Tag.Name.null.rawValue }
+    static func fault(_ node: YAMLNode, _ reason: String) -> TextFile.Fault { TextFile.Fault(reason, line: node.mark.line, column: node.mark.column) }
 
     // MARK: Values
 
@@ -45,7 +43,7 @@ struct Entries {
         return try Entries.text(node, name)
     }
 
-    static func text(_ node: Node, _ name: String) throws(TextFile.Fault) -> String {
+    static func text(_ node: YAMLNode, _ name: String) throws(TextFile.Fault) -> String {
         guard let text = node.scalar?.string.trimmed, !text.isEmpty else { throw fault(node, "\(name): expected one value") }
         guard !text.unicodeScalars.contains(where: { $0.value < 0x20 || $0.value == 0x7f }) else {
             throw fault(node, "\(name): there is a line end or another control character in it")
@@ -75,7 +73,7 @@ struct Entries {
         return try Entries.list(node, name)
     }
 
-    static func list(_ node: Node, _ name: String) throws(TextFile.Fault) -> [String] {
+    static func list(_ node: YAMLNode, _ name: String) throws(TextFile.Fault) -> [String] {
         guard let sequence = node.sequence else { return ListText.words(try text(node, name)) }
         var found: [String] = []
         for part in sequence { found.append(try text(part, name)) }
@@ -83,20 +81,11 @@ struct Entries {
     }
 
     /// A mapping of names to mappings or nothing, in the order of the file.
-    func sections(_ name: String) throws(TextFile.Fault) -> [(name: String, key: Node, value: Node)] {
+    func sections(_ name: String) throws(TextFile.Fault) -> [(name: String, key: YAMLNode, value: YAMLNode)] {
         guard let node = values[name] else { return [] }
         guard case .mapping(let mapping) = node else { throw Entries.fault(node, "\(name): expected a name on each line, with a colon behind it") }
-        var found: [(name: String, key: Node, value: Node)] = []
+        var found: [(name: String, key: YAMLNode, value: YAMLNode)] = []
         for (key, value) in mapping { found.append((try Entries.text(key, name), key, value)) }
         return found
-    }
-}
-
-extension String {
-    var trimmed: String {
-        var text = self[...]
-        while text.first?.isWhitespace == true { text.removeFirst() }
-        while text.last?.isWhitespace == true { text.removeLast() }
-        return String(text)
     }
 }

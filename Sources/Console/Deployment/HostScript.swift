@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 
 /// What `sh` is told on a member's machine: to look, to start, to stop. The same lines work here, behind `ssh` and in a container.
 struct HostScript {
@@ -78,7 +78,7 @@ struct HostScript {
     /// The releases that lie ready where the path has `{version}`.
     private var installed: String {
         guard let programs = member.programs else { return "" }
-        let pattern = programs.components(separatedBy: "{version}").map(ShellText.word).joined(separator: "*")
+        let pattern = programs.split(separator: "{version}", omittingEmptySubsequences: false).map(String.init).map(ShellText.word).joined(separator: "*")
         return """
 
             for f in \(pattern); do [ -f "$f" ] && [ -x "$f" ] && echo "\(HostScript.mark) installed $f $("$f" --version 2>&1 | head -n 1)"; done

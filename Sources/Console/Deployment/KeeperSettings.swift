@@ -1,6 +1,5 @@
 import Base
 import QuarterdeckSystem
-import Yams
 
 /// How members are started, as the file says it for all and for each host.
 struct KeeperSettings {
@@ -61,7 +60,7 @@ struct KeeperSettings {
         /// nil: this machine.
         func address(of host: String?) -> String? { host.map { hosts[$0]?.address ?? $0 } }
 
-        func keeper(of member: String, host: String?, at node: Node) throws(TextFile.Fault) -> Blueprint.Keeper {
+        func keeper(of member: String, host: String?, at node: YAMLNode) throws(TextFile.Fault) -> Blueprint.Keeper {
             let own = host.flatMap { hosts[$0] }
             let values = ["host": ShellText.word(host ?? "localhost"), "address": ShellText.word(address(of: host) ?? "127.0.0.1"), "name": ShellText.word(member)]
             var keeper = Blueprint.Keeper()

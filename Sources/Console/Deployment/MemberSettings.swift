@@ -1,7 +1,6 @@
 import Base
 import QuarterdeckSystem
 import QuarterdeckValues
-import Yams
 
 /// What the members' program takes, as `serve` knows it.
 package struct FlagRules: Sendable {
@@ -73,7 +72,7 @@ struct MemberSettings {
     }
 
     /// `1h`, or how many revisions are kept.
-    private mutating func takeCompaction(_ node: Node) throws(TextFile.Fault) {
+    private mutating func takeCompaction(_ node: YAMLNode) throws(TextFile.Fault) {
         let text = try Entries.text(node, "compaction")
         if Written.truth(text) == false {
             (flags["auto-compaction-mode"], flags["auto-compaction-retention"]) = ("periodic", "0")
@@ -92,14 +91,14 @@ struct MemberSettings {
     }
 
     /// `100ms`; a plain number counts milliseconds, as etcd's flag does.
-    private static func milliseconds(_ node: Node, _ name: String) throws(TextFile.Fault) -> String {
+    private static func milliseconds(_ node: YAMLNode, _ name: String) throws(TextFile.Fault) -> String {
         let text = try Entries.text(node, name)
         guard let count = Written.milliseconds(text, unit: 1), count > 0 else { throw Entries.fault(node, "\(name): \"\(text)\" is not a time such as 100ms") }
         return "\(count)"
     }
 
     /// `4GB`; a plain number counts bytes, as etcd's flag does. A small one was meant with a unit: with a quota of 4 bytes the first write fails.
-    private mutating func takeQuota(_ node: Node) throws(TextFile.Fault) {
+    private mutating func takeQuota(_ node: YAMLNode) throws(TextFile.Fault) {
         let text = try Entries.text(node, "quota")
         guard let size = Written.size(text), (1..<1_000_000_000_000_000).contains(size.bytes) else { throw Entries.fault(node, "quota: \"\(text)\" is not a size such as 4GB") }
         if !size.hasUnit, size.bytes < MemberSettings.plainQuotaBytes {
@@ -113,5 +112,5 @@ struct MemberSettings {
     /// etcd's flag takes a number for hours, and people write 24.
     private static let hoursLimit = 168
 
-    private static func doubt(_ node: Node, _ reason: String) -> Doubt { Doubt(.unit, stops: .writes, Entries.fault(node, reason).description) }
+    private static func doubt(_ node: YAMLNode, _ reason: String) -> Doubt { Doubt(.unit, stops: .writes, Entries.fault(node, reason).description) }
 }

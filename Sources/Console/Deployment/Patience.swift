@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import Synchronization
 
 /// Waits for conditions: looks often, says what is missing, and gives up when nothing has changed for too long.

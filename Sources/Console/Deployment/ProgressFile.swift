@@ -1,5 +1,5 @@
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 
@@ -21,7 +21,7 @@ struct ProgressFile {
         progress.changedAt = now
         guard let cluster, let data = try? JSONEncoder().encode(progress) else { return }
         let path = Paths.state() + "/" + DeploymentProgress.file(of: cluster)
-        try? Paths.makePrivateDirectory((path as NSString).deletingLastPathComponent)
+        try? Paths.makePrivateDirectory(path.parentFolder)
         try? WholeFile.write(Array(data), to: path)
     }
 }

@@ -1,9 +1,9 @@
-import Foundation
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import QuarterdeckCrypto
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTLS
 
@@ -112,7 +112,7 @@ package final class HTTPListener: Sendable {
         func read<T>(_ path: String, _ what: String, _ part: (PEMFile) throws -> T) throws(CommandFailure) -> T {
             do { return try part(PEMFile(try Data(contentsOf: URL(fileURLWithPath: path)))) } catch let fault as CryptoFault {
                 throw CommandFailure(description: "\(path): \(what) to listen with cannot be used: \(fault)")
-            } catch { throw CommandFailure(description: "\(path): \(what) to listen with cannot be read: \(error.localizedDescription)") }
+            } catch { throw CommandFailure(description: "\(path): \(what) to listen with cannot be read: \(error.fileReason)") }
         }
         var settings = TLSSettings(check: identity.clientAuthority == nil ? .nothing : .authority)
         settings.identity = TLSSettings.Identity(

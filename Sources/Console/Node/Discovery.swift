@@ -1,8 +1,8 @@
 import Base
 import Client
-import Foundation
 import Logging
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import Server
 
@@ -38,7 +38,7 @@ extension ServeSettings {
         let endpoints = textIfAny("discovery-endpoints")
         guard (token == nil) == (endpoints == nil) else { throw wrong("both --discovery-token and --discovery-endpoints must be set") }
         guard let token, let endpoints else { return nil }
-        let list = endpoints.split(separator: ",", omittingEmptySubsequences: false).map { $0.trimmingCharacters(in: .whitespaces) }
+        let list = endpoints.split(separator: ",", omittingEmptySubsequences: false).map { $0.trimmedOfBlanks }
         guard list.allSatisfy({ !$0.isEmpty }) else { throw wrong("--discovery-endpoints must not contain empty endpoints") }
         var connection = ConnectionOptions(endpoints: list)
         do { for endpoint in list { _ = try Endpoint(endpoint) } } catch { throw wrong("--discovery-endpoints: \(error)") }
@@ -87,8 +87,8 @@ struct DiscoveryRegistry: Sendable {
 
     /// A member's key. What is not of the form stays out, as it does in etcd; a key that is there already counts once.
     mutating func add(_ kv: KeyValue) {
-        let text = kv.valueText.trimmingCharacters(in: .whitespacesAndNewlines)
-        let key = kv.keyText.trimmingCharacters(in: .whitespacesAndNewlines)
+        let text = kv.valueText.trimmed
+        let key = kv.keyText.trimmed
         guard text.split(separator: ",", omittingEmptySubsequences: false).allSatisfy({ $0.contains("=") }), !members.contains(where: { $0.key == key }) else { return }
         members.append((key, text, kv.createRevision))
         members.sort { $0.created < $1.created }

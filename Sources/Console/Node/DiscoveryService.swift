@@ -1,6 +1,6 @@
 import Client
-import Foundation
 import QuarterdeckHTTP
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// The registry for etcd before 3.6, whose `--discovery https://host/TOKEN` speaks etcd's old v2 API, as discovery.etcd.io does. It keeps nothing

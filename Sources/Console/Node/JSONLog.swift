@@ -1,6 +1,6 @@
 import Base
-import Foundation
 import Logging
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// Lines on their way to a descriptor or a file. Who logs never waits: a pipe that nobody reads, or a disk that stands still, costs lines and not the
@@ -16,7 +16,7 @@ final class LogSink: @unchecked Sendable {
     }
     private let target: Target
     private let limit: Int
-    private let condition = NSCondition()
+    private let condition = ThreadCondition()
     private var waiting: [UInt8] = []
     private var dropped = 0
     private var isWriting = false
@@ -43,7 +43,7 @@ final class LogSink: @unchecked Sendable {
             waiting.append(contentsOf: line.utf8)
             if !isStarted {
                 isStarted = true
-                Thread.detachNewThread { [self] in run() }
+                startThread { [self] in while true { writeWhatWaits() } }
             }
             condition.broadcast()
         }
@@ -59,28 +59,27 @@ final class LogSink: @unchecked Sendable {
         }
     }
 
-    private func run() {
-        while true {
-            var bytes: [UInt8] = []
-            condition.withLock {
-                isWriting = false
-                condition.broadcast()
-                while waiting.isEmpty { condition.wait() }
-                isWriting = true
-                swap(&bytes, &waiting)
-                if dropped > 0 {
-                    bytes.append(contentsOf: "{\"level\":\"warn\",\"ts\":\"\(JSONLogHandler.timestamp())\",\"msg\":\"log lines were dropped because nobody took them\",\"lines\":\(dropped)}\n".utf8)
-                    dropped = 0
-                }
+    /// Not inlined: Swift 6.3 never finishes optimizing it inside an endless loop.
+    @inline(never) private func writeWhatWaits() {
+        var bytes: [UInt8] = []
+        condition.withLock {
+            isWriting = false
+            condition.broadcast()
+            while waiting.isEmpty { condition.wait() }
+            isWriting = true
+            swap(&bytes, &waiting)
+            if dropped > 0 {
+                bytes.append(contentsOf: "{\"level\":\"warn\",\"ts\":\"\(JSONLogHandler.timestamp())\",\"msg\":\"log lines were dropped because nobody took them\",\"lines\":\(dropped)}\n".utf8)
+                dropped = 0
             }
-            bytes.withUnsafeBytes { bytes in
-                switch target {
-                case .descriptor(let descriptor): write(bytes, to: descriptor)
-                case .file(let file):
-                    // What a full disk did not take.
-                    let lost = bytes[file.write(bytes)...].count { $0 == UInt8(ascii: "\n") }
-                    if lost > 0 { condition.withLock { dropped += lost } }
-                }
+        }
+        bytes.withUnsafeBytes { bytes in
+            switch target {
+            case .descriptor(let descriptor): write(bytes, to: descriptor)
+            case .file(let file):
+                // What a full disk did not take.
+                let lost = bytes[file.write(bytes)...].count { $0 == UInt8(ascii: "\n") }
+                if lost > 0 { condition.withLock { dropped += lost } }
             }
         }
     }
@@ -88,7 +87,7 @@ final class LogSink: @unchecked Sendable {
     private func write(_ bytes: UnsafeRawBufferPointer, to descriptor: Int32) {
         var rest = bytes[...]
         while !rest.isEmpty {
-            let count = Foundation.write(descriptor, UnsafeRawBufferPointer(rebasing: rest).baseAddress, rest.count)
+            let count = Glibc.write(descriptor, UnsafeRawBufferPointer(rebasing: rest).baseAddress, rest.count)
             if count > 0 {
                 rest = rest.dropFirst(count)
             } else if errno == EAGAIN {

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// A file that log lines go to. Confined to its sink's thread.
@@ -19,7 +19,7 @@ final class LogFile {
     deinit { close(descriptor) }
 
     private static func open(_ path: String) throws(FileFailure) -> Int32 {
-        let descriptor = Foundation.open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
+        let descriptor = Glibc.open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw FileFailure(path: path, number: errno) }
         return descriptor
     }
@@ -34,7 +34,7 @@ final class LogFile {
         if let rotation, size > 0, size + bytes.count > rotation.maxBytes { rotate(rotation, at: now) }
         var done = 0
         while done < bytes.count {
-            let count = Foundation.write(descriptor, bytes.baseAddress! + done, bytes.count - done)
+            let count = Glibc.write(descriptor, bytes.baseAddress! + done, bytes.count - done)
             if count < 0, errno == EINTR { continue }
             guard count > 0 else { break }
             done += count
@@ -56,32 +56,40 @@ final class LogFile {
         for path in LogFile.surplus(of: LogFile.backups(of: path, rotation), rotation, at: now) { unlink(path) }
     }
 
-    private static func formatter(_ rotation: LogRotation) -> DateFormatter {
-        let formatter = DateFormatter()
-        formatter.locale = Locale(identifier: "en_US_POSIX")
-        formatter.timeZone = rotation.usesLocalTime ? .current : TimeZone(identifier: "UTC")
-        formatter.dateFormat = "yyyy-MM-dd'T'HH-mm-ss.SSS"
-        return formatter
+    /// `2026-11-27T15-04-05.000`
+    private static func stamp(_ time: Date, _ rotation: LogRotation) -> String {
+        let milliseconds = Int((time.timeIntervalSince1970 * 1_000).rounded())
+        var seconds = milliseconds / 1_000, parts = tm()
+        _ = rotation.usesLocalTime ? localtime_r(&seconds, &parts) : gmtime_r(&seconds, &parts)
+        func two(_ number: Int32) -> String { String(printf: "%02.0f", Double(number)) }
+        let day = "\(parts.tm_year + 1900)-\(two(parts.tm_mon + 1))-\(two(parts.tm_mday))"
+        return "\(day)T\(two(parts.tm_hour))-\(two(parts.tm_min))-\(two(parts.tm_sec))." + String(printf: "%03.0f", Double(milliseconds % 1_000))
+    }
+
+    /// nil: `stamp` would not write this text, so the file is not ours to remove.
+    private static func time(ofStamp text: String, _ rotation: LogRotation) -> Date? {
+        let numbers = text.split { "-T.".contains($0) }.compactMap { Int16($0).map(Int32.init) }
+        guard numbers.count == 7 else { return nil }
+        var parts = tm()
+        (parts.tm_year, parts.tm_mon, parts.tm_mday) = (numbers[0] - 1900, numbers[1] - 1, numbers[2])
+        (parts.tm_hour, parts.tm_min, parts.tm_sec, parts.tm_isdst) = (numbers[3], numbers[4], numbers[5], -1)
+        let time = Date(timeIntervalSince1970: Double(rotation.usesLocalTime ? mktime(&parts) : timegm(&parts)) + Double(numbers[6]) / 1_000)
+        return stamp(time, rotation) == text ? time : nil
     }
 
     /// etcd.log becomes etcd-2026-11-27T15-04-05.000.log.
     static func backupName(_ path: String, at time: Date, _ rotation: LogRotation) -> String {
-        let ending = (path as NSString).pathExtension
-        return (path as NSString).deletingPathExtension + "-" + formatter(rotation).string(from: time) + (ending.isEmpty ? "" : "." + ending)
+        path.dropLast(path.fileEnding.count) + "-" + stamp(time, rotation) + path.fileEnding
     }
 
     /// The old files beside this one, the newest first.
     static func backups(of path: String, _ rotation: LogRotation) -> [(path: String, time: Date)] {
-        let file = (path as NSString).lastPathComponent as NSString
-        let directory = (path as NSString).deletingLastPathComponent
-        let stem = file.deletingPathExtension + "-"
-        let ending = file.pathExtension.isEmpty ? "" : "." + file.pathExtension
-        let formatter = formatter(rotation)
+        let directory = path.parentFolder, ending = path.fileEnding, stem = path.fileName.dropLast(ending.count) + "-"
         var found: [(path: String, time: Date)] = []
         for name in (try? FileManager.default.contentsOfDirectory(atPath: directory.isEmpty ? "." : directory)) ?? [] {
             guard name.hasPrefix(stem), name.hasSuffix(ending), name.count > stem.count + ending.count,
-                  let time = formatter.date(from: String(name.dropFirst(stem.count).dropLast(ending.count))) else { continue }
-            found.append(((directory as NSString).appendingPathComponent(name), time))
+                  let time = time(ofStamp: String(name.dropFirst(stem.count).dropLast(ending.count)), rotation) else { continue }
+            found.append((directory.joined(path: name), time))
         }
         return found.sorted { $0.time > $1.time }
     }

@@ -1,5 +1,5 @@
-import Foundation
 import Logging
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// Where the log goes and what is in it: `--log-outputs`, `--log-level`, rotation.

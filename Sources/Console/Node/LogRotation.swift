@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// `--log-rotation-config-json`: when a log file makes room for a new one, and how many old ones stay. The names are those of etcd's library.

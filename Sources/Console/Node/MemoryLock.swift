@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// `--experimental-memory-mlock`: what was touched stays in memory, the store's pages with it.

@@ -1,5 +1,5 @@
 import CQuarterdeckResolver
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import Server
 

@@ -1,6 +1,6 @@
 import ArgumentParser
 import Base
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import Server
 

@@ -1,7 +1,6 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
-import Yams
 
 /// `--config-file`: etcd's YAML (JSON is YAML, too), by the flags that say the same. What is not in the file has its default.
 package enum ServeConfigFile {
@@ -16,15 +15,15 @@ package enum ServeConfigFile {
 
     static func values(ofYAML text: String, path: String) throws(CommandFailure) -> [String: String] {
         func wrong(_ what: String) -> CommandFailure { CommandFailure(description: "--config-file \(path): \(what)", status: 1) }
-        let root: Node?
+        let root: YAMLNode?
         do { root = try YAMLFile.compose(text, allowsAliases: true) } catch { throw wrong(error.description) }
-        guard let root, !isNull(root) else { return [:] }
+        guard let root, !root.isNull else { return [:] }
         guard let settings = root.mapping else { throw wrong("expected lines of the form name: value") }
         var values: [String: String] = [:]
         for (key, value) in settings {
             guard let name = key.scalar?.string else { throw wrong("a name that is no text") }
             if let prefix = sections[name] {
-                if isNull(value) { continue }
+                if value.isNull { continue }
                 guard let section = value.mapping else { throw wrong("\(name): expected lines of the form name: value below it") }
                 for (key, value) in section {
                     guard let inner = key.scalar?.string else { throw wrong("\(name): a name that is no text") }
@@ -53,13 +52,13 @@ package enum ServeConfigFile {
     }
 
     /// Empty for nothing, which leaves the default. A list is what its members are with commas between.
-    private static func value(_ node: Node, _ name: String, _ flag: ServeFlag?, _ wrong: (String) -> CommandFailure) throws(CommandFailure) -> String {
-        if isNull(node) { return "" }
+    private static func value(_ node: YAMLNode, _ name: String, _ flag: ServeFlag?, _ wrong: (String) -> CommandFailure) throws(CommandFailure) -> String {
+        if node.isNull { return "" }
         if let text = node.scalar?.string {
             let value = flag.map { plain(text, $0) } ?? text
             // An entry without a unit counts nanoseconds; `ServeSettings` adds that.
             guard let flag, !value.isEmpty, !(flag.isTime && Int64(value) != nil), let objection = flag.objection(to: value) else { return value }
-            throw wrong((node.mark.map { "line \($0.line): " } ?? "") + "--\(flag.name) \(text): \(objection)")
+            throw wrong("line \(node.mark.line): --\(flag.name) \(text): \(objection)")
         }
         guard let list = node.sequence else { throw wrong("\(name): expected a value") }
         var parts: [String] = []
@@ -77,5 +76,4 @@ package enum ServeConfigFile {
         return String(whole)
     }
 
-    private static func isNull(_ node: Node) -> Bool { node.scalar != nil && node.tag.description == Tag.Name.null.rawValue }
 }

@@ -32,7 +32,7 @@ extension ServeFlag {
     }
 
     /// - Parameter zeroIsStandard: 0 is the default's other name.
-    init<Number: FixedWidthInteger>(
+    init<Number: FixedWidthInteger & Sendable>(
         _ name: String, _ range: ClosedRange<Int>, to place: Place<Number>, also otherNames: [String] = [], zeroIsStandard: Bool = false, _ help: String
     ) {
         self.init(name, .number(range), to: place, also: otherNames, help, text: { "\($0)" }) {

@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckValues
 import Server
 
@@ -73,7 +73,7 @@ struct ServeFlag: Sendable {
         self.standing = standing
     }
 
-    static func variable(_ name: String) -> String { "ETCD_" + name.uppercased().replacingOccurrences(of: "-", with: "_") }
+    static func variable(_ name: String) -> String { "ETCD_" + name.uppercased().replacing("-", with: "_") }
 
     var isTruth: Bool { if case .truth = form { true } else { false } }
     var isTime: Bool { if case .time = form { true } else { false } }
@@ -111,7 +111,7 @@ struct ServeFlag: Sendable {
         }
         guard digits.count > 1, digits.first == "0" else { return Int(text) }
         for (prefix, radix) in [("0x", 16), ("0o", 8), ("0b", 2), ("0", 8)] where digits.lowercased().hasPrefix(prefix) {
-            let rest = digits.dropFirst(prefix.count).replacingOccurrences(of: "_", with: "")
+            let rest = digits.dropFirst(prefix.count).replacing("_", with: "")
             return rest.first == "-" || rest.first == "+" ? nil : Int(sign + rest, radix: radix)
         }
         return nil

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import Server
 
@@ -14,7 +14,7 @@ extension ServeFlags {
 extension HTTPAccess {
     mutating func take(_ settings: ServeSettings) throws(CommandFailure) {
         if settings.text("cors") != "*" {
-            let origins = settings.text("cors").split(separator: ",", omittingEmptySubsequences: false).map { $0.trimmingCharacters(in: .whitespaces) }
+            let origins = settings.text("cors").split(separator: ",", omittingEmptySubsequences: false).map { $0.trimmedOfBlanks }
             if let stranger = origins.first(where: { !HTTPAccess.isOrigin($0) }) {
                 throw CommandFailure(description: "--cors: \"\(stranger)\" is no origin: write it as a browser sends it, http://HOST or https://HOST:PORT, or * alone for all",
                                      status: 64)

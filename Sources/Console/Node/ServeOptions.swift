@@ -1,6 +1,6 @@
 import Base
-import Foundation
 import PosixDisk
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import Replica
 import Server
@@ -95,7 +95,7 @@ struct ServeOptions: Sendable {
         var members: [InitialMember] = []
         for part in text.split(separator: ",") {
             guard let equals = part.firstIndex(of: "="), equals != part.startIndex else { throw wrong("--initial-cluster: \"\(part)\" is not name=url") }
-            let member = part[..<equals].trimmingCharacters(in: .whitespaces)
+            let member = part[..<equals].trimmedOfBlanks
             let url: ServiceURL
             do { url = try ServiceURL(parsing: String(part[part.index(after: equals)...])) } catch { throw wrong("--initial-cluster: \(error.description)") }
             if let index = members.firstIndex(where: { $0.name == member }) {

@@ -1,12 +1,12 @@
 import ArgumentParser
 import Base
 import CQuarterdeckProcesses
-import Foundation
 import Logging
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
 import PosixDisk
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import Replica
 import Server

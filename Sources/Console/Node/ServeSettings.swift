@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// What `serve` was told, from wherever: each value belongs to a row of `ServeFlags` and has its form.
@@ -134,7 +134,7 @@ struct ServeSettings: Sendable {
     }
 
     func list(_ name: String) -> [String] {
-        text(name).split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }.filter { !$0.isEmpty }
+        text(name).split(separator: ",").map { $0.trimmedOfBlanks }.filter { !$0.isEmpty }
     }
     func truth(_ name: String) -> Bool { ServeFlag.truth(text(name))! }
     func number(_ name: String) -> Int { ServeFlag.number(text(name))! }

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 
 /// Tells systemd how far a unit of `Type=notify` has come, as etcd does: one datagram to the socket that the environment names. (sd_notify(3))
 struct ServiceManager: Sendable {

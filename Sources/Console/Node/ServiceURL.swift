@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import Server
 
@@ -14,9 +14,9 @@ struct ServiceURL: Hashable, Sendable, CustomStringConvertible {
     /// As people write it: blanks around it and a slash at its end do not count, nor does the case of the scheme.
     /// - Throws: one line that says what is wrong, with etcd's reason.
     init(parsing text: String) throws(CommandFailure) {
-        let text = text.trimmingCharacters(in: .whitespaces)
+        let text = text.trimmedOfBlanks
         func wrong(_ what: String) -> CommandFailure { CommandFailure(description: "URL \"\(text)\": \(what)", status: 64) }
-        guard let scheme = text.range(of: "://") else { throw wrong("missing protocol scheme: expected http://host:port") }
+        guard let scheme = text.firstRange(of: "://") else { throw wrong("missing protocol scheme: expected http://host:port") }
         var rest = text[scheme.upperBound...]
         switch text[..<scheme.lowerBound].lowercased() {
         case "http": isTLS = false

@@ -1,5 +1,5 @@
 import CQuarterdeckProcesses
-import Foundation
+import QuarterdeckPlatform
 import Server
 
 /// How a console and the `quarterdeck serve` processes that it started keep together: the console writes orders to their standard input, a
@@ -33,7 +33,7 @@ package enum Supervision {
 
     /// Reads orders on a thread of its own for as long as the process lives, and ends the process with its input.
     package static func obey(_ handle: @escaping @Sendable (Order) -> Void) {
-        Thread.detachNewThread {
+        startThread {
             var reader = OrderReader()
             var buffer = [UInt8](repeating: 0, count: 16 << 10)
             while true {

@@ -1,5 +1,5 @@
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 import enum Server.DescriptorLimit

@@ -1,6 +1,6 @@
 import CQuarterdeckProcesses
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 
@@ -40,7 +40,7 @@ struct TroubleMemory: Sendable {
     mutating func save() {
         guard hasChanged, let data = try? JSONEncoder().encode(entries) else { return }
         hasChanged = false
-        try? Paths.makePrivateDirectory((path as NSString).deletingLastPathComponent)
+        try? Paths.makePrivateDirectory(path.parentFolder)
         try? data.write(to: URL(fileURLWithPath: path), options: .atomic)
     }
 }

@@ -1,10 +1,9 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
-import Yams
 
 /// The user's commands that convert values to text: `decoders.yaml` in the configuration has a line `prefix: command` for each. The command reads the value
 /// from its standard input.
@@ -34,7 +33,7 @@ struct ValueDecoders: Sendable {
             self.init(commands: [])
             return
         }
-        func fault(_ node: Node, _ reason: String) -> TextFile.Fault { TextFile.Fault(reason, line: node.mark?.line, column: node.mark?.column) }
+        func fault(_ node: YAMLNode, _ reason: String) -> TextFile.Fault { TextFile.Fault(reason, line: node.mark.line, column: node.mark.column) }
         guard case .mapping(let mapping) = root else { throw fault(root, "expected lines of the form prefix: command") }
         var commands: [(prefix: [UInt8], command: String)] = []
         for (name, value) in mapping {
@@ -52,7 +51,7 @@ struct ValueDecoders: Sendable {
 
     /// - Throws: the reason why there is no text, in one line.
     static func run(_ command: String, on value: [UInt8]) async throws(CommandFailure) -> [UInt8] {
-        let file = NSTemporaryDirectory() + "/quarterdeck-value-\(UUID().uuidString)"
+        let file = temporaryFolder() + "/quarterdeck-value-\(UUID().uuidString)"
         do { try PrivateFile.create(file, value) } catch { throw CommandFailure(description: "\(error)") }
         defer { unlink(file) }
         let output = Output()

@@ -1,6 +1,6 @@
 import Base
-import Foundation
 import Logging
+import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckSystem
 import Replica

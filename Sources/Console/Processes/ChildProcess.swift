@@ -1,5 +1,5 @@
 import CQuarterdeckProcesses
-import Foundation
+import QuarterdeckPlatform
 import Synchronization
 
 /// One life of a child process that must not outlive this one: however this process ends, the system kills the child (see
@@ -51,7 +51,7 @@ package final class ChildProcess: Sendable {
                       ended: @escaping @Sendable (ChildProcess, End) -> Void) async throws -> ChildProcess {
         try await withCheckedThrowingContinuation { continuation in
             // The thread that starts the process also waits for its end: what kills the child when we die watches the thread, not the process.
-            Thread.detachNewThread {
+            startThread {
                 var arguments: [UnsafeMutablePointer<CChar>?] = command.map { strdup($0) } + [nil]
                 var variables: [UnsafeMutablePointer<CChar>?] = environment.map { strdup("\($0)=\($1)") } + [nil]
                 var input: Int32 = -1, output: Int32 = -1

@@ -1,5 +1,5 @@
 import CQuarterdeckProcesses
-import Foundation
+import QuarterdeckPlatform
 import Synchronization
 
 /// A command of the person that takes or gives bytes, such as `rclone cat`. Every call blocks: for threads that may wait. Confined to one of them, but for
@@ -41,10 +41,10 @@ package final class FilterProcess: @unchecked Sendable {
         guard pid > 0 else { throw Failure(description: "/bin/sh: \(String(cString: strerror(-pid)).lowercased())") }
         (self.pid, self.command, input, output) = (pid, command, into, out)
         let descriptor = complaints
-        Thread.detachNewThread { [self] in
+        startThread { [self] in
             var buffer = [UInt8](repeating: 0, count: 4 << 10)
             while true {
-                let count = Foundation.read(descriptor, &buffer, buffer.count)
+                let count = Glibc.read(descriptor, &buffer, buffer.count)
                 if count < 0, errno == EINTR { continue }
                 guard count > 0 else { break }
                 state.withLock { $0.complaints = Array(($0.complaints + buffer[..<count]).suffix(FilterProcess.complaintBytes)) }
@@ -65,7 +65,7 @@ package final class FilterProcess: @unchecked Sendable {
     package func write(_ bytes: UnsafeRawBufferPointer) -> Bool {
         var offset = 0
         while offset < bytes.count {
-            let moved = Foundation.write(input, bytes.baseAddress! + offset, bytes.count - offset)
+            let moved = Glibc.write(input, bytes.baseAddress! + offset, bytes.count - offset)
             if moved < 0, errno == EINTR { continue }
             guard moved > 0 else { return false }
             offset += moved
@@ -76,7 +76,7 @@ package final class FilterProcess: @unchecked Sendable {
     /// How many bytes came; 0: that was all.
     package func read(into buffer: UnsafeMutableRawBufferPointer) -> Int {
         while true {
-            let count = Foundation.read(output, buffer.baseAddress!, buffer.count)
+            let count = Glibc.read(output, buffer.baseAddress!, buffer.count)
             if count < 0, errno == EINTR { continue }
             return max(0, count)
         }
@@ -98,7 +98,7 @@ package final class FilterProcess: @unchecked Sendable {
             return (status, state.complaints)
         }
         guard status != 0 else { return }
-        let lines = String(decoding: said, as: UTF8.self).split(whereSeparator: \.isNewline).map { $0.trimmingCharacters(in: .whitespaces) }.filter { !$0.isEmpty }
+        let lines = String(decoding: said, as: UTF8.self).split(whereSeparator: \.isNewline).map { $0.trimmedOfBlanks }.filter { !$0.isEmpty }
         let end = ChildProcess.End(status: status).text
         // The first words say which one it is.
         let name = command.count > 40 ? command.prefix(40) + "…" : command[...]

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 
 /// Whose connections are whose, as Linux tells it.
 package enum SocketOwner {

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import Synchronization
 
@@ -122,17 +122,17 @@ package final class ControlServer: Sendable {
     private let group: ServiceGroup
     private let open = Mutex(0)
     /// Held by a thread while its order changes something.
-    private let turn = NSLock()
+    private let turn = ThreadLock()
 
     /// - Throws: `Taken`, or why there can be no socket.
     package init(_ group: ServiceGroup, at path: String) throws {
         self.path = path
         self.group = group
-        let folder = (path as NSString).deletingLastPathComponent
+        let folder = path.parentFolder
         try Paths.makePrivateDirectory(folder)
         // It may have been there, with other rights.
         guard chmod(folder, 0o700) == 0 else { throw FileFailure(path: folder, number: errno) }
-        lock = Foundation.open(path + ".lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+        lock = Glibc.open(path + ".lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard lock >= 0 else { throw FileFailure(path: path + ".lock", number: errno) }
         guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
             close(lock)
@@ -145,7 +145,7 @@ package final class ControlServer: Sendable {
             throw error
         }
         listen(listener, 16)
-        Thread.detachNewThread { self.accept() }
+        startThread { self.accept() }
     }
 
     /// Before the process ends. Threads of orders may still be there.
@@ -156,7 +156,7 @@ package final class ControlServer: Sendable {
 
     private func accept() {
         while true {
-            let socket = Foundation.accept(listener, nil, nil)
+            let socket = Glibc.accept(listener, nil, nil)
             if socket < 0 {
                 if errno == EINTR || errno == ECONNABORTED { continue }
                 return
@@ -171,7 +171,7 @@ package final class ControlServer: Sendable {
                 close(socket)
                 continue
             }
-            Thread.detachNewThread {
+            startThread {
                 self.serve(socket)
                 close(socket)
                 self.open.withLock { $0 -= 1 }

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckSystem
 import Synchronization

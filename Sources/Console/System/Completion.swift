@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import Synchronization
 
 /// Something that happens once, and that a poll can wait for.

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 
 /// This program's own file, to start it again with other arguments.
 package enum OwnExecutable {

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 
 /// A password from the terminal, without showing it.
 package enum PasswordPrompt {

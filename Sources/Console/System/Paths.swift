@@ -1,8 +1,8 @@
-import Foundation
+import QuarterdeckPlatform
 
 /// Where things live, by the XDG base directory specification.
 package enum Paths {
-    package static func home() -> String { ProcessInfo.processInfo.environment["HOME"].flatMap { $0.isEmpty ? nil : $0 } ?? NSHomeDirectory() }
+    package static func home() -> String { ProcessInfo.processInfo.environment["HOME"].flatMap { $0.isEmpty ? nil : $0 } ?? FileManager.default.homeDirectoryForCurrentUser.path }
 
     package static func configuration() -> String { base("XDG_CONFIG_HOME", ".config") }
     package static func state() -> String { base("XDG_STATE_HOME", ".local/state") }
@@ -31,7 +31,7 @@ package enum Paths {
             if info.st_mode & S_IFMT == S_IFDIR { return }
             throw FileFailure(path: path, number: ENOTDIR)
         }
-        let parent = (path as NSString).deletingLastPathComponent
+        let parent = path.parentFolder
         if !parent.isEmpty, parent != path { try makePrivateDirectory(parent) }
         // Another process may have made it by now.
         guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw FileFailure(path: path, number: errno) }
@@ -39,7 +39,7 @@ package enum Paths {
 }
 
 /// An error of the operating system with the words a person needs.
-package struct FileFailure: LocalizedError, CustomStringConvertible {
+package struct FileFailure: Error, CustomStringConvertible {
     package var path: String
     package var number: Int32
 
@@ -49,7 +49,6 @@ package struct FileFailure: LocalizedError, CustomStringConvertible {
     }
 
     package var description: String { "\(Paths.abbreviated(path)): \(String(cString: strerror(number)).lowercased())" }
-    package var errorDescription: String? { description }
 }
 
 package enum PrivateFile {

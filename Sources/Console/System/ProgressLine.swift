@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 
 /// One line that is drawn over itself on a terminal's standard error, from the second second on; nothing elsewhere.
 package final class ProgressLine {

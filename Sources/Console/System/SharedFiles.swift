@@ -1,5 +1,5 @@
 import CQuarterdeckIncluded
-import Foundation
+import QuarterdeckPlatform
 
 /// The themes or the scenarios: YAML files that came along, that people add to, and that are compiled in. A name counts once.
 package struct SharedFiles: Sendable {
@@ -33,7 +33,7 @@ package struct SharedFiles: Sendable {
     }
 
     /// - Parameter kind: the name of their folders.
-    package init(_ kind: String, executable: String? = Bundle.main.executablePath, isMeantForUs: @escaping @Sendable (String) -> Bool) {
+    package init(_ kind: String, executable: String? = OwnExecutable.path, isMeantForUs: @escaping @Sendable (String) -> Bool) {
         self.init(folders: SharedFiles.folders(kind, executable: executable), included: SharedFiles.included(kind), isMeantForUs: isMeantForUs)
     }
 
@@ -81,12 +81,12 @@ package struct SharedFiles: Sendable {
     private static func folders(_ kind: String, executable: String?) -> [Folder] {
         var folders = [Folder(Paths.configuration() + "/" + kind, isOurs: true), Folder(kind, isOurs: false)]
         // Installed (bin/quarterdeck beside share/quarterdeck), or run from a build directory below the checkout.
-        var place = (executable ?? "") as NSString
-        for _ in 0..<5 where place.length > 1 {
-            let isBuildDirectory = place.lastPathComponent.hasPrefix(".build")
-            place = place.deletingLastPathComponent as NSString
-            folders.append(Folder(place.appendingPathComponent("share/quarterdeck/" + kind), isOurs: true))
-            folders.append(Folder(place.appendingPathComponent(kind), isOurs: isBuildDirectory))
+        var place = executable ?? ""
+        for _ in 0..<5 where place.count > 1 {
+            let isBuildDirectory = place.fileName.hasPrefix(".build")
+            place = place.parentFolder
+            folders.append(Folder(place.joined(path: "share/quarterdeck/" + kind), isOurs: true))
+            folders.append(Folder(place.joined(path: kind), isOurs: isBuildDirectory))
         }
         return folders
     }

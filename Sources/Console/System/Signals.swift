@@ -1,5 +1,5 @@
 import CQuarterdeckProcesses
-import Foundation
+import QuarterdeckPlatform
 
 /// A signal that the console handles, received in the waiting call and nowhere else.
 package enum ProcessSignal: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import Synchronization
 
 /// Standard output and standard error of commands. Every message goes through here.
@@ -35,7 +35,7 @@ package enum StandardStream {
     /// Ends the process. Incomplete output turns success into failure: a script must not take a part of an answer for all of it.
     package static func exit(_ status: Int32) -> Never {
         if let loss { error.say("quarterdeck: " + loss) }
-        Foundation.exit(status == 0 && loss != nil ? 1 : status)
+        Glibc.exit(status == 0 && loss != nil ? 1 : status)
     }
 }
 

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 
 /// Files that people write, read as editors and Windows save them: with a byte order mark, in UTF-16, with CR LF. The one place that makes
 /// text of them.
@@ -48,7 +48,7 @@ package enum TextFile {
         var bytes: [UInt8] = []
         var piece = [UInt8](repeating: 0, count: 65_536)
         while bytes.count <= maxBytes {
-            let count = Foundation.read(file, &piece, piece.count)
+            let count = Glibc.read(file, &piece, piece.count)
             if count == 0 { return bytes }
             if count < 0, errno == EINTR { continue }
             guard count > 0 else { throw Fault(reason: "cannot be read: \(String(cString: strerror(errno)).lowercased())") }

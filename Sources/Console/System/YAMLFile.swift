@@ -1,14 +1,12 @@
-import Yams
-
 /// The part of YAML that files of this program may use, and what is wrong with a file in words that help.
 package enum YAMLFile {
     /// The only document; nil: there is none.
     /// - Parameter allowsAliases: for files that other programs read as well. Ours are written out.
-    package static func compose(_ text: String, allowsAliases: Bool = false, limitBytes: Int = TextFile.maxBytes) throws(TextFile.Fault) -> Node? {
+    package static func compose(_ text: String, allowsAliases: Bool = false, limitBytes: Int = TextFile.maxBytes) throws(TextFile.Fault) -> YAMLNode? {
         guard text.utf8.count <= limitBytes else { throw TextFile.Fault(line: 1, reason: "longer than \(limitBytes >> 10) KB") }
         if !allowsAliases { try refuseAliases(Array(text.utf8)) }
-        let root: Node?
-        do { root = try Yams.compose(yaml: text) } catch { throw explained(error, text) }
+        let root: YAMLNode?
+        do { root = try YAMLComposer.document(text) } catch { throw explained(error, text) }
         if let root {
             var left = blankCheckLimit
             try refuseOddBlanks(root, &left)
@@ -31,10 +29,9 @@ package enum YAMLFile {
 
     // MARK: What the parser says
 
-    private static func explained(_ error: any Error, _ text: String) -> TextFile.Fault {
+    private static func explained(_ error: YAMLComposer.Failure, _ text: String) -> TextFile.Fault {
         switch error {
-        case YamlError.scanner(_, let problem, let mark, _), YamlError.parser(_, let problem, let mark, _),
-             YamlError.composer(_, let problem, let mark, _):
+        case .syntax(let problem, let mark):
             // The parser stumbles at the blank in question, or in the line after it.
             let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
             for number in [mark.line, mark.line - 1] where lines.indices.contains(number - 1) {
@@ -46,15 +43,10 @@ package enum YAMLFile {
             // With an odd blank behind its name, an entry is plain text. The parser stops where that cannot continue, some lines below.
             for number in stride(from: min(mark.line, lines.count), to: 0, by: -1) { if let fault = valueFault(lines[number - 1], number) { return fault } }
             return TextFile.Fault(line: mark.line, column: mark.column, reason: "not valid YAML: \(problem)")
-        case YamlError.duplicatedKeysInMapping(let duplicates, let context):
-            let names = duplicates.sorted().map { "\"\($0)\"" }.joined(separator: ", ")
-            return TextFile.Fault(line: context.mark.line, reason: "\(names) is there twice")
-        case YamlError.reader(let problem, let offset, let value, _):
+        case .repeatedKey(let name, let mark): return TextFile.Fault(line: mark.line, reason: "\"\(name)\" is there twice")
+        case .character(let problem, let offset, let value):
             let sign = value > 0 ? " (U+" + hex(UInt32(value)) + ")" : ""
-            guard let offset else { return TextFile.Fault(reason: "not valid YAML: \(problem)\(sign)") }
-            return TextFile.fault(String(text.prefix(offset)), "not valid YAML: \(problem)\(sign)")
-        default:
-            return TextFile.Fault(reason: "not valid YAML: \(String(describing: error).split(separator: "\n").first ?? "")")
+            return TextFile.fault(String(decoding: text.utf8.prefix(offset), as: UTF8.self), "not valid YAML: \(problem)\(sign)")
         }
     }
 
@@ -82,13 +74,13 @@ package enum YAMLFile {
     private static let blankCheckLimit = 200_000
 
     /// To YAML a no-break space is a letter: copied from a web page or typed with Option, it becomes part of a name or value, unseen.
-    private static func refuseOddBlanks(_ node: Node, _ left: inout Int) throws(TextFile.Fault) {
+    private static func refuseOddBlanks(_ node: YAMLNode, _ left: inout Int) throws(TextFile.Fault) {
         left -= 1
         guard left > 0 else { return }
         switch node {
         case .scalar(let scalar):
-            guard scalar.style == .plain || scalar.style == .any, let mark = scalar.mark else { return }
-            let text = scalar.string
+            guard scalar.isPlain else { return }
+            let text = scalar.string, mark = scalar.mark
             func fault(_ offset: Int, _ reason: String) -> TextFile.Fault {
                 TextFile.Fault(line: mark.line, column: mark.column + offset, reason: reason)
             }
@@ -106,7 +98,6 @@ package enum YAMLFile {
                 try refuseOddBlanks(value, &left)
             }
         case .sequence(let sequence): for value in sequence { try refuseOddBlanks(value, &left) }
-        case .alias: break
         }
     }
 

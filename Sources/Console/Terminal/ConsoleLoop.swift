@@ -1,8 +1,8 @@
 import CQuarterdeckNcurses
 import CQuarterdeckProcesses
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckOperations
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckUI
 import QuarterdeckValues

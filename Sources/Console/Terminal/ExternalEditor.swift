@@ -1,6 +1,6 @@
 import CQuarterdeckNcurses
 import CQuarterdeckProcesses
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckUI
 import QuarterdeckValues

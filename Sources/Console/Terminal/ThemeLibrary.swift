@@ -1,7 +1,6 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckUI
-import Yams
 
 package struct ThemeFailure: Error, CustomStringConvertible {
     package var description: String
@@ -11,7 +10,7 @@ package struct ThemeFailure: Error, CustomStringConvertible {
 package struct ThemeLibrary: Sendable {
     private let files: SharedFiles
 
-    package init(environment: [String: String] = ProcessInfo.processInfo.environment, executable: String? = Bundle.main.executablePath) {
+    package init(environment: [String: String] = ProcessInfo.processInfo.environment, executable: String? = OwnExecutable.path) {
         files = SharedFiles("themes", executable: executable, isMeantForUs: ThemeLibrary.isTheme)
     }
 
@@ -44,15 +43,15 @@ package struct ThemeLibrary: Sendable {
     /// Reads a theme file: `base`, `palette`, `slots`, `gradients`.
     /// - Throws: `ThemeFailure` with all that is wrong in one line.
     package static func parse(_ text: String, name: String) throws(ThemeFailure) -> Theme {
-        let document: Node?
+        let document: YAMLNode?
         do { document = try YAMLFile.compose(text) } catch { throw ThemeFailure(description: error.description) }
-        func entries(_ node: Node) -> [(key: String, value: Node)]? {
+        func entries(_ node: YAMLNode) -> [(key: String, value: YAMLNode)]? {
             guard case .mapping(let mapping) = node else { return nil }
             return mapping.map { ($0.key.scalar?.string ?? "", $0.value) }
         }
         guard let document, let fields = entries(document) else { throw ThemeFailure(description: "not a mapping of palette, slots and gradients") }
         if let unknown = fields.map(\.key).filter({ !parts.contains($0) }).sorted().first { throw ThemeFailure(description: "unknown entry \"\(unknown)\"") }
-        func field(_ key: String) -> Node? { fields.first { $0.key == key }?.value }
+        func field(_ key: String) -> YAMLNode? { fields.first { $0.key == key }?.value }
         var base = Theme.Base.dark
         if let text = field("base") {
             guard let read = text.scalar.flatMap({ Theme.Base(rawValue: $0.string.lowercased()) }) else { throw ThemeFailure(description: "base: neither dark nor light") }

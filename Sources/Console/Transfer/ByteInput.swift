@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// The bytes of a file from its beginning, in pieces, as UTF-8 without a byte order mark. Text that Windows saved as UTF-16 is converted on the way.
@@ -106,7 +106,7 @@ final class ByteInput {
         while true {
             var failure: Int32 = 0
             let piece = [UInt8](unsafeUninitializedCapacity: ByteInput.pieceBytes) { buffer, count in
-                let moved = Foundation.read(descriptor, buffer.baseAddress!, buffer.count)
+                let moved = Glibc.read(descriptor, buffer.baseAddress!, buffer.count)
                 count = max(0, moved)
                 if moved < 0 { failure = errno }
             }

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// Where the text of a dump goes. A file has its name only when it is whole; until then it is called `NAME.part`.

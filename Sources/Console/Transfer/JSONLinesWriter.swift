@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 
 /// One JSON object a line: first what the dump is, then the keys, then that it is whole. Bytes that are no text are in a field with `_base64`
 /// behind its name, as in the files of watch events.

@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckValues
 
 /// Keys in JSON, whoever wrote it, without ever holding more than one of them:

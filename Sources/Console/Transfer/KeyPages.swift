@@ -1,6 +1,6 @@
 import Base
 import Client
-import Foundation
+import QuarterdeckPlatform
 
 /// Keys of a cluster in ascending order, page by page, all as they were at one revision.
 ///

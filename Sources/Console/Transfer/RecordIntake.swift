@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckValues
 
 /// How another program wrote keys and values as text, where the form of the file does not say it.

@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckValues
 
 /// `etcdctl put` lines for any POSIX shell, whatever the bytes are.

@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 
 /// One entry of a list of mappings, as `YAMLWriter` writes it and most people do: a name and a scalar in each line, or a block of text.
 ///

@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 
@@ -55,7 +55,7 @@ package final class TransferFile: Sendable {
     /// What comes through a pipe is read more than once: to check it, to say what will change, and to write. It waits in a file without a name.
     private static func kept(_ pipe: Int32) throws(CommandFailure) -> Int32 {
         defer { close(pipe) }
-        var template = Array((NSTemporaryDirectory() as NSString).appendingPathComponent("quarterdeck-load-XXXXXX").utf8CString)
+        var template = Array(temporaryFolder().joined(path: "quarterdeck-load-XXXXXX").utf8CString)
         let file = mkstemp(&template)
         guard file >= 0 else { throw CommandFailure(description: "a temporary file: \(String(cString: strerror(errno)).lowercased())") }
         unlink(template)

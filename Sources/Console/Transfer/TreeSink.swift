@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 
@@ -90,7 +90,7 @@ package final class TreeSink: DumpSink {
         do {
             try FileManager.default.removeItem(atPath: part)
             try FileManager.default.createDirectory(atPath: part, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])
-        } catch { throw CommandFailure(description: "\(Paths.abbreviated(part)): \(error.localizedDescription)") }
+        } catch { throw CommandFailure(description: "\(Paths.abbreviated(part)): \(error.fileReason)") }
         folders = []
     }
 

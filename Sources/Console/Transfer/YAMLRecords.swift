@@ -1,7 +1,6 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
-import Yams
 
 /// Keys in YAML: what `quarterdeck dump` writes, a list of mappings with `key` and `value`, or with `isMap` one mapping in which each name is a key.
 ///
@@ -38,7 +37,7 @@ final class YAMLRecords: RecordSource {
                 self.line = line
                 return try key(fields.map { (String(decoding: $0.name, as: UTF8.self), $0.value, line) }, line)
             }
-            let node: Node
+            let node: YAMLNode
             do throws(TextFile.Fault) {
                 let text = try TextFile.text(bytes)
                 guard let found = try YAMLFile.compose(text, allowsAliases: true, limitBytes: YAMLRecords.entryLimitBytes) else { continue }
@@ -99,7 +98,7 @@ final class YAMLRecords: RecordSource {
 
     // MARK: Meaning
 
-    private func record(_ node: Node, _ line: Int) throws(RecordFault) -> TransferRecord? {
+    private func record(_ node: YAMLNode, _ line: Int) throws(RecordFault) -> TransferRecord? {
         switch node {
         case .sequence(let items):
             guard !isMap, items.count == 1, case .mapping(let fields) = items[0] else {
@@ -112,7 +111,7 @@ final class YAMLRecords: RecordSource {
             if section == "other_revisions" { return nil }
             var scalars: [(String, RecordIntake.Field, Int)] = []
             for (name, value) in fields {
-                let word = name.scalar?.string ?? "", place = line + max(0, (name.mark?.line ?? 1) - 1)
+                let word = name.scalar?.string ?? "", place = line + max(0, (name.mark.line) - 1)
                 let scalar = word == "key" || word == "value" ? try field(value, word == "key" ? "a key" : "the value", line) : .text(Array((value.scalar?.string ?? "").utf8))
                 scalars.append((word, scalar, place))
             }
@@ -128,12 +127,11 @@ final class YAMLRecords: RecordSource {
         case .scalar(let scalar):
             if scalar.string.isEmpty { return nil }
             throw RecordFault("expected a list of mappings with key and value", line: line)
-        case .alias: throw RecordFault("aliases are not supported; write it out", line: line)
         }
     }
 
     /// A line beside the list of keys.
-    private func take(_ name: String, _ value: Node, _ line: Int) throws(RecordFault) {
+    private func take(_ name: String, _ value: YAMLNode, _ line: Int) throws(RecordFault) {
         let text = value.scalar?.string ?? ""
         section = name
         switch name {
@@ -185,7 +183,7 @@ final class YAMLRecords: RecordSource {
         return record
     }
 
-    private func range(_ fields: Node.Mapping, _ line: Int) throws(RecordFault) -> KeyBounds {
+    private func range(_ fields: YAMLNode.Mapping, _ line: Int) throws(RecordFault) -> KeyBounds {
         var range = KeyBounds(start: [], end: nil)
         for (name, value) in fields {
             if name.scalar?.string == "start" { range.start = try field(value, "start", line).bytes } else { range.end = try field(value, "end", line).bytes }
@@ -194,15 +192,14 @@ final class YAMLRecords: RecordSource {
     }
 
     /// What is written, whatever YAML takes it for: `1.10` stays `1.10`.
-    private func field(_ node: Node, _ what: String, _ line: Int) throws(RecordFault) -> RecordIntake.Field {
-        let place = line + max(0, (node.mark?.line ?? 1) - 1)
+    private func field(_ node: YAMLNode, _ what: String, _ line: Int) throws(RecordFault) -> RecordIntake.Field {
+        let place = line + max(0, (node.mark.line) - 1)
         guard let scalar = node.scalar else { throw RecordFault("\(what) is not text: a value is written between quotes, or as lines below |", line: place) }
-        if node.tag.description == Tag.Name.binary.rawValue {
+        if node.isBinary {
             guard let data = Data(base64Encoded: scalar.string, options: .ignoreUnknownCharacters) else { throw RecordFault("\(what) is not base64", line: place) }
             return .bytes(Array(data))
         }
-        let isNull = node.tag.description == Tag.Name.null.rawValue
-        if isNull { throw RecordFault("\(what) is missing: \"\" is an empty text, and \"null\" the word", line: place) }
+        if node.isNull { throw RecordFault("\(what) is missing: \"\" is an empty text, and \"null\" the word", line: place) }
         return .text(Array(scalar.string.utf8))
     }
 }

@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 
 /// A mapping with a list of keys, for people: text of several lines stays readable. Takes everything, as the JSON lines do.
 struct YAMLWriter: RecordWriter {

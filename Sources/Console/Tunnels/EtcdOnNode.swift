@@ -1,8 +1,7 @@
 import Base
 import Client
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
-import Yams
 
 /// A member as the settings on its node describe it. Flags have etcd's names, without dashes.
 struct EtcdOnNode {
@@ -62,23 +61,23 @@ struct EtcdOnNode {
 
     /// The manifest of a static pod, or a pod as the API server has it.
     static func manifest(_ text: String, path: String, node: String) throws(CommandFailure) -> EtcdOnNode {
-        let root: Node?
+        let root: YAMLNode?
         do { root = try YAMLFile.compose(text, allowsAliases: true) } catch { throw CommandFailure(description: "\(node): \(error.described(in: path))") }
         guard let found = root.flatMap({ pod($0, source: path) }) else { throw CommandFailure(description: "\(node): no container in \(path) runs etcd") }
         return found
     }
 
-    static func pod(_ root: Node, source: String) -> EtcdOnNode? {
-        let volumes = root["spec"]?["volumes"]?.array() ?? []
-        for container in root["spec"]?["containers"]?.array() ?? [] {
-            let words = ((container["command"]?.array() ?? []) + (container["args"]?.array() ?? [])).compactMap(\.string)
+    static func pod(_ root: YAMLNode, source: String) -> EtcdOnNode? {
+        let volumes = root["spec"]?["volumes"]?.items ?? []
+        for container in root["spec"]?["containers"]?.items ?? [] {
+            let words = ((container["command"]?.items ?? []) + (container["args"]?.items ?? [])).compactMap(\.string)
             // A line for a shell has all of them in one.
             var flags = flags(words.flatMap { $0.contains(" --") ? $0.split(whereSeparator: \.isWhitespace).map(String.init) : [$0] })
-            let variables = (container["env"]?.array() ?? []).map { "\($0["name"]?.string ?? "")=\($0["value"]?.string ?? "")"[...] }
+            let variables = (container["env"]?.items ?? []).map { "\($0["name"]?.string ?? "")=\($0["value"]?.string ?? "")"[...] }
             flags.merge(Self.variables(variables)) { flag, _ in flag }
             guard ["listen-client-urls", "advertise-client-urls", "config-file"].contains(where: { flags[$0] != nil }) else { continue }
             var found = EtcdOnNode(source: source, flags: flags)
-            for mount in container["volumeMounts"]?.array() ?? [] {
+            for mount in container["volumeMounts"]?.items ?? [] {
                 let volume = volumes.first { $0["name"]?.string == mount["name"]?.string }
                 if let inside = mount["mountPath"]?.string, let outside = volume?["hostPath"]?["path"]?.string { found.mounts.append((inside, outside)) }
             }
@@ -93,7 +92,7 @@ struct EtcdOnNode {
         for (index, word) in words.enumerated() where word.hasPrefix("-") {
             let name = word.drop { $0 == "-" }
             if let equals = name.firstIndex(of: "=") {
-                flags[String(name[..<equals])] = String(name[name.index(after: equals)...]).trimmingCharacters(in: CharacterSet(charactersIn: "'\""))
+                flags[String(name[..<equals])] = String(name[name.index(after: equals)...]).trimmed(of: "'\"")
             } else if words.indices.contains(index + 1), !words[index + 1].hasPrefix("-") {
                 flags[String(name)] = words[index + 1]
             } else {
@@ -107,10 +106,10 @@ struct EtcdOnNode {
     private static func variables(_ lines: [Substring]) -> [String: String] {
         var flags: [String: String] = [:]
         for line in lines {
-            let line = line.trimmingCharacters(in: CharacterSet(charactersIn: " \t\"'"))
+            let line = line.trimmed(of: " \t\"'")
             guard line.hasPrefix("ETCD_"), let equals = line.firstIndex(of: "=") else { continue }
             let name = line[..<equals].dropFirst("ETCD_".count).lowercased().replacing("_", with: "-")
-            flags[name] = String(line[line.index(after: equals)...]).trimmingCharacters(in: CharacterSet(charactersIn: "\"'"))
+            flags[name] = String(line[line.index(after: equals)...]).trimmed(of: "\"'")
         }
         return flags
     }

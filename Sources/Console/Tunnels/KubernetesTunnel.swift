@@ -1,8 +1,7 @@
 import Client
-import Foundation
 import NIOCore
+import QuarterdeckPlatform
 import QuarterdeckSystem
-import Yams
 
 /// The way to etcd's pods through `kubectl port-forward`: one process for each pod that is in use. One that ends is started again when a connection needs it, with
 /// growing delays.
@@ -16,7 +15,7 @@ final class KubernetesTunnel: ConnectionRoute, @unchecked Sendable {
         let etcd: EtcdOnNode
         /// Its own and its node's.
         let addresses: [String]
-        let lock = NSLock()
+        let lock = ThreadLock()
         /// Opens one tunnel at a time.
         let queue: DispatchQueue
         var process: TunnelProcess?
@@ -60,11 +59,11 @@ final class KubernetesTunnel: ConnectionRoute, @unchecked Sendable {
         func failure(_ reason: String) -> CommandFailure { CommandFailure(description: "kubectl to \(place.context): \(reason)") }
         let answer = try TunnelProcess.run(kubectl(place) + ["get", "pods", "--selector=\(place.selector)", "--output=json"], seconds: limitSeconds)
         guard answer.status == 0 else { throw failure(answer.errors.split(whereSeparator: \.isNewline).last.map(String.init) ?? "it failed without a word") }
-        let root: Node?
+        let root: YAMLNode?
         do { root = try YAMLFile.compose(String(decoding: answer.output, as: UTF8.self), allowsAliases: true, limitBytes: 64 << 20) } catch {
             throw failure("its list of pods cannot be read")
         }
-        let pods = (root?["items"]?.array() ?? []).compactMap { item -> Pod? in
+        let pods = (root?["items"]?.items ?? []).compactMap { item -> Pod? in
             guard let name = item["metadata"]?["name"]?.string, var etcd = EtcdOnNode.pod(item, source: name) else { return nil }
             // Its files are read in the container.
             etcd.mounts = []

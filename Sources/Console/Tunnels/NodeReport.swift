@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 
 /// The output of a shell on a node: files and other sections, each with its status.
 struct NodeReport {
@@ -16,7 +16,7 @@ struct NodeReport {
 
     /// - Parameter mark: begins the line before and after each section. No file has it.
     init(_ text: String, mark: String) {
-        let parts = text.components(separatedBy: "\n\(mark) ")
+        let parts = text.split(separator: "\n\(mark) ", omittingEmptySubsequences: false).map(String.init)
         // A login shell may print something first.
         for (part, next) in zip(parts.dropFirst(), parts.dropFirst(2)) {
             let lines = part.split(separator: "\n", maxSplits: 1, omittingEmptySubsequences: false)

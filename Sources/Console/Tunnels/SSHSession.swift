@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// One run of the user's ssh: a shell on the node, and the control socket of ssh, which opens further tunnels.
@@ -102,7 +102,7 @@ final class SSHSession {
     private func readErrors() {
         process.errors.read(into: &partialLine)
         while let end = partialLine.firstIndex(of: 10) {
-            let line = String(decoding: partialLine[..<end], as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
+            let line = String(decoding: partialLine[..<end], as: UTF8.self).trimmed
             partialLine.removeSubrange(...end)
             guard !line.isEmpty else { continue }
             complaints = Array((complaints + [line]).suffix(20))

@@ -1,6 +1,6 @@
 import Client
-import Foundation
 import NIOCore
+import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckSystem
 
@@ -30,7 +30,7 @@ final class SSHTunnel: ConnectionRoute, @unchecked Sendable {
     private let folder: String
     /// Opens one further tunnel at a time.
     private let queue: DispatchQueue
-    private let lock = NSLock()
+    private let lock = ThreadLock()
     private var phase: Phase
     /// Of the current ssh.
     private var entrances: [Endpoint.Address: String] = [:]
@@ -61,7 +61,7 @@ final class SSHTunnel: ConnectionRoute, @unchecked Sendable {
     /// Removed when this process ends, also after SIGKILL.
     private static func makeFolder() throws(CommandFailure) -> String {
         // The system limits a socket's path to about 100 bytes, and ssh adds 17 for a moment.
-        let parent = NSTemporaryDirectory().utf8.count <= 50 ? (NSTemporaryDirectory() as NSString).standardizingPath : "/tmp"
+        let parent = temporaryFolder().utf8.count <= 50 ? temporaryFolder() : "/tmp"
         var template = Array((parent + "/quarterdeck-ssh-XXXXXX").utf8CString)
         guard mkdtemp(&template) != nil else { throw CommandFailure(description: "cannot make a folder in \(parent): \(String(cString: strerror(errno)).lowercased())") }
         let path = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
@@ -151,7 +151,7 @@ final class SSHTunnel: ConnectionRoute, @unchecked Sendable {
         let lasts = session.look()
         for line in session.takeNews() {
             // channel 2: open failed: connect failed: Connection refused
-            if let range = line.range(of: "open failed: ") { refusals = Array((refusals + [(reason: String(line[range.upperBound...]), at: ContinuousClock.now)]).suffix(50)) }
+            if let range = line.firstRange(of: "open failed: ") { refusals = Array((refusals + [(reason: String(line[range.upperBound...]), at: ContinuousClock.now)]).suffix(50)) }
         }
         guard !lasts else { return }
         phase = .lost(reason: session.reason ?? "ssh has ended", next: nil)
@@ -165,7 +165,7 @@ final class SSHTunnel: ConnectionRoute, @unchecked Sendable {
             return isKept
         }
         if wasKept { return }
-        Thread.detachNewThread { [self] in
+        startThread { [self] in
             var session = session
             while true {
                 waitForNews(session)
@@ -196,7 +196,7 @@ final class SSHTunnel: ConnectionRoute, @unchecked Sendable {
         while true {
             let next = ContinuousClock.now + delay
             lock.withLock { if case .lost(let reason, _) = phase { phase = .lost(reason: reason, next: next) } }
-            Thread.sleep(forTimeInterval: delay / .seconds(1))
+            sleepThread(seconds: delay / .seconds(1))
             delay = min(delay * 2, SSHTunnel.longestDelay)
             attemptCount += 1
             let control = folder + "/\(attemptCount)"

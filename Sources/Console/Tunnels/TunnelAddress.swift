@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// A cluster that is reached where it runs. It replaces the endpoints.
@@ -39,7 +39,7 @@ package enum TunnelAddress: Hashable, Sendable {
 
     /// Whether the text begins like one.
     package static func isMeant(by text: String) -> Bool {
-        let text = text.trimmingCharacters(in: .whitespaces).lowercased()
+        let text = text.trimmedOfBlanks.lowercased()
         return text.hasPrefix("ssh:") || text.hasPrefix("kube:")
     }
 
@@ -52,15 +52,15 @@ package enum TunnelAddress: Hashable, Sendable {
     }
 
     package init(_ text: String) throws(CommandFailure) {
-        let text = text.trimmingCharacters(in: .whitespaces)
+        let text = text.trimmedOfBlanks
         func wrong(_ reason: String) -> CommandFailure { CommandFailure(description: "\(text): \(reason)", status: EX_USAGE) }
-        guard let scheme = text.range(of: "://") else { throw wrong("write ssh://HOST or kube://CONTEXT") }
+        guard let scheme = text.firstRange(of: "://") else { throw wrong("write ssh://HOST or kube://CONTEXT") }
         var rest = text[scheme.upperBound...]
         var settings: [String: String] = [:]
         if let mark = rest.firstIndex(of: "?") {
             for pair in rest[rest.index(after: mark)...].split(separator: "&") {
                 let parts = pair.split(separator: "=", maxSplits: 1)
-                guard parts.count == 2, let value = String(parts[1]).removingPercentEncoding, !value.isEmpty else { throw wrong("\"\(pair)\" is not of the form name=value") }
+                guard parts.count == 2, let value = String(parts[1]).percentDecoded, !value.isEmpty else { throw wrong("\"\(pair)\" is not of the form name=value") }
                 settings[String(parts[0])] = value
             }
             rest = rest[..<mark]
@@ -72,7 +72,7 @@ package enum TunnelAddress: Hashable, Sendable {
         }
         if text[..<scheme.lowerBound].lowercased() == "kube" {
             let given = try take("namespace", "selector")
-            guard let context = String(rest).removingPercentEncoding, !context.isEmpty else { throw wrong("name a context of your kubeconfig, such as kube://prod") }
+            guard let context = String(rest).percentDecoded, !context.isEmpty else { throw wrong("name a context of your kubeconfig, such as kube://prod") }
             var pods = KubernetesPods(context: context)
             if let namespace = given[0] { pods.namespace = namespace }
             if let selector = given[1] { pods.selector = selector }
@@ -85,7 +85,7 @@ package enum TunnelAddress: Hashable, Sendable {
         if let manifest = given[0], !manifest.hasPrefix("/") { throw wrong("manifest: give the whole path on the node") }
         var node = SSHNode(host: "", manifest: given[0], member: given[1])
         if let at = rest.lastIndex(of: "@") {
-            node.user = String(rest[..<at]).removingPercentEncoding
+            node.user = String(rest[..<at]).percentDecoded
             rest = rest[rest.index(after: at)...]
             guard let user = node.user, TunnelAddress.isUser(user) else { throw wrong("the user's name has characters that ssh does not take") }
         }

@@ -1,5 +1,5 @@
 import CQuarterdeckProcesses
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckSystem
 
@@ -14,7 +14,7 @@ final class TunnelProcess {
         mutating func read(into bytes: inout [UInt8]) {
             var buffer = [UInt8](repeating: 0, count: 16 << 10)
             while isOpen {
-                let count = Foundation.read(descriptor, &buffer, buffer.count)
+                let count = Glibc.read(descriptor, &buffer, buffer.count)
                 if count < 0, errno == EINTR { continue }
                 if count < 0, errno == EAGAIN { return }
                 guard count > 0 else { return end() }

@@ -1,6 +1,6 @@
 import Base
 import Client
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import Synchronization
 
@@ -32,7 +32,7 @@ package enum Tunnels {
     /// Opened once, while others wait for it.
     private final class Entry: @unchecked Sendable {
         // @unchecked: `cluster` and `hasAsked` are only touched under the lock.
-        let lock = NSLock()
+        let lock = ThreadLock()
         var cluster: TunnelledCluster?
         var hasAsked = false
     }

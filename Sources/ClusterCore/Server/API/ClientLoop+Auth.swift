@@ -1,8 +1,8 @@
 import Base
-import Foundation
 import NIOCore
 import QuarterdeckAuth
 import QuarterdeckGRPC
+import QuarterdeckPlatform
 import QuarterdeckWire
 import Replica
 import Store

@@ -1,5 +1,5 @@
-import Foundation
 import QuarterdeckCrypto
+import QuarterdeckPlatform
 
 /// A key file of `--auth-token jwt,...`, in any of the forms that Go's library for tokens takes: a certificate counts as its public key, and keys may
 /// be in PKCS #1, PKCS #8 or SEC 1. (github.com/golang-jwt/jwt)

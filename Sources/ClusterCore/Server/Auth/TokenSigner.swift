@@ -1,7 +1,7 @@
 import Base
-import Foundation
 import QuarterdeckAuth
 import QuarterdeckCrypto
+import QuarterdeckPlatform
 
 /// JSON web tokens as etcd makes them: claims `username`, `revision` and `exp` under one configured method. (RFC 7515, 7518, 7519)
 struct TokenSigner: Sendable {

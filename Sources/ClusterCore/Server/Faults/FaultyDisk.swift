@@ -1,20 +1,13 @@
 import Base
-import Foundation
 import Log
+import QuarterdeckPlatform
 import Store
 import Synchronization
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
 
 /// How one node's disk behaves; outlives the node's lives, each of which has a `FaultyDisk` of its own over it.
 final class DiskFaults: @unchecked Sendable {
     // @unchecked: `treatment` is only touched under `condition`'s lock.
-    private let condition = NSCondition()
+    private let condition = ThreadCondition()
     private var treatment = DiskTreatment()
     /// Spares the lock where there is nothing to do.
     private let isSound = Atomic<Bool>(true)

@@ -1,9 +1,9 @@
 import Base
-import Foundation
 import Logging
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
+import QuarterdeckPlatform
 import Raft
 import Replica
 import Store
@@ -44,7 +44,7 @@ final class SnapshotSender: @unchecked Sendable {
     }
 
     func send(to peer: PeerAddress, from backend: any Backend) {
-        let thread = Thread { [self] in
+        startThread(name: "snapshot") { [self] in
             do {
                 try stream(to: peer, from: backend)
                 finished(peer.id, true)
@@ -53,8 +53,6 @@ final class SnapshotSender: @unchecked Sendable {
                 finished(peer.id, false)
             }
         }
-        thread.name = "snapshot"
-        thread.start()
     }
 
     /// The node ends: transfers under way are given up.
@@ -129,7 +127,7 @@ final class SnapshotSender: @unchecked Sendable {
             if wanted?.treatment != treatment { wanted = (treatment, began + holdTime(treatment, slice, isStart: isStart)) }
             let left = wanted!.until - clock.now()
             guard left > .zero else { return slice }
-            Thread.sleep(forTimeInterval: min(left, SnapshotSender.holdStep).seconds)
+            sleepThread(seconds: min(left, SnapshotSender.holdStep).seconds)
         }
     }
 

@@ -1,8 +1,8 @@
 import Base
-import Foundation
 import Log
 import PosixDisk
 import QuarterdeckBoltFile
+import QuarterdeckPlatform
 
 /// Writes the database file of a stopped etcd anew, without the pages that are free: `etcdutl defrag`.
 public enum DatabaseRewrite {

@@ -1,9 +1,9 @@
 import Base
-import Foundation
 import Log
 import PosixDisk
 import QuarterdeckBoltFile
 import QuarterdeckCrypto
+import QuarterdeckPlatform
 import Store
 
 /// Writes a snapshot anew at another revision: what the file holds and the changes behind it, or the file without its last ones. Users, roles, alarms and

@@ -1,10 +1,10 @@
 import Base
-import Foundation
 import Log
 import Logging
 import NIOConcurrencyHelpers
 import QuarterdeckBoltFile
 import QuarterdeckCrypto
+import QuarterdeckPlatform
 import Store
 import Synchronization
 
@@ -19,7 +19,7 @@ public final class SnapshotDesk: @unchecked Sendable {
     private let directory: String
     private let disk: any Disk
     private let logger: Logger
-    private let condition = NSCondition()
+    private let condition = ThreadCondition()
     private var taken = 0
     private var writing = 0
     private var number = 0
@@ -73,7 +73,7 @@ public final class SnapshotDesk: @unchecked Sendable {
             return "\(desk.directory)/snapshot-\(desk.number).spool"
         }
         guard let path else { return completion(.failure(.stopped)) }
-        let thread = Thread { [self] in
+        startThread(name: "snapshot") { [self] in
             let result = make(backend, place, path) { isCancelled() || self.locked(\.hasEnded) }
             locked { desk in
                 desk.writing -= 1
@@ -81,8 +81,6 @@ public final class SnapshotDesk: @unchecked Sendable {
             }
             completion(result)
         }
-        thread.name = "snapshot"
-        thread.start()
     }
 
     private func make(_ backend: any Backend, _ place: Place, _ path: String, isCancelled: () -> Bool) -> Result<SnapshotSpool, ServiceError> {

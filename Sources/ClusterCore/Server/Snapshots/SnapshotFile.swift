@@ -1,7 +1,7 @@
 import Base
-import Foundation
 import QuarterdeckBoltFile
 import QuarterdeckCrypto
+import QuarterdeckPlatform
 
 /// Why a snapshot file is of no use, or cannot become a member: one line that says what to do.
 public struct SnapshotError: Error, CustomStringConvertible, Sendable {

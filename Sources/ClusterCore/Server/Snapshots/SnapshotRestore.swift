@@ -1,10 +1,10 @@
 import Base
-import Foundation
 import LMDBBackend
 import Log
 import PosixDisk
 import QuarterdeckAuth
 import QuarterdeckBoltFile
+import QuarterdeckPlatform
 import Raft
 import Replica
 import Store

@@ -1,5 +1,5 @@
-import Foundation
 import QuarterdeckCrypto
+import QuarterdeckPlatform
 
 /// The certificates that a node makes for itself (`--auto-tls`, `--peer-auto-tls`): as etcd's, P-521, in DATA-DIR/fixtures.
 enum SelfSignedCertificate {
@@ -19,7 +19,7 @@ enum SelfSignedCertificate {
             try write(made.key, to: key, permissions: 0o600)
             try write(made.certificate, to: certificate, permissions: 0o644)
         } catch {
-            throw .dataDirectory("cannot make a certificate in \(directory): \(error.localizedDescription)")
+            throw .dataDirectory("cannot make a certificate in \(directory): \(error.fileReason)")
         }
         return (certificate, key, true)
     }
@@ -28,9 +28,9 @@ enum SelfSignedCertificate {
         let new = path + ".new"
         try? FileManager.default.removeItem(atPath: new)
         guard FileManager.default.createFile(atPath: new, contents: Data(text.utf8), attributes: [.posixPermissions: permissions]) else {
-            throw CocoaError(.fileWriteUnknown, userInfo: [NSFilePathErrorKey: path])
+            throw NodeError.dataDirectory("\(path) cannot be written")
         }
-        guard rename(new, path) == 0 else { throw CocoaError(.fileWriteUnknown, userInfo: [NSFilePathErrorKey: path]) }
+        guard rename(new, path) == 0 else { throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EIO) }
     }
 
     /// PEM texts.

@@ -1,10 +1,10 @@
 import Base
-import Foundation
 import Logging
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
 import QuarterdeckCrypto
+import QuarterdeckPlatform
 import QuarterdeckTLS
 
 /// The certificates of one of a node's ports, as they are on disk: a file that was renewed counts for the next connection.

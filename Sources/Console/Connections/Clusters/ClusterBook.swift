@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 
@@ -107,7 +107,7 @@ package struct ClusterBook: Sendable {
         do { _ = try ClusterFile.parse(text, in: directory) } catch { throw CommandFailure(description: error.reason, status: 64) }
         let path = directory + "/" + name + ".yaml"
         do { try Paths.makePrivateDirectory(directory) } catch {
-            throw CommandFailure(description: "\(Paths.abbreviated(directory)) could not be made: \(error.localizedDescription)")
+            throw CommandFailure(description: "\(Paths.abbreviated(directory)) could not be made: \(error.fileReason)")
         }
         do { try PrivateFile.create(path, Array(text.utf8)) } catch { throw CommandFailure(description: error.description) }
         return path

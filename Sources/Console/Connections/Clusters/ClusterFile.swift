@@ -1,9 +1,8 @@
 import Base
 import Client
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
-import Yams
 
 /// A cluster's file in the configuration: `clusters/NAME.yaml`. The entries have the names of etcdctl's flags. The file never contains a password.
 package struct ClusterFile: Hashable, Sendable {
@@ -60,14 +59,14 @@ extension ClusterFile {
         }
     }
 
-    private static func fault(_ node: Node, _ reason: String) -> TextFile.Fault { TextFile.Fault(reason, line: node.mark?.line, column: node.mark?.column) }
+    private static func fault(_ node: YAMLNode, _ reason: String) -> TextFile.Fault { TextFile.Fault(reason, line: node.mark.line, column: node.mark.column) }
 
     /// - Parameter directory: the base of relative paths.
     package static func parse(_ text: String, in directory: String) throws(TextFile.Fault) -> ClusterFile {
-        guard let root = try YAMLFile.compose(text), !isNull(root) else { throw TextFile.Fault("nothing is in it: write a line such as endpoints: host:2379") }
+        guard let root = try YAMLFile.compose(text), !root.isNull else { throw TextFile.Fault("nothing is in it: write a line such as endpoints: host:2379") }
         guard case .mapping(let mapping) = root else { throw fault(root, "expected lines of the form name: value") }
         var file = ClusterFile(endpoints: [])
-        var places: [Entry: Node] = [:]
+        var places: [Entry: YAMLNode] = [:]
         for (name, value) in mapping {
             let word = name.scalar?.string ?? ""
             if ["password", "passwd", "pass"].contains(Spelling.folded(word)) {
@@ -87,7 +86,7 @@ extension ClusterFile {
         return file
     }
 
-    private mutating func take(_ entry: Entry, _ value: Node, in directory: String) throws(TextFile.Fault) {
+    private mutating func take(_ entry: Entry, _ value: YAMLNode, in directory: String) throws(TextFile.Fault) {
         if entry == .endpoints {
             endpoints = try ClusterFile.endpoints(value)
             return
@@ -97,8 +96,8 @@ extension ClusterFile {
             return
         }
         // An entry without a value counts as missing.
-        if ClusterFile.isNull(value) { return }
-        guard let text = value.scalar?.string.trimmingCharacters(in: .whitespacesAndNewlines) else { throw ClusterFile.fault(value, "\(entry.rawValue): expected one value") }
+        if value.isNull { return }
+        guard let text = value.scalar?.string.trimmed else { throw ClusterFile.fault(value, "\(entry.rawValue): expected one value") }
         func wrong(_ reason: String) -> TextFile.Fault { ClusterFile.fault(value, "\(entry.rawValue): \(reason)") }
         if text.isEmpty { throw wrong("it is empty") }
         switch entry {
@@ -111,7 +110,7 @@ extension ClusterFile {
             user = text
         case .passwordCommand: passwordCommand = text
         case .metricsEndpoints:
-            do { _ = try ConnectionOptions.metricsEndpoints(text) } catch { throw TextFile.Fault("metrics-endpoints\(error)", line: value.mark?.line, column: value.mark?.column) }
+            do { _ = try ConnectionOptions.metricsEndpoints(text) } catch { throw TextFile.Fault("metrics-endpoints\(error)", line: value.mark.line, column: value.mark.column) }
             metricsEndpoints = text
         case .dialTimeout, .commandTimeout:
             guard let nanoseconds = Written.nanoseconds(text), nanoseconds > 0 else { throw wrong("\"\(text)\" is not a time such as 2s or 500ms") }
@@ -136,8 +135,8 @@ extension ClusterFile {
     }
 
     /// A list, or one line with commas.
-    private static func endpoints(_ node: Node) throws(TextFile.Fault) -> [String] {
-        if isNull(node) { return [] }
+    private static func endpoints(_ node: YAMLNode) throws(TextFile.Fault) -> [String] {
+        if node.isNull { return [] }
         var found: [String] = []
         for part in node.sequence.map({ Array($0) }) ?? [node] {
             guard let text = part.scalar?.string else { throw fault(part, "endpoints: expected host:port, without a blank after the colon") }
@@ -149,9 +148,9 @@ extension ClusterFile {
     }
 
     /// One source, a list of them, or a mapping from names to sources.
-    private static func logs(_ node: Node, in directory: String) throws(TextFile.Fault) -> [LogSource] {
-        if isNull(node) { return [] }
-        var entries: [(name: String?, node: Node)] = []
+    private static func logs(_ node: YAMLNode, in directory: String) throws(TextFile.Fault) -> [LogSource] {
+        if node.isNull { return [] }
+        var entries: [(name: String?, node: YAMLNode)] = []
         if let mapping = node.mapping {
             for (name, value) in mapping { entries.append((name.scalar?.string ?? "", value)) }
         } else {
@@ -168,8 +167,6 @@ extension ClusterFile {
         }
         return found
     }
-
-    private static func isNull(_ node: Node) -> Bool { node.scalar != nil && node.tag.description == Tag.Name.null.rawValue }
 
     private static func path(_ text: String, in directory: String) -> String {
         let path = Paths.expanded(text)

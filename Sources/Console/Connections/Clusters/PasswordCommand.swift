@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckSystem
 
@@ -54,7 +54,7 @@ package enum PasswordCommand {
 /// The output of a process, up to a limit.
 private final class Lines: @unchecked Sendable {
     // @unchecked: the lines are only touched under the lock.
-    private let lock = NSLock()
+    private let lock = ThreadLock()
     private var lines: [String] = []
 
     func append(_ line: String) { lock.withLock { if lines.count < 1_000 { lines.append(line) } } }

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckValues
 
 /// The figures of a `/metrics` page that the console uses. They count from the start of the process.
@@ -127,7 +127,7 @@ package struct MetricsReading: Sendable {
     }
 
     private static func label(_ name: String, _ series: Substring) -> Substring? {
-        series.range(of: name + "=\"").map { label in series[label.upperBound...].prefix { $0 != "\"" } }
+        series.firstRange(of: name + "=\"").map { label in series[label.upperBound...].prefix { $0 != "\"" } }
     }
 
     /// The changes since `before`. A restarted process counts from zero, so that all of its counts are new.

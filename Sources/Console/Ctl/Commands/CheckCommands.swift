@@ -1,7 +1,7 @@
 import Base
 import Client
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import Synchronization
 
@@ -51,7 +51,7 @@ enum CheckCommands {
                 isGood = isGood && isRight
             }
             judge(rate / Double(limit) > 0.9, "PASS: Throughput is \(Int(rate) + 1) writes/s", "FAIL: Throughput too low: \(Int(rate) + 1) writes/s")
-            func text(_ seconds: Double) -> String { String(format: "%fs", seconds) }
+            func text(_ seconds: Double) -> String { String(printf: "%fs", seconds) }
             judge(tally.slowest <= 0.5, "PASS: Slowest request took \(text(tally.slowest))", "Slowest request took too long: \(text(tally.slowest))")
             judge(tally.deviation <= 0.1, "PASS: Stddev is \(text(tally.deviation))", "Stddev too high: \(text(tally.deviation))")
             output.line(isGood ? "PASS" : "FAIL")
@@ -80,7 +80,7 @@ enum CheckCommands {
             try await cleanUp(session, prefix, invocation.flags, compacts: invocation.flags.bool("auto-compact"))
             guard let after, report(tally, output) else { throw Failure(.error, nil) }
             if stopped.hasCome { throw Failure(.error, "interrupted after \(tally.count) keys, which are deleted") }
-            output.line("PASS: Approximate system memory used : \(String(format: "%.2f", (after - before) / 1_048_576)) MB.")
+            output.line("PASS: Approximate system memory used : \(String(printf: "%.2f", (after - before) / 1_048_576)) MB.")
         })
 
     private static func residentBytes(_ session: Session, _ when: String) async throws(Failure) -> Double {

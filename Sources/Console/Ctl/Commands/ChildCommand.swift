@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 
 /// A command that `lock` and `watch` start: with our output and terminal, and nothing to read.
 enum ChildCommand {
@@ -55,7 +55,7 @@ enum ChildCommand {
     /// Waits on a thread of its own: tasks go on meanwhile.
     private static func end(of pid: pid_t) async -> Int32 {
         await withCheckedContinuation { continuation in
-            Thread.detachNewThread {
+            startThread {
                 var status: Int32 = 0
                 while waitpid(pid, &status, 0) < 0, errno == EINTR {}
                 continuation.resume(returning: status)

@@ -1,6 +1,6 @@
 import Base
 import Client
-import Foundation
+import QuarterdeckPlatform
 
 enum MemberCommands {
     static let command = Command(use: "member <subcommand>", short: "Membership related commands", subcommands: [add, remove, update, listing, promote])
@@ -86,7 +86,7 @@ enum MemberCommands {
     private static func list(_ urls: String) throws(Failure) -> [String] {
         let urls = urls.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
         for url in urls {
-            let text = url.trimmingCharacters(in: .whitespaces), place = text.firstRange(of: "://")
+            let text = url.trimmedOfBlanks, place = text.firstRange(of: "://")
             guard let place, ["http", "https", "unix", "unixs"].contains(text[..<place.lowerBound]) else {
                 throw Failure(.error, "URL scheme must be http, https, unix, or unixs: \(text)")
             }

@@ -1,6 +1,6 @@
 import Base
 import Client
-import Foundation
+import QuarterdeckPlatform
 import Synchronization
 
 /// `make-mirror`: copies all keys to another cluster, and then every change, for as long as it runs.

@@ -1,9 +1,10 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
+import QuarterdeckSystem
 
 /// What comes in: values of any bytes, and lines for `txn` and `watch -i`.
 enum StandardInput {
-    static func all() -> [UInt8] { (try? FileHandle.standardInput.readToEnd()).map { [UInt8]($0) } ?? [] }
+    static func all() -> [UInt8] { Descriptor.read(STDIN_FILENO) ?? [] }
 
     /// Without its end; nil when there is no further one that has an end. Blocks.
     static func line() -> String? {

@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 import Server
 
 /// etcdutl: what is done with files, without a server.

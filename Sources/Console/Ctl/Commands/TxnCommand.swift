@@ -1,6 +1,6 @@
 import Base
 import Client
-import Foundation
+import QuarterdeckPlatform
 
 /// `txn`: comparisons, requests for when they hold, and requests for when they do not, as lines, with an empty one behind each part.
 enum TxnCommand {
@@ -18,7 +18,7 @@ enum TxnCommand {
                 var lines: [String] = []
                 while true {
                     guard let line = StandardInput.line() else { throw Failure(.invalidInput, "EOF", hint: "an empty line ends each of the three parts, also the last") }
-                    let text = line.trimmingCharacters(in: .whitespacesAndNewlines)
+                    let text = line.trimmed
                     if text.isEmpty { return lines }
                     lines.append(text)
                 }

@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 
 /// `etcdutl check v2store` of etcd 3.5.33: whether a data directory of etcd holds keys of etcd 2. With them, etcd 3.6 does not start.
 ///

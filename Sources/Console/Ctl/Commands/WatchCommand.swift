@@ -1,6 +1,6 @@
 import Base
 import Client
-import Foundation
+import QuarterdeckPlatform
 
 /// `watch`, also with several watches and commands typed line by line (`-i`), and with a command for each event (`-- COMMAND`).
 enum WatchCommand {
@@ -101,7 +101,7 @@ enum WatchCommand {
         let session = try await invocation.connect(), output = session.output
         let (inputs, feed) = AsyncStream.makeStream(of: Input.self)
         let taken = DispatchSemaphore(value: 0)
-        Thread.detachNewThread {
+        startThread {
             while let line = StandardInput.line() {
                 feed.yield(.line(line))
                 // One at a time: whoever writes faster than we can watch has to wait.

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 
 /// Sizes as etcd's tools print them: powers of 1000, one digit behind the point below ten.
 package enum DecimalBytes {
@@ -8,6 +8,6 @@ package enum DecimalBytes {
         // The logarithm decides the unit before anything is rounded, as there.
         let exponent = Int(log(Double(bytes)) / log(1_000))
         let value = (Double(bytes) / pow(1_000, Double(exponent)) * 10 + 0.5).rounded(.down) / 10
-        return String(format: value < 10 ? "%.1f" : "%.0f", value) + " " + units[exponent]
+        return String(printf: value < 10 ? "%.1f" : "%.0f", value) + " " + units[exponent]
     }
 }

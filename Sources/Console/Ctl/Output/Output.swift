@@ -1,10 +1,10 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// What a command prints. Keys and values are any bytes, so lines are bytes. From any thread.
 final class Output: @unchecked Sendable {
     // @unchecked: the waiting bytes are touched under the lock only.
-    private let lock = NSRecursiveLock()
+    private let lock = ThreadLock(isRecursive: true)
     private var waiting: [UInt8] = []
     /// A person reads along: lines are aligned and coloured.
     let isTerminal: Bool
@@ -76,7 +76,7 @@ final class Output: @unchecked Sendable {
 
     /// A remark in the form of etcdctl's own log, which programs that read its standard error know to skip.
     func log(_ level: String, _ message: String, _ name: String, _ value: String) {
-        let time = String(format: "%.6f", Date().timeIntervalSince1970)
+        let time = String(printf: "%.6f", Date().timeIntervalSince1970)
         complain("{\"level\":\"\(level)\",\"ts\":\(time),\"msg\":\(JSONText.quoted(message)),\(JSONText.quoted(name)):\(JSONText.quoted(value))}")
     }
 }

@@ -1,6 +1,6 @@
 import Base
 import Client
-import Foundation
+import QuarterdeckPlatform
 
 // etcdctl's JSON of leases has the header's fields among its own, and its protobuf is the header alone: that is how its client's types are embedded.
 extension Printer {

@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 
 /// An answer's JSON as YAML, for people: one value a line, and keys and values as text where they are text. Bytes that are none stay in base 64, which
 /// YAML calls `!!binary`.
@@ -62,7 +62,7 @@ enum YAMLText {
             let quoted = rest[...end]
             rest = rest[(end + 1)...]
             guard quoted.contains(UInt8(ascii: "\\")) else { return String(decoding: quoted.dropFirst().dropLast(), as: UTF8.self) }
-            return (try? JSONSerialization.jsonObject(with: Data(quoted), options: .fragmentsAllowed)) as? String ?? ""
+            return (try? JSONDecoder().decode(String.self, from: Data(quoted))) ?? ""
         }
     }
 }

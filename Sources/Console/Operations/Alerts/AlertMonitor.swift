@@ -1,6 +1,6 @@
 import Client
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckValues
 import Synchronization

@@ -1,5 +1,5 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 
@@ -18,7 +18,7 @@ package struct Bookmarks: Sendable {
     /// Carries out a command and returns the resulting bookmarks, in key order.
     package func perform(_ command: BookmarkCommand) throws(CommandFailure) -> [Key] {
         if command == .list { return keys(in: try read()) }
-        do { try Paths.makePrivateDirectory((path as NSString).deletingLastPathComponent) } catch { throw CommandFailure(description: "bookmarks: \(error.localizedDescription)") }
+        do { try Paths.makePrivateDirectory(path.parentFolder) } catch { throw CommandFailure(description: "bookmarks: \(error.fileReason)") }
         // Another console may change the file at the same time.
         let lock = open(path + ".lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard lock >= 0, flock(lock, LOCK_EX) == 0 else { throw CommandFailure(description: "\(FileFailure(path: path, number: errno))") }
@@ -36,7 +36,7 @@ package struct Bookmarks: Sendable {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
         do { try encoder.encode(all).write(to: URL(fileURLWithPath: path), options: .atomic) } catch {
-            throw CommandFailure(description: "bookmarks: \(error.localizedDescription)")
+            throw CommandFailure(description: "bookmarks: \(error.fileReason)")
         }
         return keys.sorted()
     }

@@ -1,7 +1,7 @@
 import Base
 import Client
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 import Server
@@ -43,7 +43,7 @@ package final class SnapshotRunner: CommandRunner {
     // MARK: CommandRunner
 
     package func start() {
-        Thread.detachNewThread { [self] in
+        startThread { [self] in
             do {
                 let keys = try SnapshotKeys(path) { [weak self] progress in
                     guard let self, !state.withLock({ $0.isStopped }) else { throw CancellationError() }

@@ -1,5 +1,5 @@
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckPlayground
 import QuarterdeckProcesses
 import QuarterdeckSystem

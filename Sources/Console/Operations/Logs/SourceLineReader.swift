@@ -1,6 +1,6 @@
 import Base
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckPlayground
 import QuarterdeckValues
 
@@ -78,7 +78,7 @@ package struct SourceLineReader {
             return Opened(text: bytes(message) ?? message, at: Moment(milliseconds: microseconds / 1_000), level: level)
         }
         if let line = value("log"), value("stream") != nil, let time = value("time") {
-            return Opened(text: line.trimmingCharacters(in: .whitespaces), at: NodeLogReader.moment(time))
+            return Opened(text: line.trimmedOfBlanks, at: NodeLogReader.moment(time))
         }
         return nil
     }
@@ -86,14 +86,14 @@ package struct SourceLineReader {
     /// journald writes a message that is not text as a list of bytes.
     private static func bytes(_ message: String) -> String? {
         guard message.first == "[", message.last == "]" else { return nil }
-        let numbers = message.dropFirst().dropLast().split(separator: ",").map { UInt8($0.trimmingCharacters(in: .whitespaces)) }
+        let numbers = message.dropFirst().dropLast().split(separator: ",").map { UInt8($0.trimmedOfBlanks) }
         guard !numbers.isEmpty, numbers.allSatisfy({ $0 != nil }) else { return nil }
         return String(decoding: numbers.compactMap(\.self), as: UTF8.self)
     }
 
     /// `Dec 23 02:33:53 host etcd[123]: line`, or with an ISO time, as journalctl and rsyslog write it.
     private static func syslog(_ text: String) -> Opened? {
-        guard let end = text.range(of: "]: ") else { return nil }
+        guard let end = text.firstRange(of: "]: ") else { return nil }
         let words = text[..<end.lowerBound].split(separator: " ")
         guard let process = words.last, let bracket = process.lastIndex(of: "["), process[bracket...].dropFirst().allSatisfy(\.isNumber) else { return nil }
         let line = String(text[end.upperBound...])
@@ -121,7 +121,7 @@ package struct SourceLineReader {
         let date = words[0].split(separator: "-").compactMap { Int32($0) }
         guard date.count == 3 else { return nil }
         var part = Substring("etcd"), message = words[4]
-        if let colon = message.range(of: ": "), !message[..<colon.lowerBound].contains(" ") { (part, message) = (message[..<colon.lowerBound], message[colon.upperBound...]) }
+        if let colon = message.firstRange(of: ": "), !message[..<colon.lowerBound].contains(" ") { (part, message) = (message[..<colon.lowerBound], message[colon.upperBound...]) }
         return ((level, String(part), String(message)), local(year: date[0] - 1_900, month: date[1] - 1, day: date[2], time: words[1]))
     }
 

@@ -1,8 +1,8 @@
 import CQuarterdeckProcesses
 import Client
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckIncidents
+import QuarterdeckPlatform
 import QuarterdeckPlayground
 import QuarterdeckSystem
 import QuarterdeckValues

@@ -1,6 +1,6 @@
-import Foundation
 import QuarterdeckBackup
 import QuarterdeckIncidents
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 

@@ -1,5 +1,5 @@
-import Foundation
 import QuarterdeckBackup
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 

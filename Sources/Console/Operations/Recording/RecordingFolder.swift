@@ -1,5 +1,5 @@
-import Foundation
 import QuarterdeckIncidents
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization

@@ -1,7 +1,7 @@
 import Algorithms
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckIncidents
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
@@ -106,9 +106,9 @@ package final class ReplayRunner: CommandRunner {
             ReplayRunner.setClock(&state, state.header.start)
             tell(state)
         }
-        if case .file(let recording) = source { Thread.detachNewThread { [self] in load(recording) } }
+        if case .file(let recording) = source { startThread { [self] in load(recording) } }
         reports.withLock { $0 }?.list()
-        Thread.detachNewThread { [self] in pump() }
+        startThread { [self] in pump() }
     }
 
     package func perform(_ command: ClusterCommand) {

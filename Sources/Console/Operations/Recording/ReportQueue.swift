@@ -1,6 +1,6 @@
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckIncidents
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization

@@ -1,7 +1,7 @@
 import Base
 import Client
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckValues
 import Synchronization
 

@@ -1,8 +1,8 @@
 import Base
 import Client
-import Foundation
 import QuarterdeckBackup
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckPlayground
 import QuarterdeckValues
 import Synchronization
@@ -384,7 +384,7 @@ final class ClusterMonitor: ObserverSink {
     }
 
     /// The address without its scheme.
-    private static func shown(_ endpoint: Endpoint) -> String { endpoint.text.range(of: "://").map { String(endpoint.text[$0.upperBound...]) } ?? endpoint.text }
+    private static func shown(_ endpoint: Endpoint) -> String { endpoint.text.firstRange(of: "://").map { String(endpoint.text[$0.upperBound...]) } ?? endpoint.text }
 
     func readAlarms() async {
         let alarms = try? await client.alarms(options: CallOptions(timeout: .seconds(2)))

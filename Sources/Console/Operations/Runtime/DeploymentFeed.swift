@@ -1,6 +1,6 @@
 import Client
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 
@@ -33,9 +33,10 @@ struct DeploymentFeed: Sendable {
 
     /// nil: there is no deployment to show.
     static func read(_ path: String, at now: Moment) -> DeploymentProgress? {
-        guard let file = FileHandle(forReadingAtPath: path), let data = try? file.read(upToCount: limitBytes),
-            var progress = try? JSONDecoder().decode(DeploymentProgress.self, from: data)
-        else { return nil }
+        let file = open(path, O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else { return nil }
+        defer { close(file) }
+        guard let bytes = Descriptor.read(file, limit: limitBytes), var progress = try? JSONDecoder().decode(DeploymentProgress.self, from: Data(bytes)) else { return nil }
         // The process was killed and could not write its end.
         if progress.state == .running, kill(progress.process, 0) != 0, errno == ESRCH { progress.state = .interrupted }
         let age = now - progress.changedAt

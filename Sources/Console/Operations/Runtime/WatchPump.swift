@@ -1,7 +1,7 @@
 import Base
 import Client
-import Foundation
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTransfer
 import QuarterdeckValues

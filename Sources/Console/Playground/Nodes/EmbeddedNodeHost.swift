@@ -1,8 +1,8 @@
 import Base
-import Foundation
 import Logging
 import NIOConcurrencyHelpers
 import QuarterdeckConnections
+import QuarterdeckPlatform
 import QuarterdeckValues
 import Raft
 import Replica

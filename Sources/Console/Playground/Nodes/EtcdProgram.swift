@@ -1,5 +1,5 @@
 import CQuarterdeckProcesses
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckValues
 import Server
@@ -94,12 +94,12 @@ struct EtcdBinary: Hashable, Sendable {
         guard let line = output.split(separator: "\n").first(where: { $0.hasPrefix("etcd Version:") }) else {
             throw NodeHostError("--engine etcd: \(path) does not print its version: \(output.prefix(200).split(separator: "\n").first ?? "no output")")
         }
-        return EtcdBinary(path: path, version: line.dropFirst("etcd Version:".count).trimmingCharacters(in: .whitespaces))
+        return EtcdBinary(path: path, version: line.dropFirst("etcd Version:".count).trimmedOfBlanks)
     }
 
     private static func isProgram(_ path: String) -> Bool {
-        var isDirectory: ObjCBool = false
-        return FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) && !isDirectory.boolValue && access(path, X_OK) == 0
+        var isDirectory = false
+        return FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) && !isDirectory && access(path, X_OK) == 0
     }
 
     private static func output(of command: [String]) throws -> String {

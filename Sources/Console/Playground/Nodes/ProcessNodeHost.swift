@@ -1,6 +1,6 @@
-import Foundation
 import QuarterdeckConnections
 import QuarterdeckNode
+import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckValues
 import Server

@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 
@@ -6,7 +6,7 @@ import QuarterdeckValues
 package struct ScenarioLibrary: Sendable {
     private let files: SharedFiles
 
-    package init(executable: String? = Bundle.main.executablePath) {
+    package init(executable: String? = OwnExecutable.path) {
         files = SharedFiles("scenarios", executable: executable, isMeantForUs: ScenarioParser.isScenario)
     }
 

@@ -1,8 +1,7 @@
 import Base
-import Foundation
+import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
-import Yams
 
 /// The error in a scenario file, in one line: the place, the problem and the allowed values.
 package struct ScenarioFailure: Error, Hashable, CustomStringConvertible {
@@ -21,7 +20,7 @@ package struct ScenarioParser {
     /// - Parameter file: its path, for messages. The last part without `.yaml` is the scenario's name.
     package static func parse(_ text: String, file: String) throws(ScenarioFailure) -> Scenario {
         var parser = ScenarioParser(file: file)
-        let root: Node?
+        let root: YAMLNode?
         do { root = try YAMLFile.compose(text) } catch { throw ScenarioFailure(description: error.described(in: file)) }
         guard let root else { throw ScenarioFailure(description: "\(file): empty") }
         return try parser.scenario(root)
@@ -39,13 +38,13 @@ package struct ScenarioParser {
     // MARK: Pieces
 
     private func failure(_ line: Int, _ text: String) -> ScenarioFailure { ScenarioFailure(description: "\(file):\(line): \(text)") }
-    private func failure(_ node: Node, _ text: String) -> ScenarioFailure { failure(node.mark?.line ?? 1, text) }
+    private func failure(_ node: YAMLNode, _ text: String) -> ScenarioFailure { failure(node.mark.line, text) }
     private static func list(_ words: some Sequence<String>) -> String { words.joined(separator: ", ") }
 
     /// The entries of a mapping in the file's order. Each name must be known and unique.
-    private func entries(_ node: Node, _ what: String, _ known: [String]?) throws(ScenarioFailure) -> [(key: String, name: Node, value: Node)] {
+    private func entries(_ node: YAMLNode, _ what: String, _ known: [String]?) throws(ScenarioFailure) -> [(key: String, name: YAMLNode, value: YAMLNode)] {
         guard case .mapping(let mapping) = node else { throw failure(node, "\(what): not a mapping of names and values") }
-        var found: [(key: String, name: Node, value: Node)] = []
+        var found: [(key: String, name: YAMLNode, value: YAMLNode)] = []
         for (name, value) in mapping {
             guard case .scalar(let scalar) = name else { throw failure(name, "\(what): a name must be a word") }
             let key = scalar.string
@@ -55,14 +54,14 @@ package struct ScenarioParser {
         return found
     }
 
-    private func text(_ node: Node, _ what: String) throws(ScenarioFailure) -> String {
+    private func text(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> String {
         guard case .scalar(let scalar) = node else { throw failure(node, "\(what): not a text") }
         let text = scalar.string.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         guard !text.isEmpty else { throw failure(node, "\(what): empty") }
         return text
     }
 
-    private func number(_ node: Node, _ what: String, _ range: ClosedRange<Int>) throws(ScenarioFailure) -> Int {
+    private func number(_ node: YAMLNode, _ what: String, _ range: ClosedRange<Int>) throws(ScenarioFailure) -> Int {
         let text = try text(node, what)
         guard let number = Int(text.filter { $0 != "_" }), range.contains(number) else {
             throw failure(node, "\(what): \(text) is not a whole number from \(range.lowerBound) to \(range.upperBound)")
@@ -70,7 +69,7 @@ package struct ScenarioParser {
         return number
     }
 
-    private func flag(_ node: Node, _ what: String) throws(ScenarioFailure) -> Bool {
+    private func flag(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Bool {
         switch try text(node, what) {
         case "true", "yes": return true
         case "false", "no": return false
@@ -79,7 +78,7 @@ package struct ScenarioParser {
     }
 
     /// Reads a time of ten minutes at most, in milliseconds. A scenario that waits longer than that hangs.
-    private func duration(_ node: Node, _ what: String) throws(ScenarioFailure) -> Int64 {
+    private func duration(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Int64 {
         let text = try text(node, what)
         guard let milliseconds = ScenarioParser.milliseconds(text), milliseconds > 0, milliseconds <= 600_000 else {
             throw failure(node, "\(what): \(text) is not a time like 300ms, 1.5s or 1m, of at most 10m")
@@ -94,7 +93,7 @@ package struct ScenarioParser {
 
     // MARK: The file
 
-    private mutating func scenario(_ root: Node) throws(ScenarioFailure) -> Scenario {
+    private mutating func scenario(_ root: YAMLNode) throws(ScenarioFailure) -> Scenario {
         var scenario = Scenario(name: ScenarioParser.name(of: file), title: "", description: "", nodes: 3, steps: [])
         let entries = try entries(root, "a scenario", ScenarioParser.parts)
         for entry in entries where entry.key == "nodes" {
@@ -117,11 +116,11 @@ package struct ScenarioParser {
     }
 
     package static func name(of file: String) -> String {
-        let name = (file as NSString).lastPathComponent
+        let name = file.fileName
         return name.hasSuffix(".yaml") ? String(name.dropLast(5)) : name
     }
 
-    private func options(_ node: Node) throws(ScenarioFailure) -> Scenario.NodeOptions {
+    private func options(_ node: YAMLNode) throws(ScenarioFailure) -> Scenario.NodeOptions {
         var options = Scenario.NodeOptions()
         for (key, _, value) in try entries(node, "options", ["snapshot-count", "catch-up-entries", "heartbeat-interval", "election-timeout"]) {
             switch key {
@@ -143,7 +142,7 @@ package struct ScenarioParser {
     /// A limit for nested repeats.
     private static let maxDepth = 8
 
-    private mutating func steps(_ node: Node, _ place: String) throws(ScenarioFailure) -> [Scenario.Step] {
+    private mutating func steps(_ node: YAMLNode, _ place: String) throws(ScenarioFailure) -> [Scenario.Step] {
         guard case .sequence(let sequence) = node else { throw failure(node, "steps: not a list") }
         guard !sequence.isEmpty else { throw failure(node, "steps: empty") }
         guard place.count(where: { $0 == "." }) < ScenarioParser.maxDepth else { throw failure(node, "steps: nested too deeply") }
@@ -154,13 +153,13 @@ package struct ScenarioParser {
 
     private static let actions = ["pick", "load", "fault", "heal", "restart", "lead", "put", "compact", "wait", "hold", "pause", "repeat", "expect"]
 
-    private mutating func step(_ node: Node, _ place: String) throws(ScenarioFailure) -> Scenario.Step {
+    private mutating func step(_ node: YAMLNode, _ place: String) throws(ScenarioFailure) -> Scenario.Step {
         let entries = try entries(node, place, ["say", "for", "times"] + ScenarioParser.actions)
         let actions = entries.filter { ScenarioParser.actions.contains($0.key) }
         guard actions.count <= 1 else {
             throw failure(actions[1].name, "\(place): does two things, \(actions[0].key) and \(actions[1].key); make it two steps")
         }
-        var step = Scenario.Step(say: nil, action: .say, line: node.mark?.line ?? 1)
+        var step = Scenario.Step(say: nil, action: .say, line: node.mark.line)
         if let say = entries.first(where: { $0.key == "say" }) { step.say = try text(say.value, "\(place): say") }
         guard let action = actions.first else {
             guard step.say != nil else { throw failure(node, "\(place): nothing to do; one of: say, \(ScenarioParser.list(ScenarioParser.actions))") }
@@ -212,7 +211,7 @@ package struct ScenarioParser {
         return step
     }
 
-    private mutating func picks(_ node: Node, _ what: String) throws(ScenarioFailure) -> [Scenario.Pick] {
+    private mutating func picks(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> [Scenario.Pick] {
         var picks: [Scenario.Pick] = []
         for (name, key, value) in try entries(node, what, nil) {
             guard name.first?.isLetter == true, name.allSatisfy({ $0.isLetter || $0.isNumber || $0 == "-" }) else { throw failure(key, "\(what): \"\(name)\" is not a name: letters, digits and -") }
@@ -224,13 +223,13 @@ package struct ScenarioParser {
         return picks
     }
 
-    private func load(_ node: Node, _ what: String) throws(ScenarioFailure) -> WorkloadSettings? {
+    private func load(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> WorkloadSettings? {
         if case .scalar(let scalar) = node {
             guard ["off", "false"].contains(scalar.string) else { throw failure(node, "\(what): \"\(scalar.string)\" is neither off nor {puts: 200, reads: 200, ...}") }
             return nil
         }
         var settings = WorkloadSettings()
-        func choice<Choice: RawRepresentable & CaseIterable>(_ node: Node, _ what: String, _: Choice.Type) throws(ScenarioFailure) -> Choice where Choice.RawValue == String {
+        func choice<Choice: RawRepresentable & CaseIterable>(_ node: YAMLNode, _ what: String, _: Choice.Type) throws(ScenarioFailure) -> Choice where Choice.RawValue == String {
             let text = try text(node, what)
             guard let found = Choice(rawValue: text) else { throw failure(node, "\(what): \"\(text)\" is not one of: \(ScenarioParser.list(Choice.allCases.map(\.rawValue)))") }
             return found
@@ -274,7 +273,7 @@ package struct ScenarioParser {
         }
     }
 
-    private func selector(_ text: String, _ node: Node, _ what: String) throws(ScenarioFailure) -> Scenario.Selector {
+    private func selector(_ text: String, _ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.Selector {
         if let found = ScenarioParser.plainSelector(text) {
             if case .number(let number) = found, !(1...nodes).contains(number) { throw failure(node, "\(what): there is no \(text); the scenario has \(nodes) nodes") }
             return found
@@ -288,7 +287,7 @@ package struct ScenarioParser {
     package static let verbs = ["kill", "stop", "pause", "tear", "isolate", "cut", "partition", "wire", "disk", "clock"]
 
     /// `kill leader`, `cut all -> n1`, `partition minority with leader | rest`, `wire n1 <-> n2 delay 200ms loss 10%`, `disk leader slow 200ms`.
-    private func fault(_ node: Node, _ what: String) throws(ScenarioFailure) -> Scenario.FaultForm {
+    private func fault(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.FaultForm {
         let all = try text(node, what)
         let words = all.split(separator: " ").map(String.init)
         let verb = words[0], rest = words.dropFirst().joined(separator: " ")
@@ -303,7 +302,7 @@ package struct ScenarioParser {
         case "partition":
             var groups: [Scenario.Selector] = []
             for part in rest.split(separator: "|", omittingEmptySubsequences: false) {
-                groups.append(try selector(part.trimmingCharacters(in: .whitespaces), node, what))
+                groups.append(try selector(part.trimmedOfBlanks, node, what))
             }
             guard groups.count > 1 else { throw failure(node, "\(what): a partition needs groups, like minority with leader | rest") }
             return .partition(groups)
@@ -320,7 +319,7 @@ package struct ScenarioParser {
     }
 
     /// Reads `a -> b ...` or `a <-> b ...`. The words of `wire` may follow the nodes.
-    private func link(_ words: ArraySlice<String>, _ node: Node, _ what: String) throws(ScenarioFailure) -> (Scenario.Selector, Scenario.Selector, Bool, [String]) {
+    private func link(_ words: ArraySlice<String>, _ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> (Scenario.Selector, Scenario.Selector, Bool, [String]) {
         guard let arrow = words.firstIndex(where: { $0 == "->" || $0 == "<->" }), arrow > words.startIndex else {
             throw failure(node, "\(what): a link is FROM -> TO, or A <-> B for both ways")
         }
@@ -332,7 +331,7 @@ package struct ScenarioParser {
 
     private static let wireWords = ["delay", "jitter", "loss", "duplicate", "rate"]
 
-    private func wire(_ words: [String], _ node: Node, _ what: String) throws(ScenarioFailure) -> WireFault {
+    private func wire(_ words: [String], _ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> WireFault {
         var wire = WireFault()
         guard !words.isEmpty else { throw failure(node, "\(what): makes no link worse; say delay 200ms, jitter 50ms, loss 10%, duplicate 1%, rate 64KB") }
         var index = 0
@@ -361,7 +360,7 @@ package struct ScenarioParser {
         return wire
     }
 
-    private func disk(_ words: ArraySlice<String>, _ node: Node, _ what: String) throws(ScenarioFailure) -> Scenario.FaultForm {
+    private func disk(_ words: ArraySlice<String>, _ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.FaultForm {
         guard let index = words.lastIndex(where: { ["slow", "stuck", "full", "broken"].contains($0) }), index > words.startIndex else {
             throw failure(node, "\(what): a disk is slow 200ms, stuck, full or broken")
         }
@@ -383,7 +382,7 @@ package struct ScenarioParser {
         return .disk(nodes, fault)
     }
 
-    private func clock(_ words: ArraySlice<String>, _ node: Node, _ what: String) throws(ScenarioFailure) -> Scenario.FaultForm {
+    private func clock(_ words: ArraySlice<String>, _ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.FaultForm {
         guard let index = words.lastIndex(where: { ["jump", "drift"].contains($0) }), index > words.startIndex, words.count == index - words.startIndex + 2 else {
             throw failure(node, "\(what): a clock does a jump +5s (or -5s) or a drift 500ppm")
         }
@@ -404,7 +403,7 @@ package struct ScenarioParser {
         "a leader", "another leader", "no leader", "NODE leads", "NODES follow", "NODES down", "NODES up", "NODES caught up", "writes succeed", "writes fail", "500 writes", "a snapshot installed",
     ]
 
-    private func wait(_ node: Node, _ what: String) throws(ScenarioFailure) -> Scenario.Action {
+    private func wait(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.Action {
         var condition: Scenario.Condition?
         var within: Int64 = 10_000
         for (key, _, value) in try entries(node, what, ["for", "within"]) {
@@ -414,7 +413,7 @@ package struct ScenarioParser {
         return .wait(condition, withinMilliseconds: within)
     }
 
-    private func condition(_ node: Node, _ what: String) throws(ScenarioFailure) -> Scenario.Condition {
+    private func condition(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.Condition {
         let text = try text(node, what)
         switch text {
         case "a leader": return .leader
@@ -444,7 +443,7 @@ package struct ScenarioParser {
         "term unchanged", "leader", "all members equal", "running nodes", "writes succeed", "snapshots installed at least", "failed operations at most",
     ]
 
-    private func expectations(_ node: Node, _ what: String) throws(ScenarioFailure) -> [Scenario.Expectation] {
+    private func expectations(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> [Scenario.Expectation] {
         var found: [Scenario.Expectation] = []
         for (key, _, value) in try entries(node, what, ScenarioParser.expectations) {
             let what = "\(what) \(key)"

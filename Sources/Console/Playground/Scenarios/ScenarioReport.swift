@@ -1,4 +1,4 @@
-import Foundation
+import QuarterdeckPlatform
 
 /// The result of a scenario. `quarterdeck scenario --json` prints it, so the names must not change.
 package struct ScenarioReport: Codable, Sendable {
@@ -85,7 +85,7 @@ package struct ScenarioReport: Codable, Sendable {
         parts.append("no write acknowledged for \(canary.longestGapMilliseconds) ms at most")
         let written = load.acknowledgedWrites + canary.acknowledged
         parts.append("\(ScenarioText.count(written)) acknowledged writes" + (written > 0 && violations.isEmpty && canary.lost == 0 ? ", none lost" : ""))
-        return "\(outcome.rawValue) in \(String(format: "%.1f", seconds)) s: " + parts.joined(separator: ", ")
+        return "\(outcome.rawValue) in \(String(printf: "%.1f", seconds)) s: " + parts.joined(separator: ", ")
     }
 }
 
@@ -97,7 +97,7 @@ package enum ScenarioText {
         return digits.indices.map { (index: Int) in index > 0 && (digits.count - index).isMultiple(of: 3) ? ",\(digits[index])" : String(digits[index]) }.joined()
     }
 
-    package static func milliseconds(_ n: Int64) -> String { n < 10_000 ? "\(n) ms" : String(format: "%.1f s", Double(n) / 1_000) }
+    package static func milliseconds(_ n: Int64) -> String { n < 10_000 ? "\(n) ms" : String(printf: "%.1f s", Double(n) / 1_000) }
 
     package static func name(_ action: Scenario.Action) -> String {
         switch action {

@@ -1,0 +1,65 @@
+/// A part of a YAML document, as it is written. Scalars stay text: `1.10` and `no` are not converted. An alias is replaced by its anchor's node.
+package enum YAMLNode: Sendable {
+    case scalar(Scalar)
+    case sequence(Sequence)
+    case mapping(Mapping)
+
+    /// A place in the file. Both numbers count from 1.
+    package struct Mark: Hashable, Sendable {
+        package var line: Int
+        package var column: Int
+    }
+
+    package struct Scalar: Sendable {
+        package var string: String
+        /// Written without quotes, `|` or `>`.
+        package var isPlain: Bool
+        /// The tag that the file gives it, in full: `tag:yaml.org,2002:binary`.
+        var tag: String?
+        package var mark: Mark
+    }
+
+    package struct Sequence: RandomAccessCollection, Sendable {
+        var items: [YAMLNode]
+        var mark: Mark
+
+        package var startIndex: Int { 0 }
+        package var endIndex: Int { items.count }
+        package subscript(index: Int) -> YAMLNode { items[index] }
+    }
+
+    /// The entries in the order of the file.
+    package struct Mapping: RandomAccessCollection, Sendable {
+        var entries: [(key: YAMLNode, value: YAMLNode)]
+        var mark: Mark
+
+        package var startIndex: Int { 0 }
+        package var endIndex: Int { entries.count }
+        package subscript(index: Int) -> (key: YAMLNode, value: YAMLNode) { entries[index] }
+        package subscript(name: String) -> YAMLNode? { entries.first { $0.key.string == name }?.value }
+    }
+
+    package var scalar: Scalar? { if case .scalar(let scalar) = self { scalar } else { nil } }
+    package var sequence: Sequence? { if case .sequence(let sequence) = self { sequence } else { nil } }
+    package var mapping: Mapping? { if case .mapping(let mapping) = self { mapping } else { nil } }
+    package var string: String? { scalar?.string }
+    /// Empty unless it is a sequence.
+    package var items: [YAMLNode] { sequence?.items ?? [] }
+    package subscript(name: String) -> YAMLNode? { mapping?[name] }
+
+    package var mark: Mark {
+        switch self {
+        case .scalar(let scalar): scalar.mark
+        case .sequence(let sequence): sequence.mark
+        case .mapping(let mapping): mapping.mark
+        }
+    }
+
+    package var isNull: Bool {
+        guard let scalar else { return false }
+        return scalar.tag.map { $0 == "tag:yaml.org,2002:null" } ?? (scalar.isPlain && ["", "~", "null", "Null", "NULL"].contains(scalar.string))
+    }
+
+    /// The text is base64.
+    package var isBinary: Bool { scalar?.tag == "tag:yaml.org,2002:binary" }
+}
