@@ -115,6 +115,7 @@ bool qd_remove_at_end(const char *path) {
     posix_spawn_file_actions_adddup2(&actions, ends[0], STDIN_FILENO);
     posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
     posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
+    qd_keep_files(&actions);
     char *const arguments[] = {"/bin/sh", "-c",
                                // Nodes that end at the same moment may still be making files while it removes them.
                                "read -r end; n=0; while rm -rf -- \"$1\"; [ -e \"$1\" ] && [ $n -lt 50 ]; do n=$((n + 1)); sleep 0.1; done", "sh", (char *)path, NULL};
