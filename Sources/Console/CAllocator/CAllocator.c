@@ -3,6 +3,8 @@
 // What jemalloc reads before `main`; no other allocator looks at it. What MALLOC_CONF says in the environment counts more.
 //
 // An answer of 100 MB is made of many parts that are freed together. By default jemalloc gives such a run of pages back to the kernel at once, and the
-// next answer has a page fault every 4 KiB: a quarter of its processor time. Without that threshold they are kept for the usual ten seconds, and the thread
+// next answer has a page fault every 4 KiB: a quarter of its processor time. Without that threshold they are kept for a second, and the thread
 // sees to it that they are given back then even where nothing more is allocated.
-const char *malloc_conf = "oversize_threshold:0,background_thread:true";
+//
+// Most memory is freed by another thread than the one that allocated it, so each further arena only keeps free pages of its own.
+const char *malloc_conf = "oversize_threshold:0,background_thread:true,dirty_decay_ms:1000,narenas:2";
