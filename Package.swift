@@ -222,7 +222,7 @@ let package = Package(
               settings: [.define("SERVICE_SUPPORT", .when(traits: serviceSupport))]),
         // A program that has the client and nothing else.
         tests("ClientImportTests", ["Client"], settings: [.enableUpcomingFeature("MemberImportVisibility")]),
-        tests("ServerTests", ["QuarterdeckTestSupport", "QuarterdeckBoltFile", "QuarterdeckClient", "QuarterdeckCluster", "Base", "Raft", "Store", "QuarterdeckAuth", "Replica", "QuarterdeckGRPC", "CQuarterdeckNghttp2", "QuarterdeckWire", "QuarterdeckGatewayJSON", "Server", "Client", "QuarterdeckTestCertificates", "QuarterdeckRawClient", "QuarterdeckRawHTTP2",
+        tests("ServerTests", ["PosixDisk", "QuarterdeckTestSupport", "QuarterdeckBoltFile", "QuarterdeckClient", "QuarterdeckCluster", "Base", "Raft", "Store", "QuarterdeckAuth", "Replica", "QuarterdeckGRPC", "CQuarterdeckNghttp2", "QuarterdeckWire", "QuarterdeckGatewayJSON", "Server", "Client", "QuarterdeckTestCertificates", "QuarterdeckRawClient", "QuarterdeckRawHTTP2",
                               "QuarterdeckCrypto", "QuarterdeckTLS", .product(name: "Logging", package: "swift-log"),
                               .product(name: "NIOTLS", package: "swift-nio")] + nio),
         // Values that an API server wrote. Read from the source folder.

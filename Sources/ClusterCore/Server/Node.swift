@@ -29,6 +29,11 @@ public struct NodeEnvironment: Sendable {
     /// News of the member, on its loop; must return at once.
     public var observe: (@Sendable (ReplicaNote, WallTime) -> Void)?
 
+    /// The only member of a cluster writes a single entry to the log on its own loop. A disk that hangs then blocks the loop, so no other node may share it.
+    package var writesSingleEntriesOnLoop = false
+    /// A founder of a new cluster opens its client ports when it has a leader, as etcd does, or after an election timeout. `Node.start` waits for that.
+    package var awaitsFirstLeader = false
+
     public init(clientGroup: any EventLoopGroup, replicaGroup: any EventLoopGroup, logger: Logger, seed: UInt64 = .random(in: .min ... .max)) {
         self.clientGroup = clientGroup
         self.replicaGroup = replicaGroup
@@ -49,7 +54,8 @@ public final class Node: @unchecked Sendable {
     let driver: ReplicaDriver
     private let loop: any EventLoop
     private let peers: PeerTransport
-    private let listeners: [ClientListener]
+    private let openListeners: NIOLockedValueBox<[ClientListener]>
+    private var listeners: [ClientListener] { openListeners.withLockedValue { $0 } }
     private let diskThread: DiskThread
     private let backendThread: BackendThread
     private let snapshots: SnapshotSender
@@ -157,7 +163,7 @@ public final class Node: @unchecked Sendable {
         let diskThread = DiskThread(name: "\(configuration.name)-disk", log: opened.value.log, clock: clock, metrics: metrics,
                                     persisted: { driver.post(.persisted($0)) },
                                     // A file that stays is found and removed at the next start.
-                                    released: { paths in backendThread.submit(.run { for path in paths { try? disk.remove(path) } }) },
+                                    released: { paths in backendThread.submit(.run { for path in paths { try? SegmentRemoval.remove(path, from: disk) } }) },
                                     failed: { fail("the log stopped: \($0)") })
         let storeNumber = NIOLockedValueBox(opened.value.storeNumber)
 
@@ -178,6 +184,10 @@ public final class Node: @unchecked Sendable {
             driver.post(.snapshotSent(to: peer, succeeded: succeeded))
         }
         driver.slowApply = configuration.slowApply
+        driver.writesSingleEntriesItself = environment.writesSingleEntriesOnLoop
+        let voters = opened.value.restart.latestConfiguration.voters
+        let isFounding = opened.value.restart.hardState.term == .zero && role.contacts == nil && voters.count > 1
+        if isFounding, configuration.advancesFirstElection { driver.firstElection = FirstElection(own: own, voters: voters, heartbeat: options.raft.heartbeatInterval) }
         driver.diskThread = diskThread
         driver.backendThread = backendThread
         driver.sendToPeers = { peers.send($0) }
@@ -194,8 +204,7 @@ public final class Node: @unchecked Sendable {
         peers.memberList = { [unowned driver] in driver.knownMembers }
         driver.peersChanged = { members in peers.setPeers(addresses(of: members, logger)) }
         var listeners: [ClientListener] = []
-        do {
-            for (url, tls) in tls.peers { try await peers.listen(at: ports.port(at: url), tls: tls) }
+        func listenForClients() async throws {
             let isSplit = !tls.httpClients.isEmpty
             let surfaces: [([NodePorts.Port], ClientSurface)] = [
                 (tls.clients, isSplit ? .calls : .all), (tls.httpClients, .http), (tls.metrics, .metrics),
@@ -209,6 +218,11 @@ public final class Node: @unchecked Sendable {
                         auth: auth, surface: surface, access: configuration.http, counting: counting, logger: logger))
                 }
             }
+        }
+        let awaitsLeader = isFounding && environment.awaitsFirstLeader
+        do {
+            for (url, tls) in tls.peers { try await peers.listen(at: ports.port(at: url), tls: tls) }
+            if !awaitsLeader { try await listenForClients() }
         } catch {
             for listener in listeners { try? await listener.abort().get() }
             try? await loop.flatSubmit { peers.close(abruptly: true) }.get()
@@ -228,8 +242,20 @@ public final class Node: @unchecked Sendable {
             driver.start()
             node.autoCompaction = AutoCompactionTimer(configuration.autoCompaction, driver: driver, clock: clock, logger: logger)
             // Nobody else could be leader, so there is nothing to wait for.
-            if configuration.advancesFirstElection, opened.value.restart.latestConfiguration.voters == [own] { driver.post(.campaign) }
+            if configuration.advancesFirstElection, voters == [own] { driver.post(.campaign) }
         }.get()
+        if awaitsLeader {
+            _ = await node.wait(upTo: options.raft.electionTimeout) { $0.leader != .none }
+            var failure: (any Error)?
+            do { try await listenForClients() } catch { failure = error }
+            node.openListeners.withLockedValue { $0 = listeners }
+            // The node may have failed during the wait, when it had no listeners to close.
+            if node.phase.withLockedValue({ $0 != .running }) { for listener in listeners { try? await listener.abort().get() } }
+            if let failure {
+                await node.kill()
+                throw failure
+            }
+        }
         logger.info("serving", metadata: ["id": "\(own)", "cluster": "\(cluster)", "clients": "\(configuration.listenClientURLs.map(\.description))",
                                           "peers": "\(configuration.listenPeerURLs.map(\.description))", "new": "\(opened.value.isNew)"])
         return node
@@ -270,7 +296,7 @@ public final class Node: @unchecked Sendable {
         self.driver = driver
         self.loop = loop
         self.peers = peers
-        self.listeners = listeners
+        openListeners = NIOLockedValueBox(listeners)
         self.diskThread = diskThread
         self.backendThread = backendThread
         self.snapshots = snapshots

@@ -97,7 +97,7 @@ public struct NodeConfiguration: Sendable {
     public var bcryptCost = 10
     public var autoCompaction = AutoCompaction.off
     public var tls = NodeTLS()
-    /// A member that is its cluster's only voter leads at once instead of after an election timeout.
+    /// The only voter of a cluster, and the founders of a new one, campaign without waiting for an election timeout.
     public var advancesFirstElection = true
     /// Ports may be shared with sockets that allow it too. (SO_REUSEPORT)
     public var sharesPorts = false

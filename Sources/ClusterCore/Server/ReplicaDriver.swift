@@ -49,6 +49,10 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
     var sendSnapshot: ((MemberID) -> Void)!
     /// A turn that applies something may take so long.
     var slowApply = TimeSpan.milliseconds(100)
+    /// See `NodeEnvironment.writesSingleEntriesOnLoop`.
+    var writesSingleEntriesItself = false
+    /// nil: this member has seen an election, or is not to hasten the first one.
+    var firstElection: FirstElection?
     private var lastSlowApplyTold: Instant?
     private var heartbeats = HeartbeatMeter()
     /// Called on the loop for each note, with the time at which it happened.
@@ -242,10 +246,15 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
         if wakes { loop.execute { self.turn() } }
     }
 
+    /// No other member waits for this one's heartbeats or votes, and no client for an answer of this turn.
+    private var mayBlockForWrite: Bool {
+        writesSingleEntriesItself && effects.answers.isEmpty && effects.grants.isEmpty && effects.watch.isEmpty && effects.messages.isEmpty && replica.appliedConfiguration.isAlone
+    }
+
     private func carryOut(at now: Instant, wall: WallTime) {
         // Before anything leaves: what a peer does about a message comes after what this member says of sending it.
         let stamp = effects.notes.isEmpty ? 0 : clock.wallMicroseconds()
-        for batch in effects.persist { diskThread.submit(.persist(batch)) }
+        for batch in effects.persist where !(mayBlockForWrite && diskThread.writeHere(batch)) { diskThread.submit(.persist(batch)) }
         if !effects.messages.isEmpty {
             sendToPeers(effects.messages)
             if let pause = heartbeats.sent(at: now, isLeader: replica.isLeader, interval: identity.options.raft.heartbeatInterval) { noteLateHeartbeat(after: pause) }
@@ -289,6 +298,15 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
         guard !isPaused else { return pausedNotes.append(note) }
         take(note, at: clock.now(), wall: clock.wall(), wallMicroseconds: clock.wallMicroseconds())
         if publisher.isObserved { scheduleTurn() }
+        if case .peerFound(let peer) = note, let delay = firstElection?.connected(to: peer) { campaignFirst(after: delay) }
+    }
+
+    private func campaignFirst(after delay: TimeSpan) {
+        loop.scheduleTask(in: .nanoseconds(clock.realTime(for: delay).nanoseconds)) { [weak self] in
+            guard let self, !isStopped, replica.term == .zero else { return }
+            post(.campaign)
+            if let delay = firstElection?.nextAttempt() { campaignFirst(after: delay) }
+        }
     }
 
     private func meterArrivals(_ arrivals: [RequestArrival], _ events: [ReplicaEvent], at start: Instant) {
@@ -392,7 +410,7 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
             let (level, text) = Self.describe(note)
             logger.log(level: level, "\(text)", metadata: ["term": "\(replica.term.rawValue)"])
         case .membershipChanged(let membership):
-            logger.info("membership changed", metadata: ["members": "\(membership.members.map { "\($0.id) \($0.name)" })"])
+            logger.info("membership changed", metadata: ["members": "\(membership.members.map { $0.name.isEmpty ? "\($0.id)" : "\($0.id) (\($0.name))" }.joined(separator: ", "))"])
         case .authSwitched(let isEnabled): logger.notice("authentication \(isEnabled ? "enabled" : "disabled")")
         case .alarmsChanged(let alarms):
             logger.warning("alarms changed", metadata: ["alarms": "\(alarms)"])

@@ -11,7 +11,7 @@ extension ServeFlags {
         ServeFlag("heartbeat-interval", milliseconds: 1...10_000, to: \.options.raft.heartbeatInterval, "Milliseconds."),
         ServeFlag("election-timeout", milliseconds: 1...50_000, to: \.options.raft.electionTimeout, "Milliseconds; at least five heartbeats."),
         ServeFlag("initial-election-tick-advance", to: \.advancesFirstElection, "A member that is its cluster's only voter leads at once when it starts, instead of after an election "
-            + "timeout. With others around it waits for their leader either way."),
+            + "timeout. The founders of a new cluster elect their first leader as soon as a majority is connected."),
         ServeFlag("listen-peer-urls", .urls, "http://localhost:2380", "URLs to listen on for peers."),
         ServeFlag("listen-client-urls", .urls, "http://localhost:2379", "URLs to listen on for clients, over gRPC and HTTP."),
         ServeFlag("quota-backend-bytes", Int.min...Int.max, to: \.options.quotaBytes, "Size at which the NOSPACE alarm goes off; 0 for 2 GiB, below 0 for never."),

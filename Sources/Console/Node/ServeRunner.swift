@@ -41,6 +41,8 @@ enum ServeRunner {
             var environment = NodeEnvironment(clientGroup: clientGroup, replicaGroup: replicaGroup, logger: logger)
             environment.disk = disk
             console?.faults.govern(&environment)
+            // A playground shows the first election, and a node whose disk is stuck.
+            (environment.awaitsFirstLeader, environment.writesSingleEntriesOnLoop) = (console == nil, console == nil)
             // A member is of use once it has heard of a leader: etcd's moment, too.
             let isReady = NIOLockedValueBox(false)
             environment.observe = { note, _ in

@@ -418,6 +418,8 @@ private final class PeerLink {
     /// The first frame came on a connection from the peer.
     func incomingOpened() {
         incoming += 1
+        // It has just started. The next retry may be half a second away, and a new cluster's first election waits for it.
+        if !wasSeen { connect() }
         wasSeen = true
     }
 

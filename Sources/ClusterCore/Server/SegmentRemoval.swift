@@ -1,0 +1,30 @@
+import Log
+import QuarterdeckPlatform
+
+/// Removes a segment of the log without delaying the next sync.
+///
+/// On a file system that is mounted with `discard`, the removal of 64 MB occupies the disk for 60 ms and more, and `fdatasync` waits for it. So the name goes
+/// at once, and the blocks go in steps.
+enum SegmentRemoval {
+    private static let stepBytes = 1 << 20
+    /// Syncs get the disk in between. A segment is gone after half a second.
+    private static let pauseSeconds = 0.006
+
+    static func remove(_ path: String, from disk: any Disk) throws(DiskError) {
+        let file = open(path, O_WRONLY | O_CLOEXEC)
+        guard file >= 0 else { return try disk.remove(path) }
+        defer { startThread(name: "log-removal", stackBytes: 256 << 10) { shrinkAndClose(file) } }
+        try disk.remove(path)
+    }
+
+    private static func shrinkAndClose(_ file: Int32) {
+        defer { close(file) }
+        var facts = stat()
+        // A file that still has a name must stay whole: it may be a backup, made with `cp -l`.
+        guard fstat(file, &facts) == 0, facts.st_nlink == 0 else { return }
+        for size in stride(from: Int(facts.st_size) - stepBytes, to: 0, by: -stepBytes) {
+            guard ftruncate(file, off_t(size)) == 0 else { return }
+            sleepThread(seconds: pauseSeconds)
+        }
+    }
+}

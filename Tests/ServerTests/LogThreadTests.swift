@@ -1,0 +1,53 @@
+import Foundation
+import NIOConcurrencyHelpers
+import PosixDisk
+import QuarterdeckTestSupport
+import Testing
+
+@testable import Server
+
+@Suite struct LogThreadTests {
+    @Test func aJobRunsOnTheCallersThreadOnlyWhileTheWorkerIsIdle() async throws {
+        let done = NIOLockedValueBox<[Int]>([]), gate = DispatchSemaphore(value: 0)
+        let worker = WorkerThread<Int>(name: "test") { jobs in
+            if jobs == [2] { gate.wait() }
+            done.withLockedValue { $0 += jobs }
+            return true
+        } end: {
+        }
+        #expect(worker.runHere(1) && done.withLockedValue { $0 } == [1])
+        worker.submit(2)
+        #expect(!worker.runHere(3))
+        gate.signal()
+        try await eventually("an idle worker") { worker.runHere(4) }
+        worker.stop(abandoning: false)
+        #expect(!worker.runHere(5) && done.withLockedValue { $0 } == [1, 2, 4])
+    }
+
+    /// A failed fsync stops the log, whichever thread made it.
+    @Test func nothingRunsAfterAFailureOnTheCallersThread() {
+        let done = NIOLockedValueBox<[Int]>([])
+        let worker = WorkerThread<Int>(name: "test") { jobs in
+            done.withLockedValue { $0 += jobs }
+            return false
+        } end: {
+        }
+        #expect(worker.runHere(1) && !worker.runHere(2))
+        worker.submit(3)
+        worker.stop(abandoning: false)
+        #expect(done.withLockedValue { $0 } == [1])
+    }
+
+    @Test func aSegmentLosesItsNameAtOnceAndItsBlocksInStepsUnlessItHasAnotherName() async throws {
+        let folder = NSTemporaryDirectory() + "segments-\(UUID().uuidString)", bytes = Data(repeating: 1, count: 4 << 20)
+        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(atPath: folder) }
+        for name in ["linked", "alone"] { try bytes.write(to: URL(fileURLWithPath: folder + "/" + name)) }
+        #expect(link(folder + "/linked", folder + "/backup") == 0)
+        let alone = try #require(FileHandle(forReadingAtPath: folder + "/alone"))
+        for name in ["linked", "alone"] { try SegmentRemoval.remove(folder + "/" + name, from: PosixDisk()) }
+        #expect(try FileManager.default.contentsOfDirectory(atPath: folder) == ["backup"])
+        try await eventually("the last step") { try alone.seekToEnd() == 1 << 20 }
+        #expect(try Data(contentsOf: URL(fileURLWithPath: folder + "/backup")) == bytes)
+    }
+}
