@@ -209,6 +209,9 @@ private final class ObserverReceiver: StreamSource, @unchecked Sendable {
 // MARK: From the wire
 
 extension MemberObservation {
+    /// A report that did not come through a stream, so that nothing can be resumed after it.
+    package init(_ response: PBObserveResponse) { self.init(response, position: ObserverPosition(life: 0, sequence: 0)) }
+
     init(_ response: PBObserveResponse, position: ObserverPosition) {
         member = MemberID(response.memberID)
         missed = Int(clamping: response.missed)

@@ -162,6 +162,7 @@ final class Nemesis {
 
     private func healAll(_ simulation: Simulation) {
         simulation.trace?.add(simulation, "everything heals")
+        simulation.report(.fault("all faults end"))
         for number in undoings.keys.sorted() { undo(number, in: simulation) }
         simulation.network.lossPerMille = 0
         simulation.network.duplicatePerMille = 0
@@ -209,6 +210,7 @@ final class Nemesis {
         guard let node = victim(simulation) else { return }
         let members = simulation.nodes.filter(\.isMember)
         simulation.trace?.add(simulation, "fault: \(kind.rawValue) n\(node.number)")
+        simulation.report(.fault("fault \(kind.rawValue), drawn for n\(node.number)"))
         switch kind {
         case .loss, .duplicates, .reordering, .drift: break
         case .delay:
@@ -306,7 +308,11 @@ final class Nemesis {
 
     private func cut(_ pairs: [(MemberID, MemberID)], _ simulation: Simulation, for span: Int64? = nil) {
         for (from, to) in pairs { simulation.network.cut(from, to, by: 1) }
-        later(simulation, after: span) { for (from, to) in pairs { simulation.network.cut(from, to, by: -1) } }
+        simulation.reportCuts()
+        later(simulation, after: span) {
+            for (from, to) in pairs { simulation.network.cut(from, to, by: -1) }
+            simulation.reportCuts()
+        }
     }
 
     private func end(_ nodes: [SimulatedNode], _ death: Simulation.Death, _ simulation: Simulation, for span: Int64? = nil) {

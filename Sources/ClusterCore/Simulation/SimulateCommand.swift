@@ -76,6 +76,12 @@ public struct SimulateCommand: ParsableCommand {
         if total.failures > 0 { throw ExitCode(1) }
     }
 
+    /// The one run that the options name. nil: they ask for something else than runs from a seed.
+    package var firstRun: (seed: UInt64, seeds: UInt64, profile: Profile, simulated: TimeSpan, until: UInt64?)? {
+        guard plant == nil, enumerate == nil, !trace, !json, let profile = Profile(rawValue: profile) else { return nil }
+        return (seed, seeds, profile, .seconds(simulated), until)
+    }
+
     private func hunt(_ name: String) throws {
         if let fault = PlantedFault(rawValue: name) {
             guard let noticed = PlantedFaultHunt.hunt(fault, from: seed) else { return say("nobody noticed \(name)") }

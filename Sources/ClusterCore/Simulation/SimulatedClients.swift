@@ -397,6 +397,10 @@ final class ClientWorld {
         default:
             simulation.statistics.acknowledged += 1
         }
+        if case .put = call, simulation.observer != nil {
+            let revision: Int64? = if case .done(let revision, _, _, _) = outcome { revision } else { nil }
+            simulation.report(.put(began: client.started, revision: revision))
+        }
         learn(client, operation)
         simulation.fail(judge.finished(operation), client.node)
         simulation.schedule(.client(client, serial: client.serial, .call), after: pause(of: client, simulation))

@@ -63,6 +63,8 @@ final class SimulatedNode {
     var installedThrough: UInt64 = 0
     /// What its store holds at least: the oldest that it may still show to somebody.
     var lowestRevision: Int64 = 1
+    /// The end of the log of its last process, written or not.
+    var lastIndexAtEnd: UInt64 = 0
     /// A disk fault struck since the last start that worked.
     var hadDiskFault = false
     /// Its data may be damaged: then it may refuse to start.
@@ -106,6 +108,7 @@ final class SimulatedNode {
         isLost = false
         mayRefuse = false
         installedThrough = 0
+        lastIndexAtEnd = 0
         lowestRevision = 1
     }
 

@@ -57,6 +57,7 @@ public final class Simulation {
     private var removals: [SimulatedNode] = []
     /// Of the latest events, when wanted.
     public var trace: Trace?
+    var observer: ((Moment, SimulationEvent) -> Void)?
     /// How long there is to be trouble.
     var span = TimeSpan.seconds(60)
     /// Everything is healed for good: what happens now is not reached by a number of events.
@@ -214,6 +215,7 @@ public final class Simulation {
                                           authRevision: opened.state.auth.revision, isAuthEnabled: opened.state.auth.isEnabled)
         node.lowestRevision = process.seen.revision
         statistics.starts += 1
+        report(.started(node.id, name: "n\(node.number)", lostEntries: node.lastIndexAtEnd > shadow.last ? shadow.last + 1...node.lastIndexAtEnd : nil))
         trace?.add(self, "n\(node.number) starts, term \(process.seen.term) applied \(process.seen.applied) last \(shadow.last)")
         if opened.state.configuration.voters == [node.id], !opened.state.configuration.isJoint { post(.campaign, to: node) }
         scheduleTurn(node, process)
@@ -246,6 +248,7 @@ public final class Simulation {
         let index = process.replica.applied.index.rawValue
         guard index > membershipIndex else { return }
         membershipIndex = index
+        report(.membersChanged(membership.members.map(\.id)))
         orphans = membership.members.map(\.id).filter { nodeOf[$0.rawValue] == nil }
         for node in nodes where node.isMember && membership.isRemoved(node.id) {
             node.isMember = false
@@ -267,12 +270,22 @@ public final class Simulation {
         case powerCut
         /// Its disk or store failed.
         case failed(String)
+
+        var text: String {
+            switch self {
+            case .kill: "killed"
+            case .powerCut: "power cut"
+            case .failed(let reason): reason
+            }
+        }
     }
 
     func stop(_ node: SimulatedNode, _ death: Death) {
         guard let process = node.process else { return }
         trace?.add(self, "n\(node.number) ends: \(death)")
         statistics.deaths += 1
+        report(.ended(node.id, reason: death.text))
+        node.lastIndexAtEnd = process.shadow.last
         if !process.logInFlight.isEmpty, death == .kill || death == .powerCut {
             // The write that was under way got some way.
             var after = node.durable
@@ -319,6 +332,7 @@ public final class Simulation {
     func setPaused(_ node: SimulatedNode, _ paused: Bool) {
         guard let process = node.process, node.isPaused != paused else { return }
         node.isPaused = paused
+        report(.paused(node.id, paused))
         process.isTurnDue = false
         if !paused { scheduleTurn(node, process) }
     }
@@ -340,6 +354,7 @@ public final class Simulation {
             if replica.hasBackgroundWork { scheduleTurn(node, process) }
         }
         statistics.turns += 1
+        report(.turned(node.id, notes: process.effects.notes.compactMap { if case .raft(let note) = $0 { note } else { nil } }, status: { replica.status() }, now: now))
         carryOut(node, process)
         guard violation == nil, node.process === process else { return }
         let elections = invariants.elections

@@ -4,7 +4,18 @@ import Raft
 import Replica
 
 /// An ObserveResponse. Made at most some times a second for each observer, so the generated code is good enough.
-enum ObserverMessage {
+package enum ObserverMessage {
+    /// The report of a member that has no server around it: a simulated one.
+    package static func response(member: MemberID, notes: [RaftNote], status: ReplicaStatus, at now: Instant, wallMicroseconds: Int64) -> PBObserveResponse {
+        var response = PBObserveResponse()
+        response.memberID = member.rawValue
+        response.events = notes.compactMap { kind($0, isLearner: status.isLearner) }.map { kind, term in
+            .with { ($0.kind, $0.term, $0.wallMicroseconds) = (kind, (term ?? status.raft.hardState.term).rawValue, wallMicroseconds) }
+        }
+        response.state = state(ObservedPicture(at: now, wallMicroseconds: wallMicroseconds, status: status, stages: StageFigures()))
+        return response
+    }
+
     static func encode(member: MemberID, life: UInt64, missed: UInt64, events: [PBObservedEvent], picture: ObservedPicture?) -> [UInt8] {
         var response = PBObserveResponse()
         response.memberID = member.rawValue
