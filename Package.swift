@@ -152,7 +152,7 @@ let package = Package(
         ] + nio),
         target("QuarterdeckOperations", in: "Console", [
             "QuarterdeckPlatform", algorithms, "Base", "QuarterdeckAuth", "Store", "Client", "Server", "CQuarterdeckProcesses", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckPlayground", "QuarterdeckValues",
-            "QuarterdeckKubernetes", "QuarterdeckTransfer", "QuarterdeckBackup", "QuarterdeckIncidents",
+            "QuarterdeckKubernetes", "QuarterdeckTransfer", "QuarterdeckBackup", "QuarterdeckIncidents", "QuarterdeckSimulation",
         ]),
         target("QuarterdeckUI", in: "Console", ["Base", "QuarterdeckAuth", "QuarterdeckKubernetes", "QuarterdeckValues", algorithms]),
         target("QuarterdeckTerminal", in: "Console", [

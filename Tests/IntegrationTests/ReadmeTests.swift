@@ -27,6 +27,7 @@ extension Integration.ReadmeTests {
     private static let readme: [String: Trial] = [
         "./run": .opens("LEADER"),
         "./run playground --nodes 5 --data-dir demo": .opens("n5"),
+        "./run learn": .opens("Keys and revisions"),
         "./run --help": .prints("USAGE: quarterdeck"),
         "./run --install ~/.local": .prints("installed "),
         "./run --package": .isCovered(by: ".ci/package-test", text: "./run --package"),

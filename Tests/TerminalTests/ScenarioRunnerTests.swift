@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckTestSupport
 import Synchronization
 import Testing
 @testable import QuarterdeckConnections
@@ -108,6 +109,9 @@ private final class FakeStage: ScenarioStage {
         if key != ScenarioRunner.probeKey { state.withLock { $0.done.append("put \(key) \(value)") } }
     }
 
+    func freshViews() async -> [NodeView] { views() }
+    func key(_ name: String) async throws -> KeyValue? { nil }
+    func record(_ wish: SimulationWish, to path: String) async throws -> (at: Moment, command: String) { throw NodeHostError("no simulator") }
     func compact() async throws -> Int64 { 10 }
     func hashes() async throws -> (revision: Int64, hashes: [UInt64: UInt32]) { (10, state.withLock { $0.hashes }) }
     func end() async { state.withLock { $0.done.append("end") } }
@@ -116,7 +120,28 @@ private final class FakeStage: ScenarioStage {
 @Suite struct ScenarioRunnerTests {
     private func play(_ steps: String, on stage: FakeStage = FakeStage(), news: @escaping @Sendable (ScenarioRunner.News) -> Void = { _ in }) async throws -> ScenarioReport {
         let scenario = try ScenarioParser.parse("title: t\nnodes: 5\nsteps:\n" + steps, file: "t.yaml")
-        return await ScenarioRunner(scenario, on: stage, engine: "fake", isWatched: false, report: news).run()
+        return await ScenarioRunner(scenario, on: stage, engine: "fake", report: news).run()
+    }
+
+    @Test func aScenarioWithAReaderWaitsAtEachCaption() async throws {
+        let stage = FakeStage()
+        let scenario = try ScenarioParser.parse("title: t\nnodes: 5\nsteps:\n  - say: '{{leader}} leads {{this}}'\n  - say: It dies\n    fault: kill leader\n", file: "t.yaml")
+        let reader = LessonReader(LessonPage(title: "t", isLesson: false, count: ScenarioRunner.pageCount(of: scenario))) { _ in }
+        let runner = ScenarioRunner(scenario, on: stage, engine: "fake", reader: reader) { _ in }
+        let run = Task { await runner.run() }
+        try await eventually("the first page") { reader.page.status == .held }
+        #expect(reader.page.text == "n1 leads {{this}}" && stage.done.isEmpty)
+        reader.press(.next)
+        try await eventually("the second page") { reader.page.number == 2 && reader.page.status == .held }
+        #expect(stage.done == ["add kill n1"])
+        reader.press(.next)
+        runner.showSummary(await run.value)
+        #expect(reader.page.number == 3 && reader.page.count == 3 && reader.page.text.hasPrefix("The scenario passed"))
+    }
+
+    @Test func aTaskThatIsDoneBeforeItBeginsIsAMistake() async throws {
+        let report = try await play("  - say: s\n    task: t\n    until: a leader\n    solution: [{heal: all}]\n")
+        #expect(report.failure == "line 4: the task is done before the learner has begun: its condition holds already")
     }
 
     @Test func nodesAreFoundWhenTheStepRuns() async throws {
@@ -267,7 +292,7 @@ private final class FakeStage: ScenarioStage {
         let stage = FakeStage()
         let isWaiting = AsyncStream<Void>.makeStream()
         let scenario = try ScenarioParser.parse("title: t\nnodes: 5\nsteps:\n  - fault: isolate n2\n  - wait: {for: no leader, within: 5m}", file: "t.yaml")
-        let runner = ScenarioRunner(scenario, on: stage, engine: "fake", isWatched: false) { news in
+        let runner = ScenarioRunner(scenario, on: stage, engine: "fake") { news in
             if case .progress(let progress) = news, progress.waitingFor?.hasPrefix("waits until there is no leader") == true { isWaiting.continuation.yield() }
         }
         let run = Task { await runner.run() }

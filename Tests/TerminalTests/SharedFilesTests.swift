@@ -22,7 +22,7 @@ private let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().d
         deinit { try? FileManager.default.removeItem(atPath: path) }
     }
 
-    @Test(arguments: ["scenarios", "themes"])
+    @Test(arguments: ["lessons", "scenarios", "themes"])
     func theBuildHasCompiledInWhatTheFoldersHave(_ kind: String) throws {
         let folder = root + "/" + kind
         let names = try FileManager.default.contentsOfDirectory(atPath: folder).filter { $0.hasSuffix(".yaml") }

@@ -8,11 +8,11 @@ import Testing
     static let places: [(keys: [KeyPress], stack: [Context])] = Screens.all.flatMap { screen in
         screen.panels.enumerated().map { number, panel in
             ([KeyPress(Character(screen.id.keyLabel))] + Array(repeating: KeyPress(.tab), count: number),
-             screen.contexts.filter { $0.panels.isEmpty || $0.panels.contains(panel) } + [.everywhere])
+             screen.contexts.filter { $0.panels.isEmpty || $0.panels.contains(panel) } + [.everywhere, .course])
         }
     }
 
-    static let stacks = places.map(\.stack) + [[.editor]]
+    static let stacks = places.map(\.stack) + [[.editor]] + places.map { $0.stack.dropLast() + [.lesson] }
 
     @Test(arguments: stacks)
     func noKeyMeansTwoThings(stack: [Context]) {

@@ -109,7 +109,7 @@ struct FakeCluster {
             switch command {
             case .copyToClipboard(let id, _), .saveScreen(let id), .export(let id, _, _):
                 return [.finished(CommandResult(request: id, outcome: .done(revision: revision, detail: nil), durationMicroseconds: 1_900))]
-            case .openEditor, .useTheme, .watchClusters, .openCluster, .openPast, .leavePast, .redraw, .suspend, .quit: return []
+            case .openEditor, .useTheme, .watchClusters, .openCluster, .openPast, .openRecording, .leavePast, .redraw, .suspend, .quit: return []
             }
         }
     }
@@ -131,6 +131,7 @@ struct FakeCluster {
         }
         func old(_ key: Key) -> [KeyValue] { entry(key).map { [KeyValue(summary: $0.summary, value: $0.value)] } ?? [] }
         switch command {
+        case .lesson: return []
         case .loadDirectory(let request): return [.directory(at(request.revision).directory(request))]
         case .loadValue(let id, let key, let point):
             if let failure { return [.value(id, key: key, value: nil, failure: failure)] }

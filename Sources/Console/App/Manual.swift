@@ -57,6 +57,7 @@ enum Manual {
     static let examples = [
         ("quarterdeck", "Three nodes on this machine, and the console on them:"),
         ("quarterdeck attach --endpoints host1:2379,host2:2379 --user root", "The console on a running cluster:"),
+        ("quarterdeck learn", "A course on etcd and Raft, on a live cluster:"),
         ("quarterdeck scenario leader-killed-five-times --json", "A scripted experiment, for scripts:"),
         ("quarterdeck run Procfile.dev --base-port 6000", "The services of a Procfile, side by side:"),
         ("quarterdeck exporter --endpoints host1:2379 --count /registry/", "Metrics of a cluster that Prometheus cannot reach:"),
@@ -93,6 +94,8 @@ enum Manual {
     private static let files = [
         ("~/.config/quarterdeck/themes/NAME.yaml", "Your themes."),
         ("~/.config/quarterdeck/scenarios/NAME.yaml", "Your scenarios."),
+        ("~/.config/quarterdeck/lessons/NAME.yaml", "Your lessons."),
+        ("~/.local/state/quarterdeck/lessons.json", "How far you have come in each lesson."),
         ("~/.config/quarterdeck/decoders.yaml", "Commands that make text of values: a line of prefix: command for each."),
         ("/etc/default/quarterdeck", "Settings of the service quarterdeck, where a package installed it."),
     ]

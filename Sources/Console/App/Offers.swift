@@ -15,6 +15,11 @@ enum Offers {
         return names.contains { $0.hasPrefix(typed) } ? names : files(typed, ending: ".yaml")
     }
 
+    static let lessons = CompletionKind.custom { _, _, typed in
+        let names = ScenarioLibrary(of: "lesson").names()
+        return names.contains { $0.hasPrefix(typed) } ? names : files(typed, ending: ".yaml")
+    }
+
     /// Clusters that `attach` finds by one word: those with a name, and those of etcdctl's variable.
     static let clusters = CompletionKind.custom { _, _, _ in
         let names = (try? ClusterBook().names()) ?? []

@@ -1,6 +1,4 @@
 import ArgumentParser
-import CQuarterdeckProcesses
-import QuarterdeckConnections
 import QuarterdeckOperations
 import QuarterdeckPlatform
 import QuarterdeckPlayground
@@ -42,30 +40,17 @@ struct PlaygroundCommand: ParsableCommand {
     }
 
     /// - Parameters:
-    ///   - scenario: is played as soon as the nodes run.
+    ///   - scenario: is played as soon as the nodes run. A lesson begins with the page of the index `firstPage`.
     ///   - procfile: its services run beside them.
-    static func open(_ options: PlaygroundOptions, console: ConsoleFlags, scenario: Scenario? = nil, procfile: String? = nil) throws {
+    static func open(_ options: PlaygroundOptions, console: ConsoleFlags, scenario: Scenario? = nil, firstPage: Int = 0, procfile: String? = nil) throws {
         // Before anything starts a thread.
         let signals = SignalInbox.install()
-        let mailbox = Mailbox()
-        let funnel = LogFunnel(mailbox)
-        var host: any NodeHost
-        do { host = try PlaygroundLauncher.make(options, logs: funnel) } catch { throw CommandFailure(description: "\(error)") }
-        if let procfile { host = try HostWithServices(host, procfile: procfile, logs: funnel) }
-        // Even a SIGKILL leaves nothing behind. Without the helper all other ends still clean up.
-        if host.isTemporary { _ = qd_remove_at_end(host.dataDirectory) }
+        let opened = try OpenedCluster(playground: options, scenario: scenario, firstPage: firstPage, isReadOnly: console.isReadOnly) { host, logs in
+            try procfile.map { try HostWithServices(host, procfile: $0, logs: logs) } ?? host
+        }
         startThread { TemporaryDirectory.sweep() }
-        // Two playgrounds beside each other are told apart by where their data are kept.
-        let name = options.dataDirectory.map { $0.fileName } ?? "demo"
-        var cluster = ClusterState(name: name, kind: .playground, mode: console.isReadOnly ? .readOnly : .readWrite,
-                                   members: host.nodes.map { MemberState(id: $0.id, name: $0.name, endpoint: $0.clientEndpoint) })
-        cluster.engine = host.engine
-        cluster.serverVersion = options.engine == .etcd ? host.engine : "quarterdeck \(Version.text)"
-        cluster.isPushed = options.engine != .etcd
-        let connection = ConnectionOptions(endpoints: host.nodes.map(\.clientEndpoint))
-        let runner = try ClusterSession(cluster: cluster, connection: connection, host: host, playground: options, scenario: scenario, mailbox: mailbox, logs: funnel)
-        if let path = console.record { try runner.recordFromStart(path) }
-        try ConsoleSession(flags: console, signals: signals, mailbox: mailbox, runner: runner, cluster: cluster).run()
+        if let path = console.record { try opened.runner.recordFromStart(path) }
+        try ConsoleSession(flags: console, signals: signals, mailbox: opened.mailbox, runner: opened.runner, cluster: opened.cluster).run()
     }
 }
 

@@ -3,7 +3,6 @@ import Base
 import QuarterdeckCtl
 import QuarterdeckNode
 import QuarterdeckPlatform
-import QuarterdeckSimulation
 import QuarterdeckSystem
 
 struct Quarterdeck: ParsableCommand {
@@ -14,10 +13,10 @@ struct Quarterdeck: ParsableCommand {
             Without a subcommand it starts a playground: real nodes on this machine, in a temporary directory, that etcdctl reaches too.
             """,
         version: Version.text,
-        subcommands: [PlaygroundCommand.self, AttachCommand.self, ClustersCommand.self, OpenCommand.self, DumpCommand.self, LoadCommand.self, CopyCommand.self,
+        subcommands: [PlaygroundCommand.self, LearnCommand.self, AttachCommand.self, ClustersCommand.self, OpenCommand.self, DumpCommand.self, LoadCommand.self, CopyCommand.self,
                       RecordCommand.self, ReplayCommand.self, ReportCommand.self, ScenarioCommand.self, RunCommand.self, ServeCommand.self, ApplyCommand.self, DiscoveryCommand.self, ExporterCommand.self,
                       CheckCommand.self, SnapshotCommand.self, BackupCommand.self,
-                      CtlCommand.self, UtlCommand.self, SimulateCommand.self, BoundCommand.self, ManualCommand.self],
+                      CtlCommand.self, UtlCommand.self, RecordedSimulateCommand.self, BoundCommand.self, ManualCommand.self],
         defaultSubcommand: PlaygroundCommand.self
     )
 

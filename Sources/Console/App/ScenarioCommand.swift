@@ -23,7 +23,7 @@ struct ScenarioCommand: ParsableCommand {
     var check = false
     @Flag(help: "One JSON document instead of lines: steps, times, elections, verdict, expectations.")
     var json = false
-    @Flag(help: "Play it, narrated, in the console, which stays open.")
+    @Flag(help: "Play it in the console, where ^N goes from one caption to the next.")
     var screen = false
     @Option(help: "The engine: embedded (in this process), process (quarterdeck serve, one each), or etcd (the one in PATH).")
     var engine = PlaygroundOptions.Engine.embedded
@@ -32,7 +32,7 @@ struct ScenarioCommand: ParsableCommand {
     @OptionGroup var console: ConsoleFlags
 
     /// Of a file that cannot be used, and of a scenario that these nodes cannot play.
-    private static let badFile: Int32 = 2
+    static let badFile: Int32 = 2
 
     func validate() throws {
         guard list || scenario != nil else { throw ValidationError("give a scenario's name or file; --list shows those there are") }
@@ -52,7 +52,7 @@ struct ScenarioCommand: ParsableCommand {
         var options = played.playground(engine: engine)
         options.basePort = basePort
         if screen { return try PlaygroundCommand.open(options, console: console, scenario: played) }
-        try play(played, options)
+        try ScenarioCommand.play(played, options, json: json, record: console.record)
     }
 
     private func show(_ library: ScenarioLibrary) {
@@ -71,7 +71,8 @@ struct ScenarioCommand: ParsableCommand {
 
     // MARK: Without a screen
 
-    private func play(_ scenario: Scenario, _ options: PlaygroundOptions) throws {
+    /// The tasks of a lesson are done by their solutions.
+    static func play(_ scenario: Scenario, _ options: PlaygroundOptions, json: Bool = false, record: String? = nil) throws {
         let signals = SignalInbox.install()
         let mailbox = Mailbox()
         let host: any NodeHost
@@ -86,11 +87,11 @@ struct ScenarioCommand: ParsableCommand {
         cluster.isPushed = options.engine != .etcd
         let connection = ConnectionOptions(endpoints: host.nodes.map(\.clientEndpoint))
         let session = try ClusterSession(cluster: cluster, connection: connection, host: host, playground: options, mailbox: mailbox)
-        if let path = console.record { try session.recordFromStart(path) }
-        let stage = try SessionStage(session, scenario: scenario.name, isOwner: true)
+        if let record { try session.recordFromStart(record) }
+        let stage = try SessionStage(session, scenario: scenario.name, isOwner: true, isLesson: scenario.isLesson)
         let isQuiet = json
         if !isQuiet { ScenarioCommand.say("\(scenario.title)\n\(scenario.nodes) nodes, \(options.engine.rawValue)\n") }
-        let runner = ScenarioRunner(scenario, on: stage, engine: host.engine ?? "embedded", isWatched: false) { news in
+        let runner = ScenarioRunner(scenario, on: stage, engine: host.engine ?? "embedded") { news in
             // Only the recording listens.
             if case .progress(let progress) = news { mailbox.post(.scenario(progress)) }
             if !isQuiet, let line = ScenarioCommand.line(news) { ScenarioCommand.say(line) }
@@ -120,7 +121,7 @@ struct ScenarioCommand: ParsableCommand {
             }
         }
         guard let report = result.withLock({ $0 }) else { throw CommandFailure(description: "\(scenario.name): no result") }
-        ScenarioCommand.say(json ? report.json + "\n" : "\n\(report.summary)\n")
+        ScenarioCommand.say(json ? report.json + "\n" : scenario.isLesson ? "\n\(report.outcome.rawValue): \(scenario.pages.count) steps\n" : "\n\(report.summary)\n")
         if report.outcome == .failed { Quarterdeck.complain("\(scenario.name): \(report.failure ?? "failed")") }
         switch report.outcome {
         case .passed: return

@@ -7,6 +7,33 @@ static const qd_included_file files[] = {
     {"kubernetes/fields.txt", (const unsigned char[]){
 #embed "../Kubernetes/fields.txt"
     , 0}},
+    {"lessons/1-keys.yaml", (const unsigned char[]){
+#embed "../../../lessons/1-keys.yaml"
+    , 0}},
+    {"lessons/2-elections.yaml", (const unsigned char[]){
+#embed "../../../lessons/2-elections.yaml"
+    , 0}},
+    {"lessons/3-quorum.yaml", (const unsigned char[]){
+#embed "../../../lessons/3-quorum.yaml"
+    , 0}},
+    {"lessons/4-history.yaml", (const unsigned char[]){
+#embed "../../../lessons/4-history.yaml"
+    , 0}},
+    {"lessons/5-watches.yaml", (const unsigned char[]){
+#embed "../../../lessons/5-watches.yaml"
+    , 0}},
+    {"lessons/6-leases.yaml", (const unsigned char[]){
+#embed "../../../lessons/6-leases.yaml"
+    , 0}},
+    {"lessons/7-operations.yaml", (const unsigned char[]){
+#embed "../../../lessons/7-operations.yaml"
+    , 0}},
+    {"lessons/8-access.yaml", (const unsigned char[]){
+#embed "../../../lessons/8-access.yaml"
+    , 0}},
+    {"lessons/9-kubernetes.yaml", (const unsigned char[]){
+#embed "../../../lessons/9-kubernetes.yaml"
+    , 0}},
     {"scenarios/clock-jump.yaml", (const unsigned char[]){
 #embed "../../../scenarios/clock-jump.yaml"
     , 0}},

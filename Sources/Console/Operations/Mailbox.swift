@@ -107,10 +107,13 @@ package protocol CommandRunner: AnyObject, Sendable {
 
     /// The directory of a recorder that follows the same cluster. nil: none is known.
     var recordingFolder: RecordingFolder? { get }
+    /// The session that is to take the place of this one, once. A post to the mailbox follows its arrival.
+    func takeSuccessor() -> OpenedCluster?
 }
 
 extension CommandRunner {
     package var recordingFolder: RecordingFolder? { nil }
+    package func takeSuccessor() -> OpenedCluster? { nil }
     package func now() -> Moment { Clock.now() }
     package func nanoseconds(until moment: Moment) -> Int64 { max(0, moment - Clock.now()) * 1_000_000 }
 }

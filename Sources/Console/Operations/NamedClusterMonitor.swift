@@ -151,7 +151,7 @@ extension ClusterFile {
     }
 }
 
-/// A session with an attached cluster, ready for a console. It connects when it is started.
+/// A session with a cluster, ready for a console. It connects when it is started.
 package struct OpenedCluster: Sendable {
     package let cluster: ClusterState
     package let mailbox: Mailbox

@@ -101,6 +101,7 @@ package struct PlaygroundOptions: Hashable, Sendable {
     package var snapshotCount: Int?
     /// Log entries kept behind a snapshot for slow followers.
     package var catchUpEntries: Int?
+    package var quotaBytes: Int64?
 
     package init(engine: Engine = Engine.embedded, nodeCount: Int = 3, dataDirectory: String? = nil, basePort: Int? = nil, heartbeatMilliseconds: Int = 100, electionMilliseconds: Int = 1000, snapshotCount: Int? = nil, catchUpEntries: Int? = nil) {
         self.engine = engine
@@ -115,7 +116,7 @@ package struct PlaygroundOptions: Hashable, Sendable {
 
     /// Arguments for `quarterdeck serve` and etcd. etcd has no flag for the number of kept entries.
     package var nodeArguments: [String] {
-        (snapshotCount.map { ["--snapshot-count", "\($0)"] } ?? [])
+        (snapshotCount.map { ["--snapshot-count", "\($0)"] } ?? []) + (quotaBytes.map { ["--quota-backend-bytes", "\($0)"] } ?? [])
             + (engine == .etcd ? [] : catchUpEntries.map { ["--experimental-snapshot-catchup-entries", "\($0)"] } ?? [])
     }
 }

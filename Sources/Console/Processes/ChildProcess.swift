@@ -101,9 +101,7 @@ package final class ChildProcess: Sendable {
             return (end, state.waiting)
         }
         // Behind the last write: none may meet another file under this number.
-        writer.async { [self] in
-            if let input = state.withLock({ $0.input.take() }) { close(input) }
-        }
+        closeInput()
         tell(end)
         for continuation in waiting { continuation.resume(returning: end) }
     }
@@ -150,6 +148,13 @@ package final class ChildProcess: Sendable {
                 guard n > 0 else { return } // it has ended
                 offset += n
             }
+        }
+    }
+
+    /// Ends the standard input, after all that was sent.
+    package func closeInput() {
+        writer.async { [self] in
+            if let input = state.withLock({ $0.input.take() }) { close(input) }
         }
     }
 

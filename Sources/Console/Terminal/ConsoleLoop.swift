@@ -55,8 +55,7 @@ package final class ConsoleLoop {
         draw()
         model.themeNames = themes.names()
         clusters?.watch(false)
-        runner.start()
-        carryOut(model.start())
+        start()
         while end == nil { turn() }
         leavePast()
         return end!
@@ -80,6 +79,7 @@ package final class ConsoleLoop {
             for event in take(from: mailbox) { apply(.data(event)) }
         }
         if ready & 16 != 0 { updatePresent() }
+        if end == nil, let next = (present?.runner ?? runner).takeSuccessor() { go(to: next) }
         if ready & 8 != 0, let clusters {
             for event in clusters.mailbox.take() { apply(.data(event)) }
             if end == nil, let opened = clusters.takeOpened() { go(to: opened) }
@@ -174,6 +174,11 @@ package final class ConsoleLoop {
         (runner, mailbox) = (next.runner, next.mailbox)
         model = model.moved(to: next.cluster, at: runner.now())
         draw()
+        start()
+    }
+
+    private func start() {
+        runner.perform(.lesson(.attend))
         runner.start()
         carryOut(model.start())
     }
@@ -181,9 +186,18 @@ package final class ConsoleLoop {
     // MARK: The past
 
     private func openPast(_ moment: Moment) {
-        guard present == nil, let folder = runner.recordingFolder else { return }
+        if let folder = runner.recordingFolder { openReplay { try ReplayRunner(folder, at: moment, mailbox: $0) } }
+    }
+
+    private func openRecording(_ path: String, at moment: Moment) {
+        openReplay { ReplayRunner(try Recording(path: path), at: moment, mailbox: $0) }
+        runner.perform(.replay(.pause))
+    }
+
+    private func openReplay(_ make: (Mailbox) throws -> ReplayRunner) {
+        guard present == nil else { return }
         let box = Mailbox(), replay: ReplayRunner
-        do { replay = try ReplayRunner(folder, at: moment, mailbox: box) } catch { return apply(.data(.notice("\(error)", isBad: true))) }
+        do { replay = try make(box) } catch { return apply(.data(.notice("\(error)", isBad: true))) }
         present = (runner, mailbox, model)
         (runner, mailbox, model) = (replay, box, model.inPast(of: replay.cluster, at: replay.now()))
         replay.start()
@@ -191,10 +205,14 @@ package final class ConsoleLoop {
 
     private func updatePresent() {
         guard var session = present.take() else { return }
+        var page: DataEvent?
         for event in take(from: session.mailbox) {
+            if case .lesson = event { page = event }
             for case .cluster(let command) in update(&session.model, .data(event), at: session.runner.now()) { session.runner.perform(command) }
         }
         present = session
+        // A lesson continues beside its recording.
+        if let page { apply(.data(page)) }
     }
 
     private func leavePast() {
@@ -212,6 +230,7 @@ package final class ConsoleLoop {
         for command in commands {
             switch command {
             case .console(let command): carryOut(command)
+            case .cluster(.lesson(let control)): (present?.runner ?? runner).perform(.lesson(control))
             case .cluster(let command): runner.perform(command)
             }
         }
@@ -225,6 +244,7 @@ package final class ConsoleLoop {
             renderer.invalidate()
             needsFrame = true
         case .openPast(let moment): openPast(moment)
+        case .openRecording(let path, let moment): openRecording(path, at: moment)
         case .leavePast: leavePast()
         case .useTheme(let name): useTheme(name)
         case .watchClusters(let isOn): clusters?.watch(isOn)

@@ -8,6 +8,7 @@ enum Verb: Hashable, Sendable {
     case kill, restart, pause, isolate, lead, copyEndpoint
     case workload, workloadSettings, healAll
     case replay(ReplayVerb)
+    case lesson(LessonVerb)
     case own(OwnVerb)
 }
 
@@ -60,7 +61,7 @@ enum HelpSection: String, CaseIterable, Hashable, Sendable {
 /// The one table of actions: dispatch, the hints line, help and the palette all come from it, so nothing is hidden and nothing clashes. Each screen brings
 /// its own rows.
 enum Catalogue {
-    static let entries: [CatalogueEntry] = Screens.all.flatMap { $0.entries } + replayEntries + shared
+    static let entries: [CatalogueEntry] = Screens.all.flatMap { $0.entries } + replayEntries + lessonEntries + shared
 
     private static let shared: [CatalogueEntry] = {
         var list: [CatalogueEntry] = []

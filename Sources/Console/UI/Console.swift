@@ -17,6 +17,7 @@ struct Console: Sendable {
 
     var overlay: (any Overlay)?
     var toast: Toast?
+    var sheet = LessonSheet()
     var pending: [PendingRequest] = []
     var requests: Set<RequestID> { Set(pending.map(\.id)) }
     /// The commands for the runtime, in order.

@@ -5,11 +5,13 @@ public func view(_ model: Model) -> CellGrid { drawing(of: model).shown(in: mode
 
 /// The screen before it is translated to the signs that the terminal has.
 func drawing(of model: Model) -> CellGrid {
-    var canvas = Canvas(size: model.size)
+    var canvas = Canvas(size: model.world.terminalSize)
     if model.isTooSmall {
         model.drawTooSmall(&canvas)
     } else {
-        let layout = ScreenLayout(model.size)
+        var layout = ScreenLayout(model.size)
+        layout.header.columns += model.world.lessonColumns
+        layout.hints.columns += model.world.lessonColumns
         canvas.within(layout.window) { canvas in model.shownScreen.draw(model, &canvas, layout.body) }
         if let cursor = canvas.grid.cursor, !layout.window.contains(cursor) { canvas.grid.cursor = nil }
         model.drawHeader(&canvas, layout.header)
@@ -17,6 +19,7 @@ func drawing(of model: Model) -> CellGrid {
         canvas.sentence(model.shownScreen.sentence(in: model), layout.sentence)
         if layout.news.isEmpty { model.drawNews(&canvas, layout.window) } else { model.drawLastAction(&canvas, layout.news) }
         model.drawHints(&canvas, layout.hints)
+        model.drawLesson(&canvas)
         model.overlay?.draw(&canvas, model)
     }
     return canvas.grid

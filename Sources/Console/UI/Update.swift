@@ -9,7 +9,7 @@ public func update(_ model: inout Model, _ action: Action, at now: Moment) -> [C
     case .key(let key): model.press(key)
     case .mouse(let event): model.handle(event)
     case .paste(let text): model.paste(text)
-    case .resized(let size): model.world.size = size
+    case .resized(let size): model.world.resize(to: size)
     case .focused(let isFocused): model.isFocused = isFocused
     case .tick: break
     case .data(let event): model.receive(event)
@@ -70,7 +70,7 @@ extension Model {
         // The clock of a recording may stand still, so the message ends with the next key.
         if let replay, !replay.isPlaying { console.toast = nil }
         if overlay != nil { return handleOverlay(key) }
-        if shownScreen.type(key, in: &self) { return }
+        if handleInLesson(key) || shownScreen.type(key, in: &self) { return }
         guard let entry = Catalogue.entry(for: key, in: contexts) else {
             if case .character(let character) = key.code, key.modifiers.isEmpty { say("\(character) does nothing here · ? shows all keys", .dim) }
             return
@@ -78,7 +78,10 @@ extension Model {
         perform(entry)
     }
 
-    var contexts: [Context] { (replay != nil ? [.replay] : recorded != nil ? [.recorded] : []) + shownScreen.activeContexts(in: self) }
+    var contexts: [Context] {
+        let own = shownScreen.activeContexts(in: self), offersCourse = cluster.kind == .playground && replay == nil && own != [.editor]
+        return (replay != nil ? [.replay] : recorded != nil ? [.recorded] : []) + own + (world.lesson != nil ? [.lesson] : offersCourse ? [.course] : [])
+    }
 
     /// Carries out an action of a key, the palette or the mouse, or shows why it cannot.
     mutating func perform(_ entry: CatalogueEntry) {
@@ -101,6 +104,7 @@ extension Model {
         case .saveScreen: send(Errand("screen", receipt: "screen saved", console: { .saveScreen($0) }))
         case .quit: overlay = Confirmation(Quit())
         case .replay(let verb): perform(verb)
+        case .lesson(let verb): perform(verb)
         case .goBack: if !stepBack() { overlay = Confirmation(Quit()) }
         case .back: _ = stepBack()
         default: shownScreen.perform(entry.verb, in: &self)
@@ -114,6 +118,7 @@ extension Model {
         case .view(let view): return obstacle(toSeeing: view)
         case .enlarge where isSmall, .shrink where isSmall: return "this window has room for one panel: Tab shows the next"
         case .replay(let verb): return obstacle(to: verb)
+        case .lesson(let verb): return obstacle(to: verb)
         default: return (entry.context.screen.flatMap(Screens.screen) ?? shownScreen).obstacle(to: entry.verb, in: self)
         }
     }
@@ -186,11 +191,11 @@ extension Model {
         default: return
         }
         if step == 0, layout.tabs.contains(event.position) {
-            if let tab = tabPlaces(layout.tabs).first(where: { $0.rect.contains(event.position) }), contexts != [.editor], let entry = Catalogue.entry(for: tab.view) { perform(entry) }
+            if let tab = tabPlaces(layout.tabs).first(where: { $0.rect.contains(event.position) }), !contexts.contains(.editor), let entry = Catalogue.entry(for: tab.view) { perform(entry) }
             return
         }
         if replay != nil, step == 0, layout.news.contains(event.position) { return seekOnBar(event.position, layout.news) }
-        if layout.window.contains(event.position) { shownScreen.point(at: event.position, step: step, in: &self) }
+        if layout.window.contains(event.position), !lessonPlace.contains(event.position) { shownScreen.point(at: event.position, step: step, in: &self) }
     }
 
     mutating func paste(_ text: String) {

@@ -35,6 +35,8 @@ extension Model {
         case .scenario(let progress):
             world.scenario = progress
             world.scenarioHeardAt = now
+        case .lesson(let page): receive(page)
+        case .lessons(let list): world.lessons = list
         case .recording(let path): world.recordingPath = path
         case .alerts(let news): world.alerts = news.active
         case .replay(let state): world.replay = state

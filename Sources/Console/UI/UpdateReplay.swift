@@ -1,7 +1,7 @@
 import QuarterdeckValues
 
 enum ReplayVerb: Hashable, Sendable {
-    case playPause, back, forward, backMinute, forwardMinute, slower, faster, previousElection, nextElection, time, present
+    case playPause, back, forward, backMinute, forwardMinute, slower, faster, previousEvent, nextEvent, previousElection, nextElection, time, present
 }
 
 extension Catalogue {
@@ -15,6 +15,8 @@ extension Catalogue {
         add(.forward, "replay-forward", [KeyPress(.right)], hint: nil, "five seconds on in the recording", rank: 2)
         add(.backMinute, "replay-back-minute", [KeyPress("[")], hint: nil, "a minute back in the recording", rank: 8)
         add(.forwardMinute, "replay-forward-minute", [KeyPress("]")], hint: nil, "a minute on in the recording", rank: 8)
+        add(.previousEvent, "replay-event-before", [KeyPress(";")], hint: "' step", "pause at the event before: a vote, a timer, a fault", rank: 9)
+        add(.nextEvent, "replay-event-after", [KeyPress("'")], hint: nil, "pause at the next event", rank: 9)
         add(.slower, "replay-slower", [KeyPress(",")], hint: ". speed", "play the recording slower", rank: 3)
         add(.faster, "replay-faster", [KeyPress(".")], hint: nil, "play the recording faster", rank: 3)
         add(.previousElection, "replay-election-before", [KeyPress("{")], hint: "} election", "to the election or incident before, in the whole recording", rank: 4)
@@ -75,6 +77,7 @@ extension Model {
     public func inPast(of cluster: ClusterState, at now: Moment) -> Model {
         var past = moved(to: cluster, at: now)
         (past.world.recorded, past.world.hasPresent) = (recorded, true)
+        past.world.show(world.lesson)
         // A recording has no keys, leases or users.
         if [.elections, .latency, .members, .log].contains(screen) { past.enter(screen) }
         _ = past.console.takeCommands()
@@ -104,6 +107,7 @@ extension Model {
         case .forward: show(here.advanced(byMilliseconds: 5_000))
         case .backMinute: show(here.advanced(byMilliseconds: -60_000))
         case .forwardMinute: show(here.advanced(byMilliseconds: 60_000))
+        case .previousEvent, .nextEvent: ask(.replay(.step(isForward: verb == .nextEvent)))
         case .slower: if let speed = Model.speeds.last(where: { $0 < replay.speed }) { ask(.replay(.speed(speed))) }
         case .faster: if let speed = Model.speeds.first(where: { $0 > replay.speed }) { ask(.replay(.speed(speed))) }
         case .previousElection, .nextElection, .time, .present: break
@@ -135,6 +139,7 @@ extension Model {
         fresh.timeZoneOffsetSeconds = timeZoneOffsetSeconds
         (fresh.scenarios, fresh.recordingPath, fresh.replay) = (world.scenarios, recordingPath, replay)
         (fresh.recorded, fresh.hasPresent) = (recorded, world.hasPresent)
+        (fresh.lesson, fresh.lessonColumns) = (world.lesson, world.lessonColumns)
         world = fresh
         console.events.resize(to: 0)
         for screen in Screens.all { screen.forget(in: &self) }

@@ -2,7 +2,9 @@ import QuarterdeckValues
 
 /// The facts about the terminal, the time and the cluster. `update` changes them, and screens read them.
 struct World: Sendable {
+    /// The part of the terminal that the views have. The panel of a lesson is to the right of it.
     var size: Size
+    var lessonColumns = 0
     var now: Moment
     var timeZoneOffsetSeconds = 0
     var glyphs: GlyphSet
@@ -30,6 +32,9 @@ struct World: Sendable {
     var scenario: ScenarioProgress?
     /// When its last news came: how it ended is shown for a while.
     var scenarioHeardAt: Moment?
+    /// The page of the open lesson or scenario.
+    var lesson: LessonPage?
+    var lessons: [LessonSummary] = []
     var recordingPath: String?
     /// The most urgent first.
     var alerts: [Alert] = []

@@ -69,6 +69,8 @@ public enum ClusterCommand: Hashable, Sendable {
     /// Answers: `.scenario` until it has ended.
     case runScenario(RequestID, name: String)
     case stopScenario(RequestID)
+    /// Answers: `.lesson`.
+    case lesson(LessonControl)
     /// Also for attached clusters (MoveLeader).
     case transferLeadership(RequestID, to: UInt64)
     case members(MemberCommand)
@@ -162,7 +164,7 @@ extension ClusterCommand {
         case .leases(let command): command.change
         case .access(let command): command.change
         case .loadDirectory, .loadValue, .loadHistory, .loadLease, .countPrefix, .search, .cancelSearch, .followKeys, .tryAccess, .readOld, .openWatch, .closeWatch,
-            .saveEvents, .scrapeMetrics, .registry, .bookmarks, .record, .readLog, .endLog, .replay, .report, .refresh:
+            .saveEvents, .scrapeMetrics, .registry, .bookmarks, .record, .readLog, .endLog, .replay, .report, .refresh, .lesson:
             nil
         }
     }

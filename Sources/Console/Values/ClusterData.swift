@@ -203,6 +203,8 @@ public struct ClusterState: Hashable, Codable, Sendable {
     public var file: String?
     /// nil: `quarterdeck backup` has not run from here for this cluster.
     public var backup: BackupState?
+    /// The directory in which a playground keeps its data after its end. nil: they are deleted, or it is not a playground.
+    public var keptDirectory: String?
 
     public init(name: String, kind: Kind, mode: WriteMode = .readWrite, connection: ConnectionState = .connecting, members: [MemberState] = []) {
         self.name = name

@@ -54,6 +54,8 @@ public enum ConsoleCommand: Hashable, Sendable {
     case openCluster(RequestID, name: String, password: Secret?)
     /// Show this moment of the cluster's recording. The session with the cluster continues behind it.
     case openPast(Moment)
+    /// The same for a recording in a file.
+    case openRecording(path: String, at: Moment)
     /// Show the cluster as it is now again.
     case leavePast
     /// Clear the terminal and draw everything again.
@@ -69,6 +71,8 @@ public enum ReplayControl: Hashable, Sendable {
     /// 0.1 ... 100 times the original speed.
     case speed(Double)
     case seek(Moment)
+    /// Pause at the next or the previous moment at which a member reported an event.
+    case step(isForward: Bool)
 }
 
 /// The result of a command that carries a `RequestID`.
@@ -150,6 +154,9 @@ public enum DataEvent: Sendable {
     case logs([LogLine])
     case scenarios([ScenarioSummary])
     case scenario(ScenarioProgress)
+    /// nil: the lesson or scenario is closed.
+    case lesson(LessonPage?)
+    case lessons([LessonSummary])
     /// nil: no recording runs.
     case recording(path: String?)
     case replay(ReplayState)

@@ -1,4 +1,4 @@
-// The themes, the scenarios and the fields of Kubernetes, compiled in: the program has them wherever it is copied to.
+// The themes, the scenarios, the lessons and the fields of Kubernetes, compiled in: the program has them wherever it is copied to.
 #pragma once
 
 typedef struct {

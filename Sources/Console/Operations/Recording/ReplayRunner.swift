@@ -159,6 +159,12 @@ package final class ReplayRunner: CommandRunner {
             case .play: state.isPlaying = true
             case .pause: state.isPlaying = false
             case .speed(let speed): state.speed = min(100, max(0.1, speed))
+            case .step(let isForward):
+                state.isPlaying = false
+                ReplayRunner.setClock(&state, here)
+                if let moment = ReplayRunner.step(in: state.events, from: here, isForward: isForward) { seek(&state, moment) }
+                tell(state)
+                return
             case .seek(let wanted):
                 seek(&state, min(max(wanted, state.start), state.end))
                 tell(state)
@@ -182,6 +188,18 @@ package final class ReplayRunner: CommandRunner {
         }
         state.next = count
         ReplayRunner.setClock(&state, reached)
+    }
+
+    /// The nearest other moment at which a member or a fault made an event.
+    private static func step(in events: [RecordedEvent], from here: Moment, isForward: Bool) -> Moment? {
+        func isStep(_ recorded: RecordedEvent) -> Bool {
+            switch recorded.event {
+            case .raft, .events, .faults: recorded.at != here
+            default: false
+            }
+        }
+        let place = place(events, after: here)
+        return (isForward ? events[place...].first(where: isStep) : events[..<place].last(where: isStep))?.at
     }
 
     /// The number of events up to a moment.

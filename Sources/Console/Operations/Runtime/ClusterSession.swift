@@ -40,6 +40,7 @@ package final class ClusterSession: CommandRunner {
     let snapshot = Mutex<Task<Void, Never>?>(nil)
     /// The running export or import of keys.
     let transfer = Mutex<Task<Void, Never>?>(nil)
+    private let stopping = Mutex<Task<Void, Never>?>(nil)
     private let state = Mutex(State())
 
     /// Running work that a later command replaces or ends.
@@ -67,7 +68,7 @@ package final class ClusterSession: CommandRunner {
     ///   - recording: the directory of the cluster's recorder. nil: it is looked for.
     /// - Throws: `CommandFailure` if the endpoints or TLS files cannot be used. Does not connect yet.
     package init(cluster: ClusterState, connection: ConnectionOptions, host: (any NodeHost)?, playground: PlaygroundOptions = PlaygroundOptions(),
-         scenario: Scenario? = nil, mailbox: Mailbox, logs: LogFunnel? = nil, alerts settings: AlertSettings = AlertSettings(),
+         scenario: Scenario? = nil, firstPage: Int = 0, mailbox: Mailbox, logs: LogFunnel? = nil, alerts settings: AlertSettings = AlertSettings(),
          logSources: [LogSource] = [], recording: RecordingFolder? = nil) throws {
         let configuration: ClientConfiguration
         do {
@@ -106,7 +107,7 @@ package final class ClusterSession: CommandRunner {
         // Old lines arrive all at once.
         self.logs = LogFollower(LogFunnel(mailbox, limit: 10_000), retries: retries) { [weak monitor] in monitor?.memberNames() ?? [:] }
         self.logSources = logSources
-        scenarios = host.map { ScenarioController(host: $0, playground: playground, first: scenario) }
+        scenarios = host.map { ScenarioController(host: $0, playground: playground, first: scenario, firstPage: firstPage) }
     }
 
 
@@ -193,6 +194,7 @@ package final class ClusterSession: CommandRunner {
         case .healAllFaults(let id): control(id) { try await $0.healAll() }
         case .runScenario(let id, let name): runScenario(id, name)
         case .stopScenario(let id): background { await self.stopScenario(id) }
+        case .lesson(let control): scenarios?.perform(control, in: self)
         case .record(let id, let path): background { self.record(id, path) }
         case .readLog(let id, let source): answer(id, logs.follow(source), "reading \(source.name)")
         case .endLog(let id, let name): answer(id, logs.end(name) ? nil : "no log called \(name) is read", "\(name) is read no longer")
@@ -220,7 +222,17 @@ package final class ClusterSession: CommandRunner {
 
     package var recordingFolder: RecordingFolder? { past.folder }
 
+    /// A lesson stops the session before the console leaves it. The second call waits for the first.
     package func stop() async {
+        let ending = stopping.withLock { known -> Task<Void, Never> in
+            let task = known ?? Task.detached { await self.end() }
+            known = task
+            return task
+        }
+        await ending.value
+    }
+
+    private func end() async {
         recorder.end()
         let (tasks, workload) = state.withLock { state -> ([Task<Void, Never>], Workload?) in
             state.isStopped = true
@@ -235,7 +247,7 @@ package final class ClusterSession: CommandRunner {
         }
         await logs.stop()
         await keys.places.close()
-        scenarios?.close()
+        await scenarios?.close()
         await faults?.stop()
         monitor.scrapeMetrics(false)
         let canaryKey = canary.close()

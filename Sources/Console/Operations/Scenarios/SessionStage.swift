@@ -16,6 +16,8 @@ package final class SessionStage: ScenarioStage {
     private let name: String
     /// The nodes are deleted afterwards, so that those that are down need not start again.
     private let isOwner: Bool
+    /// The learner's faults count as the lesson's own. The canary does not run, since its writes would change the revisions that the texts name.
+    private let isLesson: Bool
     private let state = Mutex(State())
 
     private struct State {
@@ -33,13 +35,15 @@ package final class SessionStage: ScenarioStage {
     }
 
     private static let lookMilliseconds: Int64 = 20
+    /// A lesson stays open for minutes, and measures no times itself.
+    private static let lessonLookMilliseconds: Int64 = 100
     private static let askTimeoutMilliseconds: Int64 = 500
     /// Older answers say nothing about the current state.
     private static let staleNanoseconds: Int64 = 800_000_000
     /// The load reads everything back for ten seconds at most, after up to five seconds for its last operations.
     private static let loadEndMilliseconds: Int64 = 20_000
 
-    package init(_ session: ClusterSession, scenario: String, isOwner: Bool) throws {
+    package init(_ session: ClusterSession, scenario: String, isOwner: Bool, isLesson: Bool = false) throws {
         guard let host = session.host, let board = session.faults else { throw NodeHostError("scenarios and faults need nodes that this console started") }
         self.session = session
         self.board = board
@@ -47,6 +51,7 @@ package final class SessionStage: ScenarioStage {
         nodes = host.nodes
         name = scenario
         self.isOwner = isOwner
+        self.isLesson = isLesson
         endpoints = Dictionary(uniqueKeysWithValues: try host.nodes.map { ($0.id, try Endpoint($0.clientEndpoint)) })
     }
 
@@ -63,11 +68,12 @@ package final class SessionStage: ScenarioStage {
                 if let node = nodes.first(where: { $0.name == member }) { log.change { $0.tally.died(node.id, at: at) } }
             }
         }
+        let pause = Duration.milliseconds(isLesson ? SessionStage.lessonLookMilliseconds : SessionStage.lookMilliseconds)
         var tasks = nodes.map { node in
             Task.detached { [weak self] in
                 while !Task.isCancelled, let self {
                     await self.ask(node.id)
-                    try? await Task.sleep(for: .milliseconds(SessionStage.lookMilliseconds))
+                    try? await Task.sleep(for: pause)
                 }
             }
         }
@@ -77,9 +83,9 @@ package final class SessionStage: ScenarioStage {
                 let leader = self.views().agreedLeader, now = Clock.now().milliseconds
                 self.log.change { $0.tally.saw(leader: leader?.id, term: leader?.term ?? 0, at: now) }
                 // The canary stops by itself after some time without trouble.
-                if count % 50 == 0, leader != nil || count > 0 { self.session.canary.arm() }
+                if count % 50 == 0, leader != nil || count > 0 { self.armCanary() }
                 count += leader != nil || count > 0 ? 1 : 0
-                try? await Task.sleep(for: .milliseconds(SessionStage.lookMilliseconds))
+                try? await Task.sleep(for: pause)
             }
         })
         state.withLock { $0.tasks = tasks }
@@ -111,18 +117,27 @@ package final class SessionStage: ScenarioStage {
         }
     }
 
+    package func freshViews() async -> [NodeView] {
+        await withDiscardingTaskGroup { group in
+            for view in views() where view.process == .running { group.addTask { await self.ask(view.id) } }
+        }
+        return views()
+    }
+
     // MARK: Actions
 
+    private func armCanary() { if !isLesson { session.canary.arm() } }
+
     package func add(_ fault: Fault, milliseconds: Int64?) async throws -> String {
-        session.canary.arm()
+        armCanary()
         return try await board.add(fault, milliseconds: milliseconds, by: name)
     }
 
     package func heal(_ fault: Fault) async throws { try await board.heal(fault) }
-    package func faults() async -> [Fault] { await board.active.filter { $0.by == name }.map(\.fault) }
+    package func faults() async -> [Fault] { await board.active.filter { isLesson || $0.by == name }.map(\.fault) }
 
     package func restart(_ node: UInt64) async throws {
-        session.canary.arm()
+        armCanary()
         try await board.restart(node)
     }
 
@@ -157,6 +172,13 @@ package final class SessionStage: ScenarioStage {
         let leader = views().agreedLeader.flatMap { endpoints[$0.id] }
         _ = try await session.client.put(key, value, options: CallOptions(timeout: .milliseconds(timeoutMilliseconds), endpoint: leader))
     }
+
+    package func key(_ name: String) async throws -> QuarterdeckValues.KeyValue? {
+        let options = CallOptions(timeout: .seconds(2), endpoint: views().agreedLeader.flatMap { endpoints[$0.id] })
+        return try await session.client.get(name, options: options).map { QuarterdeckValues.KeyValue($0) }
+    }
+
+    package func record(_ wish: SimulationWish, to path: String) async throws -> (at: Moment, command: String) { try await SimulationRecording.record(wish, to: path) }
 
     package func compact() async throws -> Int64 {
         guard let revision = views().map(\.revision).max(), revision > 0 else { throw NodeHostError("no revision is known") }

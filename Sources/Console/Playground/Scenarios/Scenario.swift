@@ -17,6 +17,7 @@ package struct Scenario: Hashable, Sendable {
         package var catchUpEntries: Int?
         package var heartbeatMilliseconds: Int?
         package var electionMilliseconds: Int?
+        package var quotaBytes: Int64?
     }
 
     package struct Step: Hashable, Sendable {
@@ -25,6 +26,8 @@ package struct Scenario: Hashable, Sendable {
         package var action: Action
         /// The line in the file.
         package var line: Int
+        /// The console goes there when the step begins.
+        package var view: LessonPage.View?
     }
 
     package indirect enum Action: Hashable, Sendable {
@@ -46,6 +49,17 @@ package struct Scenario: Hashable, Sendable {
         case pause(milliseconds: Int64)
         case repeated(times: Int, steps: [Step])
         case expect([Expectation])
+        case task(Task)
+        case ask(Question)
+        /// The answer to the latest question.
+        case reveal(String)
+        /// Keeps a text, with its placeholders filled in now, for later steps.
+        case note([Note])
+        case ctl(CtlLine)
+        /// Kills the background command of this name.
+        case end(String)
+        case spare(Spare)
+        case simulate(SimulationWish)
     }
 
     package struct Pick: Hashable, Sendable {
@@ -104,6 +118,15 @@ package struct Scenario: Hashable, Sendable {
         case writes(Int)
         /// A node took a snapshot from the leader since the scenario began.
         case snapshotInstalled
+        /// At least so many.
+        case nodesDown(Int)
+        /// A fault of this kind, such as `disk`, is on.
+        case fault(String)
+        case noFault
+        /// The key was written at least so often. 0: it does not exist.
+        case key(String, version: Int64)
+        /// The command ends as the line expects.
+        case ctl(CtlLine)
     }
 
     package enum Expectation: Hashable, Sendable {

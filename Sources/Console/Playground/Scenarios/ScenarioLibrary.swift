@@ -5,9 +5,12 @@ import QuarterdeckValues
 /// The scenarios: those of the program, and the person's own.
 package struct ScenarioLibrary: Sendable {
     private let files: SharedFiles
+    private var noun = "scenario"
 
-    package init(executable: String? = OwnExecutable.path) {
-        files = SharedFiles("scenarios", executable: executable, isMeantForUs: ScenarioParser.isScenario)
+    /// - Parameter noun: `scenario` or `lesson`. Its plural names the folders.
+    package init(of noun: String = "scenario", executable: String? = OwnExecutable.path) {
+        self.noun = noun
+        files = SharedFiles(noun + "s", executable: executable, isMeantForUs: ScenarioParser.isScenario)
     }
 
     /// - Parameter directories: searched in this order. The first file with a name is used.
@@ -28,7 +31,7 @@ package struct ScenarioLibrary: Sendable {
         do { file = try files.file(named: reference) } catch { throw ScenarioFailure(description: error.fault.described(in: error.place)) }
         if let file { return try ScenarioParser.parse(file.text, file: file.place) }
         let names = names()
-        throw ScenarioFailure(description: "no scenario \"\(reference)\"; " + (names.isEmpty ? "none is installed" : "there are: \(names.joined(separator: ", "))"))
+        throw ScenarioFailure(description: "no \(noun) \"\(reference)\"; " + (names.isEmpty ? "none is installed" : "there are: \(names.joined(separator: ", "))"))
     }
 
     /// All scenarios for the list. A file with an error has the error as its obstacle.
@@ -58,6 +61,7 @@ extension Scenario {
         if let count = self.options.catchUpEntries, playground.catchUpEntries.map({ $0 > count }) ?? true { options.append("catch-up-entries \(count)") }
         if let span = self.options.heartbeatMilliseconds, span != playground.heartbeatMilliseconds { options.append("heartbeat-interval \(span)ms") }
         if let span = self.options.electionMilliseconds, span != playground.electionMilliseconds { options.append("election-timeout \(span)ms") }
+        if let bytes = self.options.quotaBytes, bytes != playground.quotaBytes { options.append("quota-backend-bytes \(bytes)") }
         return options.isEmpty ? nil : "needs nodes with \(options.joined(separator: ", ")): quarterdeck scenario \(name) --screen"
     }
 
@@ -66,6 +70,7 @@ extension Scenario {
         steps.flatMap { step -> [FaultKind] in
             switch step.action {
             case .repeated(_, let inner): kinds(inner)
+            case .task(let task): kinds(task.solution)
             case .fault(let form, _): [form.kind]
             default: []
             }
@@ -79,6 +84,7 @@ extension Scenario {
         playground.nodeCount = nodes
         playground.snapshotCount = options.snapshotCount
         playground.catchUpEntries = options.catchUpEntries
+        playground.quotaBytes = options.quotaBytes
         if let span = options.heartbeatMilliseconds { playground.heartbeatMilliseconds = span }
         if let span = options.electionMilliseconds { playground.electionMilliseconds = span }
         return playground

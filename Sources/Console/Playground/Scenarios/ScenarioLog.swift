@@ -5,6 +5,7 @@ import Synchronization
 package final class ScenarioLog: Sendable {
     package struct Facts: Sendable {
         package var tally = ElectionTally()
+        package var reports = ElectionReports()
         package var canary = WriteRecord()
         package var canaryCheck = CanaryCheck()
         /// The results of loads that have ended, and of the running one.
@@ -47,6 +48,7 @@ package final class ScenarioLog: Sendable {
             }
         case .raft(let events):
             change { facts in
+                facts.reports.add(events)
                 for event in events {
                     switch event.kind {
                     case .elected: facts.tally.elected(event.node, term: event.term, at: event.atMicroseconds / 1_000)
@@ -55,6 +57,7 @@ package final class ScenarioLog: Sendable {
                     }
                 }
             }
+        case .events(let events): change { facts in for event in events { facts.reports.add(event) } }
         case .notice(let text, isBad: true): change { $0.trouble = $0.trouble ?? text }
         default: break
         }

@@ -12,7 +12,8 @@ package struct ScenarioFailure: Error, Hashable, CustomStringConvertible {
 package struct ScenarioParser {
     /// The path of the file, for messages.
     private let file: String
-    private var picked: Set<String> = []
+    private(set) var picked: Set<String> = []
+    var lesson = LessonState()
     private var nodes = 3
 
     private init(file: String) { self.file = file }
@@ -37,12 +38,12 @@ package struct ScenarioParser {
 
     // MARK: Pieces
 
-    private func failure(_ line: Int, _ text: String) -> ScenarioFailure { ScenarioFailure(description: "\(file):\(line): \(text)") }
-    private func failure(_ node: YAMLNode, _ text: String) -> ScenarioFailure { failure(node.mark.line, text) }
-    private static func list(_ words: some Sequence<String>) -> String { words.joined(separator: ", ") }
+    func failure(_ line: Int, _ text: String) -> ScenarioFailure { ScenarioFailure(description: "\(file):\(line): \(text)") }
+    func failure(_ node: YAMLNode, _ text: String) -> ScenarioFailure { failure(node.mark.line, text) }
+    static func list(_ words: some Sequence<String>) -> String { words.joined(separator: ", ") }
 
     /// The entries of a mapping in the file's order. Each name must be known and unique.
-    private func entries(_ node: YAMLNode, _ what: String, _ known: [String]?) throws(ScenarioFailure) -> [(key: String, name: YAMLNode, value: YAMLNode)] {
+    func entries(_ node: YAMLNode, _ what: String, _ known: [String]?) throws(ScenarioFailure) -> [(key: String, name: YAMLNode, value: YAMLNode)] {
         guard case .mapping(let mapping) = node else { throw failure(node, "\(what): not a mapping of names and values") }
         var found: [(key: String, name: YAMLNode, value: YAMLNode)] = []
         for (name, value) in mapping {
@@ -54,14 +55,14 @@ package struct ScenarioParser {
         return found
     }
 
-    private func text(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> String {
+    func text(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> String {
         guard case .scalar(let scalar) = node else { throw failure(node, "\(what): not a text") }
         let text = scalar.string.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         guard !text.isEmpty else { throw failure(node, "\(what): empty") }
         return text
     }
 
-    private func number(_ node: YAMLNode, _ what: String, _ range: ClosedRange<Int>) throws(ScenarioFailure) -> Int {
+    func number(_ node: YAMLNode, _ what: String, _ range: ClosedRange<Int>) throws(ScenarioFailure) -> Int {
         let text = try text(node, what)
         guard let number = Int(text.filter { $0 != "_" }), range.contains(number) else {
             throw failure(node, "\(what): \(text) is not a whole number from \(range.lowerBound) to \(range.upperBound)")
@@ -69,7 +70,7 @@ package struct ScenarioParser {
         return number
     }
 
-    private func flag(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Bool {
+    func flag(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Bool {
         switch try text(node, what) {
         case "true", "yes": return true
         case "false", "no": return false
@@ -112,6 +113,7 @@ package struct ScenarioParser {
         }
         guard !scenario.title.isEmpty else { throw failure(root, "no title") }
         guard !scenario.steps.isEmpty else { throw failure(root, "no steps") }
+        if scenario.isLesson { try checkLesson(scenario) }
         return scenario
     }
 
@@ -122,10 +124,11 @@ package struct ScenarioParser {
 
     private func options(_ node: YAMLNode) throws(ScenarioFailure) -> Scenario.NodeOptions {
         var options = Scenario.NodeOptions()
-        for (key, _, value) in try entries(node, "options", ["snapshot-count", "catch-up-entries", "heartbeat-interval", "election-timeout"]) {
+        for (key, _, value) in try entries(node, "options", ["snapshot-count", "catch-up-entries", "heartbeat-interval", "election-timeout", "quota-backend-bytes"]) {
             switch key {
             case "snapshot-count": options.snapshotCount = try number(value, key, 1...1_000_000)
             case "catch-up-entries": options.catchUpEntries = try number(value, key, 1...1_000_000)
+            case "quota-backend-bytes": options.quotaBytes = Int64(try number(value, key, 1...8 << 30))
             case "heartbeat-interval": options.heartbeatMilliseconds = Int(try duration(value, key))
             default: options.electionMilliseconds = Int(try duration(value, key))
             }
@@ -142,7 +145,7 @@ package struct ScenarioParser {
     /// A limit for nested repeats.
     private static let maxDepth = 8
 
-    private mutating func steps(_ node: YAMLNode, _ place: String) throws(ScenarioFailure) -> [Scenario.Step] {
+    mutating func steps(_ node: YAMLNode, _ place: String) throws(ScenarioFailure) -> [Scenario.Step] {
         guard case .sequence(let sequence) = node else { throw failure(node, "steps: not a list") }
         guard !sequence.isEmpty else { throw failure(node, "steps: empty") }
         guard place.count(where: { $0 == "." }) < ScenarioParser.maxDepth else { throw failure(node, "steps: nested too deeply") }
@@ -151,22 +154,23 @@ package struct ScenarioParser {
         return steps
     }
 
-    private static let actions = ["pick", "load", "fault", "heal", "restart", "lead", "put", "compact", "wait", "hold", "pause", "repeat", "expect"]
+    private static let actions = ["pick", "load", "fault", "heal", "restart", "lead", "put", "compact", "wait", "hold", "pause", "repeat", "expect"] + lessonActions
 
     private mutating func step(_ node: YAMLNode, _ place: String) throws(ScenarioFailure) -> Scenario.Step {
-        let entries = try entries(node, place, ["say", "for", "times"] + ScenarioParser.actions)
+        let entries = try entries(node, place, ["say", "for", "times"] + ScenarioParser.actions + ["view"] + ScenarioParser.lessonDetails.map(\.key))
         let actions = entries.filter { ScenarioParser.actions.contains($0.key) }
         guard actions.count <= 1 else {
             throw failure(actions[1].name, "\(place): does two things, \(actions[0].key) and \(actions[1].key); make it two steps")
         }
         var step = Scenario.Step(say: nil, action: .say, line: node.mark.line)
-        if let say = entries.first(where: { $0.key == "say" }) { step.say = try text(say.value, "\(place): say") }
+        if let say = entries.first(where: { $0.key == "say" }) { step.say = try template(say.value, "\(place): say") }
+        if let entry = entries.first(where: { $0.key == "view" }) { step.view = try view(entry.value, "\(place): view") }
         guard let action = actions.first else {
-            guard step.say != nil else { throw failure(node, "\(place): nothing to do; one of: say, \(ScenarioParser.list(ScenarioParser.actions))") }
-            if let extra = entries.first(where: { $0.key != "say" }) { throw failure(extra.name, "\(place): \"\(extra.key)\" belongs to another kind of step") }
+            guard step.say != nil || step.view != nil else { throw failure(node, "\(place): nothing to do; one of: say, \(ScenarioParser.list(ScenarioParser.actions))") }
+            if let extra = entries.first(where: { $0.key != "say" && $0.key != "view" }) { throw failure(extra.name, "\(place): \"\(extra.key)\" belongs to another kind of step") }
             return step
         }
-        for (key, owner) in [("for", "fault"), ("times", "put")] {
+        for (key, owner) in [("for", "fault"), ("times", "put")] + ScenarioParser.lessonDetails.map({ ($0.key, $0.value) }) {
             if let extra = entries.first(where: { $0.key == key }), action.key != owner { throw failure(extra.name, "\(place): \"\(key)\" only goes with \(owner)") }
         }
         let what = "\(place): \(action.key)"
@@ -206,7 +210,8 @@ package struct ScenarioParser {
             }
             guard times > 0, !inner.isEmpty else { throw failure(value, "\(what): needs times and steps") }
             step.action = .repeated(times: times, steps: inner)
-        default: step.action = .expect(try expectations(value, what))
+        case "expect": step.action = .expect(try expectations(value, what))
+        default: step.action = try lessonAction(action.key, Dictionary(uniqueKeysWithValues: entries.map { ($0.key, $0.value) }), place)
         }
         return step
     }
@@ -256,7 +261,7 @@ package struct ScenarioParser {
 
     private static let selectors = "leader, followers, any follower, n1 ... n7, all, rest, down, majority or minority with or without leader, or a name from pick"
 
-    private static func plainSelector(_ text: String) -> Scenario.Selector? {
+    static func plainSelector(_ text: String) -> Scenario.Selector? {
         switch text {
         case "leader": .leader
         case "followers": .followers
@@ -273,7 +278,7 @@ package struct ScenarioParser {
         }
     }
 
-    private func selector(_ text: String, _ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.Selector {
+    func selector(_ text: String, _ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.Selector {
         if let found = ScenarioParser.plainSelector(text) {
             if case .number(let number) = found, !(1...nodes).contains(number) { throw failure(node, "\(what): there is no \(text); the scenario has \(nodes) nodes") }
             return found
@@ -401,9 +406,10 @@ package struct ScenarioParser {
 
     private static let conditions = [
         "a leader", "another leader", "no leader", "NODE leads", "NODES follow", "NODES down", "NODES up", "NODES caught up", "writes succeed", "writes fail", "500 writes", "a snapshot installed",
+        "2 nodes down", "fault KIND", "no fault", "/KEY exists", "/KEY is gone", "/KEY has version 2", "{ctl: COMMAND, prints: TEXT}",
     ]
 
-    private func wait(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.Action {
+    private mutating func wait(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.Action {
         var condition: Scenario.Condition?
         var within: Int64 = 10_000
         for (key, _, value) in try entries(node, what, ["for", "within"]) {
@@ -413,7 +419,8 @@ package struct ScenarioParser {
         return .wait(condition, withinMilliseconds: within)
     }
 
-    private func condition(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.Condition {
+    mutating func condition(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.Condition {
+        if node["ctl"] != nil { return .ctl(try ctlCondition(node, what)) }
         let text = try text(node, what)
         switch text {
         case "a leader": return .leader
@@ -422,10 +429,18 @@ package struct ScenarioParser {
         case "writes succeed": return .writesSucceed
         case "writes fail": return .writesFail
         case "a snapshot installed": return .snapshotInstalled
+        case "no fault": return .noFault
         default: break
         }
         let words = text.split(separator: " ")
         if words.count == 2, words[1] == "writes", let count = Int(words[0].filter { $0 != "_" }), count > 0 { return .writes(count) }
+        if words.count == 3, words[1...] == ["nodes", "down"], let count = Int(words[0]), (1...nodes).contains(count) { return .nodesDown(count) }
+        if words.count == 2, words[0] == "fault", ScenarioParser.verbs.contains(String(words[1])) { return .fault(String(words[1])) }
+        if text.hasPrefix("/") {
+            let key = String(words[0]), rest = words.dropFirst()
+            if rest == ["exists"] || rest == ["is", "gone"] { return .key(key, version: rest.count == 1 ? 1 : 0) }
+            if rest.count == 3, rest.starts(with: ["has", "version"]), let version = Int64(words[3]), version > 0 { return .key(key, version: version) }
+        }
         for (endings, make) in ScenarioParser.nodeConditions {
             for ending in endings where text.hasSuffix(" " + ending) { return make(try selector(String(text.dropLast(ending.count + 1)), node, what)) }
         }

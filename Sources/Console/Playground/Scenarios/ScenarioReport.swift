@@ -115,6 +115,14 @@ package enum ScenarioText {
         case .pause: "pause"
         case .repeated: "repeat"
         case .expect: "expect"
+        case .task: "task"
+        case .ask: "ask"
+        case .reveal: "reveal"
+        case .note: "note"
+        case .ctl: "ctl"
+        case .end: "end"
+        case .spare: "spare"
+        case .simulate: "simulate"
         }
     }
 
@@ -148,6 +156,11 @@ package enum ScenarioText {
         case .writesFail: "writes fail"
         case .writes(let count): "\(ScenarioText.count(count)) writes were acknowledged"
         case .snapshotInstalled: "a snapshot was installed"
+        case .nodesDown(let count): "\(count) nodes are down"
+        case .fault(let verb): "a fault of the kind \(verb) is on"
+        case .noFault: "no fault is on"
+        case .key(let key, let version): version == 0 ? "\(key) is gone" : version == 1 ? "\(key) exists" : "\(key) has version \(version)"
+        case .ctl(let line): "etcdctl \(line.words.prefix(2).joined(separator: " ")) \(line.fails ? "fails" : "answers as expected")"
         }
     }
 }

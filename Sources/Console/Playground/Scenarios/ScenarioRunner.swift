@@ -18,20 +18,19 @@ package final class ScenarioRunner: Sendable {
         package init(_ description: String) { self.description = description }
     }
 
-    private let scenario: Scenario
-    private let stage: any ScenarioStage
+    let scenario: Scenario
+    let stage: any ScenarioStage
     private let engine: String
-    /// Whether a person is reading: captions stay long enough for that, and `pause` waits.
-    private let isWatched: Bool
+    /// nil: no person reads along, and nothing waits for a key.
+    let reader: LessonReader?
+    let processes = LessonProcesses()
     private let report: @Sendable (News) -> Void
-    private let state = Mutex(State())
+    let state = Mutex(State())
 
-    private struct State {
+    struct State {
         var startedAt: Int64 = 0
         var step = 0
         var caption: String
-        /// Captions that were shown before.
-        var read: Set<String> = []
         var picked: [String: [UInt64]] = [:]
         /// The time, leader and term of the latest action on the nodes.
         var mark: (at: Int64, leader: UInt64?, term: UInt64) = (0, nil, 0)
@@ -39,6 +38,17 @@ package final class ScenarioRunner: Sendable {
         var steps: [ScenarioReport.Step] = []
         var firstFailure: String?
         var expectations: [ScenarioReport.Expectation] = []
+        /// The pages that a scenario has shown.
+        var pages = 0
+        /// A lesson plays the pages before its first one by itself.
+        var isPreparing = false, hasShownPage = false
+        var notes: [String: String] = [:]
+        /// Of the latest question.
+        var choices: [String] = [], guess: String?
+        /// Of the latest command.
+        var output = ""
+        /// Commands in the background that have printed their expected text.
+        var printed: Set<String> = []
 
         init(caption: String = "") { self.caption = caption }
     }
@@ -53,11 +63,11 @@ package final class ScenarioRunner: Sendable {
     private static let compareMilliseconds: Int64 = 10_000
     package static let probeKey = "/quarterdeck/scenario/probe"
 
-    package init(_ scenario: Scenario, on stage: any ScenarioStage, engine: String, isWatched: Bool, report: @escaping @Sendable (News) -> Void) {
+    package init(_ scenario: Scenario, on stage: any ScenarioStage, engine: String, reader: LessonReader? = nil, report: @escaping @Sendable (News) -> Void) {
         self.scenario = scenario
         self.stage = stage
         self.engine = engine
-        self.isWatched = isWatched
+        self.reader = reader
         self.report = report
         state.withLock { $0.caption = scenario.title }
     }
@@ -65,7 +75,8 @@ package final class ScenarioRunner: Sendable {
     // MARK: The whole scenario
 
     /// Ends early if its task is cancelled, and cleans up in any case.
-    package func run() async -> ScenarioReport {
+    /// - Parameter page: the index of a lesson's first page for the reader.
+    package func run(from page: Int = 0) async -> ScenarioReport {
         let start = Clock.monotonicNanoseconds()
         state.withLock { $0.startedAt = Clock.now().milliseconds }
         tell()
@@ -73,7 +84,8 @@ package final class ScenarioRunner: Sendable {
         do {
             try await stage.begin()
             try await settle()
-            try await play(scenario.steps)
+            if let reader, scenario.isLesson { try await teach(reader, from: page) } else { try await play(scenario.steps) }
+            if !scenario.isLesson, state.withLock(\.pages) > 0 { _ = try await reader?.hold() }
         } catch {
             outcome = .failed
             fail("\(error)")
@@ -82,7 +94,10 @@ package final class ScenarioRunner: Sendable {
         let seconds = Double(Clock.monotonicNanoseconds() - start) / 1e9
         let end = Clock.now().milliseconds
         // In a separate task, so that the clean-up is not cancelled, too.
-        await Task.detached { [stage] in await stage.end() }.value
+        await Task.detached { [stage, processes] in
+            await processes.end()
+            await stage.end()
+        }.value
         let result = summarize(outcome, seconds: seconds, until: end)
         switch outcome {
         case .passed: tell(.passed)
@@ -90,6 +105,29 @@ package final class ScenarioRunner: Sendable {
         case .stopped: tell(.stopped)
         }
         return result
+    }
+
+    /// The page that stays after the end of a scenario.
+    package func showSummary(_ report: ScenarioReport) {
+        guard let reader else { return }
+        let expectations = report.steps.flatMap { $0.expectations ?? [] }
+        reader.begin(page: max(reader.page.count, reader.page.number + 1), isHidden: false)
+        reader.change { page in
+            page.text = "The scenario \(report.summary)."
+            page.lines = expectations.map { .output("\($0.held ? "✓" : "✕") \($0.what): \($0.found)") }
+            (page.problem, page.status) = (report.failure, .held)
+        }
+    }
+
+    /// The pages of a scenario for a reader, with the summary.
+    package static func pageCount(of scenario: Scenario) -> Int {
+        func captions(_ steps: [Scenario.Step]) -> Int {
+            steps.reduce(0) { sum, step in
+                let inner = if case .repeated(let times, let inner) = step.action { times * min(captions(inner), 1_000_000) } else { 0 }
+                return sum + inner + (step.say == nil ? 0 : 1)
+            }
+        }
+        return captions(scenario.steps) + (scenario.isLesson ? 0 : 1)
     }
 
     /// Waits until all nodes run, follow one leader, and have caught up with it.
@@ -110,10 +148,10 @@ package final class ScenarioRunner: Sendable {
         mark()
     }
 
-    private func play(_ steps: [Scenario.Step]) async throws {
+    func play(_ steps: [Scenario.Step]) async throws {
         for step in steps {
             if case .repeated(let times, let inner) = step.action {
-                if let say = step.say { await caption(say) }
+                try await show(step)
                 for _ in 0..<times { try await play(inner) }
             } else {
                 try await play(step)
@@ -128,7 +166,7 @@ package final class ScenarioRunner: Sendable {
             state.expectations = []
             return state.step
         }
-        if let say = step.say { await caption(say) }
+        try await show(step)
         tell()
         let began = Clock.now().milliseconds, start = Clock.monotonicNanoseconds()
         var detail = "", failure: (any Error)?
@@ -141,7 +179,10 @@ package final class ScenarioRunner: Sendable {
                                        failed: failure != nil || broken != nil, expectations: expectations.isEmpty ? nil : expectations)
         state.withLock { $0.steps.append(done) }
         if !(failure is CancellationError) { report(.step(done)) }
-        if let broken { fail("line \(step.line): \(broken)") }
+        if let broken {
+            fail("line \(step.line): \(broken)")
+            reader?.change { $0.problem = $0.problem ?? broken }
+        }
         if let failure {
             if failure is CancellationError { throw failure }
             throw Failure("line \(step.line): \(failure)")
@@ -162,21 +203,27 @@ package final class ScenarioRunner: Sendable {
     private func tell(_ progress: ScenarioProgress.State = .running, waitingFor: String? = nil) {
         let (step, caption) = state.withLock { (max(1, $0.step), $0.caption) }
         report(.progress(ScenarioProgress(name: scenario.name, title: scenario.title, step: step, steps: ScenarioRunner.count(scenario.steps), caption: caption, waitingFor: waitingFor, state: progress)))
+        reader?.change { if case .working = $0.status { $0.status = .working(waitingFor) } }
     }
 
-    private func caption(_ text: String) async {
-        let (isOther, isNew) = state.withLock { state in
-            defer { state.caption = text }
-            return (state.caption != text, state.read.insert(text).inserted)
+    /// Shows the caption and the view of a step. The caption of a scenario waits until the reader has turned the page before.
+    private func show(_ step: Scenario.Step) async throws {
+        if let say = step.say {
+            if let reader, !scenario.isLesson {
+                if state.withLock(\.pages) > 0 { _ = try await reader.hold() }
+                state.withLock { $0.pages += 1 }
+                reader.begin(page: state.withLock(\.pages), isHidden: false)
+            }
+            let text: String
+            do { text = try await expanded(say) } catch { throw Task.isCancelled ? error : Failure("line \(step.line): \(error)") }
+            reader?.change { $0.text = text }
+            if state.withLock({ exchange(&$0.caption, with: text) }) != text { report(.caption(text)) }
+            tell()
         }
-        guard isOther else { return }
-        report(.caption(text))
-        tell()
-        // Long enough to read it. A caption that was shown before needs less.
-        if isWatched { try? await Task.sleep(for: .milliseconds(isNew ? min(6_000, 1_200 + 35 * text.count) : 800)) }
+        if let view = step.view { reader?.change { $0.view = view } }
     }
 
-    private func name(_ node: UInt64) -> String { stage.nodes.first { $0.id == node }?.name ?? String(node, radix: 16) }
+    func name(_ node: UInt64) -> String { stage.nodes.first { $0.id == node }?.name ?? String(node, radix: 16) }
     private func names(_ nodes: [UInt64]) -> String { nodes.map(name).joined(separator: " ") }
 
     // MARK: Waiting
@@ -187,7 +234,7 @@ package final class ScenarioRunner: Sendable {
 
     /// - Parameter what: "until there is a leader".
     @discardableResult
-    private func until(_ what: String, _ milliseconds: Int64, _ condition: () async throws -> Bool) async throws -> Int64 {
+    func until(_ what: String, _ milliseconds: Int64, _ condition: () async throws -> Bool) async throws -> Int64 {
         let start = Clock.monotonicNanoseconds()
         var told: Int64 = -200
         while true {
@@ -212,7 +259,7 @@ package final class ScenarioRunner: Sendable {
     }
 
     /// Records the latest action.
-    private func mark() {
+    func mark() {
         let leader = stage.views().agreedLeader
         let now = Clock.now().milliseconds
         state.withLock { state in
@@ -222,7 +269,7 @@ package final class ScenarioRunner: Sendable {
 
     // MARK: Nodes
 
-    private func resolve(_ selector: Scenario.Selector, without taken: Set<UInt64> = []) async throws -> [UInt64] {
+    func resolve(_ selector: Scenario.Selector, without taken: Set<UInt64> = []) async throws -> [UInt64] {
         let ids = stage.nodes.map(\.id)
         func leader() async throws -> UInt64 {
             var found: UInt64?
@@ -307,9 +354,13 @@ package final class ScenarioRunner: Sendable {
     // MARK: Steps
 
     /// - Returns: a description of the result.
-    private func perform(_ action: Scenario.Action) async throws -> String {
+    func perform(_ action: Scenario.Action) async throws -> String {
         switch action {
-        case .say, .repeated: return ""
+        case .say: return ""
+        // Only in a solution, whose steps are not reported.
+        case .repeated(let times, let steps):
+            for step in repeatElement(steps, count: times).joined() { _ = try await perform(step.action) }
+            return ""
         case .pick(let picks):
             var parts: [String] = []
             for pick in picks {
@@ -353,8 +404,33 @@ package final class ScenarioRunner: Sendable {
             try await Task.sleep(for: .milliseconds(milliseconds))
             return "held for \(ScenarioText.milliseconds(milliseconds))"
         case .pause(let milliseconds):
-            if isWatched { try await Task.sleep(for: .milliseconds(milliseconds)) }
-            return isWatched ? "" : "no pause, since no one is watching"
+            guard reader != nil, !state.withLock(\.isPreparing) else { return "no pause, since no one is watching" }
+            try await Task.sleep(for: .milliseconds(milliseconds))
+            return ""
+        case .task(let task): return try await perform(task)
+        case .ask(let question): return try await ask(question)
+        case .reveal(let answer): return try await reveal(answer)
+        case .ctl(let line): return try await perform(line)
+        case .note(let notes):
+            for note in notes {
+                let text = try await expanded(note.text)
+                state.withLock { $0.notes[note.name] = text }
+            }
+            return state.withLock { state in notes.map { "\($0.name) is \(state.notes[$0.name] ?? "")" }.joined(separator: ", ") }
+        case .end(let name):
+            await processes.kill(name)
+            reader?.add(.command("$ kill -KILL \(name)"))
+            return "\(name) killed"
+        case .spare(let spare):
+            try await processes.start(spare) { reader?.add(.command("$ " + $0)) }
+            return "the spare node listens at \(processes.spareURL ?? "")"
+        case .simulate(let wish):
+            guard !state.withLock(\.isPreparing) else { return "" }
+            reader?.change { $0.status = .working("the simulator runs") }
+            let path = try processes.folder() + "/simulation-\(state.withLock(\.step)).jsonl", (at, command) = try await stage.record(wish, to: path)
+            reader?.add(.command("$ " + command))
+            reader?.change { $0.replay = LessonPage.Replay(path: path, at: at) }
+            return command
         case .expect(let expectations):
             for expectation in expectations {
                 let result = try await check(expectation)
@@ -399,21 +475,25 @@ package final class ScenarioRunner: Sendable {
 
     private func wait(_ condition: Scenario.Condition, _ within: Int64) async throws -> Int64 {
         let what = "until " + (await text(condition))
-        func nodes(_ selector: Scenario.Selector) async throws -> Set<UInt64> { Set(try await resolve(selector)) }
+        return try await until(what, within, try await check(condition))
+    }
+
+    /// A function that returns whether the condition holds. Its nodes and counts are those of this moment.
+    func check(_ condition: Scenario.Condition) async throws -> () async throws -> Bool {
         /// Checks the views of some nodes.
-        func each(_ selector: Scenario.Selector, _ isGood: @escaping (NodeView, [NodeView]) -> Bool) async throws -> Int64 {
-            let wanted = try await nodes(selector)
-            return try await until(what, within) {
+        func each(_ selector: Scenario.Selector, _ isGood: @escaping (NodeView, [NodeView]) -> Bool) async throws -> () async throws -> Bool {
+            let wanted = Set(try await resolve(selector))
+            return {
                 let views = self.stage.views()
                 return views.filter { wanted.contains($0.id) }.allSatisfy { isGood($0, views) }
             }
         }
         switch condition {
-        case .leader: return try await until(what, within) { self.stage.views().agreedLeader != nil }
+        case .leader: return { self.stage.views().agreedLeader != nil }
         case .anotherLeader:
             let before = state.withLock { $0.mark.leader }
-            return try await until(what, within) { self.stage.views().agreedLeader.map { $0.id != before } ?? false }
-        case .noLeader: return try await until(what, within) { self.stage.views().agreedLeader == nil }
+            return { self.stage.views().agreedLeader.map { $0.id != before } ?? false }
+        case .noLeader: return { self.stage.views().agreedLeader == nil }
         case .leads(let selector): return try await each(selector) { view, views in views.agreedLeader?.id == view.id }
         case .follows(let selector): return try await each(selector) { view, views in view.isUp && views.agreedLeader.map { $0.id == view.leader } ?? false }
         case .down(let selector): return try await each(selector) { view, _ in view.process == .down }
@@ -421,20 +501,29 @@ package final class ScenarioRunner: Sendable {
         case .caughtUp(let selector):
             // The leader's commit index at the start of the wait. nil: there is no leader yet.
             var goal: UInt64?
-            let wanted = try await nodes(selector)
-            return try await until(what, within) {
-                let views = self.stage.views()
-                guard let leader = views.agreedLeader, let view = views.first(where: { $0.id == leader.id }) else { return false }
-                let least = goal ?? view.commit
-                goal = least
-                return views.filter { wanted.contains($0.id) }.allSatisfy { $0.isUp && $0.leader == leader.id && $0.applied >= least }
+            return try await each(selector) { view, views in
+                guard let leader = views.agreedLeader, let commit = goal ?? views.first(where: { $0.id == leader.id })?.commit else { return false }
+                goal = commit
+                return view.isUp && view.leader == leader.id && view.applied >= commit
             }
-        case .writesSucceed: return try await until(what, within) { await self.canWrite() }
-        case .writesFail: return try await until(what, within) { !(await self.canWrite()) }
+        case .writesSucceed: return { await self.canWrite() }
+        case .writesFail: return { !(await self.canWrite()) }
         case .writes(let count):
             let goal = stage.log.facts.acknowledgedWrites + count
-            return try await until(what, within) { self.stage.log.facts.acknowledgedWrites >= goal }
-        case .snapshotInstalled: return try await until(what, within) { self.stage.log.facts.snapshotsInstalled > 0 }
+            return { self.stage.log.facts.acknowledgedWrites >= goal }
+        case .snapshotInstalled: return { self.stage.log.facts.snapshotsInstalled > 0 }
+        case .nodesDown(let count): return { self.stage.views().count { $0.process == .down } >= count }
+        case .fault(let verb): return { await self.stage.faults().contains { $0.verb == verb } }
+        case .noFault: return { await self.stage.faults().isEmpty }
+        case .ctl(let line): return { try await self.endsAsExpected(line) }
+        case .key(let key, let version):
+            return {
+                // A read without an answer does not show that the key is gone.
+                do {
+                    let found = try await self.stage.key(key)?.summary.version ?? 0
+                    return version == 0 ? found == 0 : found >= version
+                } catch { return false }
+            }
         }
     }
 

@@ -11,10 +11,12 @@ package protocol ScenarioStage: AnyObject, Sendable {
     func begin() async throws
     /// The last known view of each node. Never waits.
     func views() -> [NodeView]
+    /// Asks the nodes first.
+    func freshViews() async -> [NodeView]
 
     func add(_ fault: Fault, milliseconds: Int64?) async throws -> String
     func heal(_ fault: Fault) async throws
-    /// The active faults of this scenario, oldest first.
+    /// The active faults of this scenario, oldest first. In a lesson, the learner's are among them.
     func faults() async -> [Fault]
     func restart(_ node: UInt64) async throws
     func transferLeadership(to node: UInt64) async throws
@@ -23,6 +25,11 @@ package protocol ScenarioStage: AnyObject, Sendable {
     func setLoad(_ settings: WorkloadSettings?) async throws
     /// Writes through the leader, or through any node if there is no leader.
     func put(_ key: String, _ value: String, timeoutMilliseconds: Int64) async throws
+    /// Reads as `put` writes. nil: the key does not exist.
+    func key(_ name: String) async throws -> KeyValue?
+    /// Records the first simulated run that has this moment.
+    /// - Returns: the time of the moment, and the command that makes the same recording.
+    func record(_ wish: SimulationWish, to path: String) async throws -> (at: Moment, command: String)
     /// Compacts everything up to now. Returns the revision.
     func compact() async throws -> Int64
     /// Checksums of the whole history up to one revision, from every node that is up.

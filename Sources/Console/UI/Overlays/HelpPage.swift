@@ -16,7 +16,11 @@ struct HelpPage: Overlay {
     var isPage: Bool { !cursor.isFiltering }
 
     init(over model: Model, behind: (any Overlay)? = nil) {
-        words = Glossary.firsts(of: Glossary.places(in: drawing(of: model), on: model.screen))
+        let places = Glossary.places(in: drawing(of: model), on: model.screen), lesson = model.lessonPlace
+        // The words of a lesson come first.
+        let taught = places.filter { lesson.contains(Position(column: $0.columns.lowerBound, row: $0.row)) }
+        words = Glossary.firsts(of: taught + places)
+        if model.world.lesson?.isLesson == true, behind == nil { part = .words }
         self.behind = behind
     }
 

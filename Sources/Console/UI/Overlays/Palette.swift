@@ -102,7 +102,7 @@ extension Model {
         }
         let phrases = phraseItems(text)
         if !phrases.isEmpty { return phrases }
-        let items = nodeItems + faultItems + [loadItem] + catalogueItems + settingItems + orderItems + clusterItems
+        let items = nodeItems + faultItems + [loadItem] + catalogueItems + settingItems + orderItems + clusterItems + lessonItems
 
         // Best match first; of equal ones the recently used, then the order of the table.
         let scored = items.enumerated().compactMap { index, item -> (score: Int, index: Int, item: PaletteItem)? in

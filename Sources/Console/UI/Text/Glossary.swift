@@ -125,10 +125,14 @@ enum Glossary {
         return result
     }
 
-    /// The words with this name come first, then those whose text mentions it.
+    /// The words with exactly this name come first, then those with a name that has it, then those whose text mentions it.
     static func search(_ text: String) -> (named: [GlossaryWord], mentioned: [GlossaryWord]) {
         let wanted = text.lowercased()
-        let named = words.filter { $0.labels.contains { $0.lowercased().hasPrefix(wanted) } || $0.name.lowercased().contains(wanted) }
+        func closeness(_ word: GlossaryWord) -> Int? {
+            let labels = word.labels.map { $0.lowercased() }
+            return labels[0] == wanted ? 0 : labels.contains(wanted) ? 1 : labels.contains { $0.hasPrefix(wanted) } ? 2 : labels[0].contains(wanted) ? 3 : nil
+        }
+        let named: [GlossaryWord] = (0...3).flatMap { (rank: Int) -> [GlossaryWord] in words.filter { closeness($0) == rank } }
         return (named, words.filter { !named.contains($0) && $0.text.lowercased().contains(wanted) })
     }
 }

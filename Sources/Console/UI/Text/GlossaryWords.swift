@@ -22,6 +22,10 @@ extension Glossary {
         "hung": "The process has its connections open and sends nothing, neither to the leader nor to this console. Its disk may be stuck, or it was stopped with SIGSTOP.",
         "paused": "The process stands still with its connections open, like a virtual machine while it is moved. The others notice only that it says nothing.",
         "cut off | isolate | isolated": "The member runs, but its links to the other members are cut. Alone it can neither commit a write nor be sure of a read.",
+        "partition | partitions | split network | split brain":
+            "The network is split, so that groups of members cannot reach each other. Only a group with a majority can elect a leader and commit writes, so there are never two histories.",
+        "Raft | raft | consensus":
+            "The algorithm by which the members agree on one order of all writes. It elects a leader, and counts a write as done when a majority has stored it.",
         "answers | @overview": "The member runs, but this user may not read its state. Since etcd 3.6 that needs the root role.",
         "starting": "The node was started and has not reported anything yet. It first reads its own data, and then looks for the other members.",
         "endpoint | endpoints | CLIENT | client address | CLIENT ADDRESS":
@@ -121,6 +125,14 @@ extension Glossary {
         "Δ | Δ#s": "Something changed here within the last minute, so many seconds ago. On a directory it was one of the keys below it.",
         "linearizable | linearizable reads | serializable":
             "A linearizable read sees every write that was acknowledged before it, and needs a majority for that. A serializable one asks a single member: it always works, and may be old.",
+        "stale | stale read | out of date | may be old":
+            "A read is stale if it misses a write that was acknowledged before it. Only a serializable read can be, since it asks one member and not the majority.",
+        "conflict | conflicts | compare-and-swap":
+            "Another client changed the key after you read it, so your guarded write was refused. Read the key again, apply your change to the new value, and repeat the write.",
+        "transaction | transactions | txn":
+            "Comparisons and writes that etcd carries out as one step, with one revision. If a comparison fails, the other list of operations runs instead.",
+        "lock | locks":
+            "A key with a lease that lets one client at a time do a job. The client with the oldest key holds it, and loses it when it unlocks or its lease ends.",
         "acknowledged": "The cluster has confirmed the write to the client. From then on it must never be lost, whatever happens to a minority of the members.",
         "CHANGE | @keys | @watch": "The difference from the value before. For JSON these are the members that changed, for text the lines.",
         "KIND | @registry": "The kind of the objects, as kubectl names it: deployments.apps. Events and leases are listed last, since they come and go by themselves.",
@@ -150,6 +162,8 @@ extension Glossary {
         "KEYS | WHICH KEYS | @leases": "The keys that go with this lease. They are all deleted at the moment it ends.",
         "authentication":
             "While it is on, clients have to say who they are, and may do what their roles allow. While it is off, any client that reaches the cluster may do everything.",
+        "TLS | certificate | certificates":
+            "TLS encrypts a connection, and a certificate proves who is at its other end. A client accepts a certificate only if an authority that it trusts has signed it.",
         "USER | users | @access": "A name with a password, or the common name of a certificate. A user may do what its roles allow and nothing else.",
         "BY ROLE | role | roles | @access": "A named list of permissions, which can be given to many users. The role root allows everything, users and roles included.",
         "MAY | permission | permissions | @access": "The permission for these keys: r reads them, w writes and deletes them. Anything that no role allows is forbidden.",
@@ -212,6 +226,8 @@ extension Glossary {
     ]
 
     private static let console: KeyValuePairs = [
+        "lesson | lessons | course":
+            "A part of quarterdeck learn, on a cluster of its own. Going back or repeating a step builds that cluster again, without your own changes.",
         "RW": "Read and write: what you do to the cluster is done at once, except what is hard to take back, which asks first. The colour of the header says the same.",
         "ASK": "Every write asks first and says what it will do. A cluster that this console did not start is opened like this.",
         "RO": "Read-only: nothing that you press can change the cluster. The console was started with --read-only.",

@@ -22,7 +22,8 @@ extension ClusterReader {
 
     /// The current step of a running scenario, or the result of the last one for some seconds. Every view shows it.
     var narration: [Span]? {
-        guard let scenario else { return nil }
+        // With a page, the scenario has a panel or a line of its own.
+        guard let scenario, world.lesson == nil else { return nil }
         let (mark, slot) = Self.mark(of: scenario.state)
         guard scenario.state == .running else {
             guard let heard = scenarioHeardAt, now - heard < 15_000 else { return nil }

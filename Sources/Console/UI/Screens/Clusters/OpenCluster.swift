@@ -63,7 +63,7 @@ extension Model {
 
     /// The console with another cluster. It drops the data of the old one and keeps the person's settings.
     public func moved(to cluster: ClusterState, at now: Moment) -> Model {
-        var next = Model(size: size, now: now, cluster: cluster, theme: theme, glyphs: glyphs, isReadOnly: isReadOnly, separator: screens[KeysScreen.self].separator)
+        var next = Model(size: world.terminalSize, now: now, cluster: cluster, theme: theme, glyphs: glyphs, isReadOnly: isReadOnly, separator: screens[KeysScreen.self].separator)
         next.themeNames = themeNames
         next.timeZoneOffsetSeconds = timeZoneOffsetSeconds
         next.isFocused = isFocused

@@ -96,5 +96,5 @@ struct OverviewLayout: Hashable {
     }
 
     /// With curves of this height, a blank row above each, and the axis.
-    private static func courseRows(_ content: Content, height: Int) -> Int { content.hasGuide ? 15 : content.lanes + content.curves * (height + 1) + 3 }
+    private static func courseRows(_ content: Content, height: Int) -> Int { content.hasGuide ? 17 : content.lanes + content.curves * (height + 1) + 3 }
 }

@@ -1,0 +1,82 @@
+import QuarterdeckSystem
+import QuarterdeckValues
+import Synchronization
+
+extension ScenarioRunner {
+    /// The limit until the nodes have reported an election that has taken place.
+    private static let reportMilliseconds: Int64 = 5_000
+
+    /// The text with the facts of this moment. Unknown placeholders stay as they are.
+    func expanded(_ text: String) async throws -> String {
+        let (picked, notes) = state.withLock { ($0.picked, $0.notes) }
+        var result = "", rest = text.startIndex
+        for (range, name) in Placeholder.places(in: text) {
+            guard let placeholder = Placeholder(name, picked: picked.keys, noted: notes.keys) else { continue }
+            result += text[rest..<range.lowerBound] + (try await value(of: placeholder))
+            rest = range.upperBound
+        }
+        return result + text[rest...]
+    }
+
+    /// How a command for these nodes begins in another terminal.
+    var ctlCommand: String {
+        let endpoint = (stage.views().first(where: \.isUp).flatMap { up in stage.nodes.first { $0.id == up.id } } ?? stage.nodes[0]).clientEndpoint
+        return OwnExecutable.calledAs + " ctl --endpoints=\(endpoint)"
+    }
+
+    private func listed(_ nodes: [UInt64]) -> String {
+        let names = nodes.map(name).sorted()
+        return names.count > 1 ? names.dropLast().joined(separator: ", ") + " and " + names[names.count - 1] : names.joined()
+    }
+
+    private func value(of placeholder: Placeholder) async throws -> String {
+        switch placeholder {
+        case .note(let name): return state.withLock { $0.notes[name] } ?? ""
+        case .nodes(let selector): return listed(try await resolve(selector))
+        case .cluster(let fact): return try await value(of: fact)
+        case .node(let fact, let selector):
+            let id = try await resolve(selector)[0], view = await stage.freshViews().first { $0.id == id && $0.isAnswering }
+            switch fact {
+            case .id: return String(id, radix: 16)
+            case .endpoint: return stage.nodes.first { $0.id == id }?.clientEndpoint ?? ""
+            case .term: return view.map { "\($0.term)" } ?? "not known"
+            case .log: return view.map { "\($0.applied)" } ?? "not known"
+            case .leader: return view.map { $0.leader == 0 ? "no leader" : name($0.leader) } ?? "not known"
+            }
+        case .key(let fact, let key):
+            guard let found = try await stage.key(key) else { throw Failure("\(key) does not exist") }
+            switch fact {
+            case .value: return String(decoding: found.value, as: UTF8.self)
+            case .version: return "\(found.summary.version)"
+            case .revision: return "\(found.summary.modRevision)"
+            case .creation: return "\(found.summary.createRevision)"
+            case .lease: return String(found.summary.lease, radix: 16)
+            }
+        }
+    }
+
+    private func value(of fact: Placeholder.ClusterFact) async throws -> String {
+        switch fact {
+        case .term: "\(await stage.freshViews().map(\.term).max() ?? 0)"
+        case .revision: "\(await stage.freshViews().map(\.revision).max() ?? 0)"
+        case .folder: try processes.folder()
+        case .output: state.withLock(\.output)
+        case .lastWord: String(state.withLock(\.output).split(separator: " ").last ?? "")
+        case .ctl: ctlCommand
+        case .voters: listed(try await election().voters)
+        case .firstToNotice: try await election().notice.map { name($0.node) } ?? "no node"
+        case .sign: try await election().notice.map { $0.isByTimer ? "its timer" : "a closed connection" } ?? "a transfer"
+        case .outage: ScenarioText.milliseconds(try await election { $0.outageMilliseconds != nil }.outageMilliseconds ?? 0)
+        }
+    }
+
+    /// The election of the present leader.
+    private func election(_ isComplete: (ElectionReports.Election) -> Bool = { _ in true }) async throws -> ElectionReports.Election {
+        var found: ElectionReports.Election?
+        try await until("until the nodes have reported the election", Self.reportMilliseconds) {
+            found = self.stage.views().agreedLeader.flatMap { self.stage.log.facts.reports.election(of: $0.term) }
+            return found.map(isComplete) ?? false
+        }
+        return found!
+    }
+}

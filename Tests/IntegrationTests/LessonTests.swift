@@ -1,0 +1,132 @@
+import Foundation
+import QuarterdeckTestSupport
+import Testing
+
+extension Integration {
+    /// `quarterdeck learn`, and recordings of simulations.
+    @Suite(.serialized) struct LessonTests {}
+}
+
+extension Integration.LessonTests {
+    private static let next = "\u{e}", back = "\u{7}", again = "\u{12}"
+
+    private func run(_ arguments: [String], in scratch: Scratch) async throws -> (status: Int32, text: String) {
+        let process = try ChildProcess([quarterdeck] + arguments, environment: ["HOME": scratch.path, "XDG_STATE_HOME": nil], in: scratch)
+        let status = try await process.exit(seconds: 180)
+        return (status, process.output + process.errors)
+    }
+
+    private func open(_ arguments: [String], port: Int, in scratch: Scratch) throws -> PseudoTerminal {
+        try PseudoTerminal([quarterdeck] + arguments + ["--base-port", "\(port)"], environment: ["HOME": scratch.path, "XDG_STATE_HOME": ""], columns: 170, rows: 50)
+    }
+
+    private func turn(_ terminal: PseudoTerminal, to page: String, waitingFor key: String = "^n next") throws {
+        terminal.send(Self.next)
+        try terminal.wait("page \(page)", seconds: 60) { $0.text.contains(" \(page)") && $0.text.contains(key) }
+    }
+
+    private func quit(_ terminal: PseudoTerminal) throws {
+        terminal.send(.controlC)
+        try terminal.wait(for: "Quit?")
+        terminal.send("y")
+        #expect(try terminal.waitForExit() == 0)
+    }
+
+    @Test(arguments: 1...9) func eachLessonPlaysFromStartToEnd(_ number: Int) async throws {
+        let (status, text) = try await run(["learn", "\(number)", "--check", "--base-port", "\(Ports.base(5))"], in: Scratch())
+        #expect(status == 0 && text.contains("\npassed: ") && !text.contains("{{"), "\(text)")
+    }
+
+    @Test func aLessonThatSaysSomethingUntrueFailsItsCheck() async throws {
+        let scratch = try Scratch(), path = scratch.file("own.yaml")
+        let task = "title: t\nnodes: 1\nsteps:\n  - say: s\n    task: t\n    until: /a exists\n    solution: [{ctl: put /a b}]\n"
+        try (task + "  - ctl: get /a\n    prints: other\n").write(toFile: path, atomically: false, encoding: .utf8)
+        let untrue = try await run(["learn", "--check", path, "--base-port", "\(Ports.base(1))"], in: scratch)
+        #expect(untrue.status == 1 && untrue.text.contains("line 8: the command was expected to print \"other\""), "\(untrue.text)")
+        try (task + "  - say: '{{leeder}}'\n").write(toFile: path, atomically: false, encoding: .utf8)
+        let bad = try await run(["learn", "--check", path], in: scratch)
+        #expect(bad.status == 2 && bad.text.contains("own.yaml:8: step 2: say: unknown placeholder"), "\(bad.text)")
+    }
+
+    @Test(.enabled(if: EtcdTools.isWanted, EtcdTools.advice)) func aLearnerActsPredictsUndoesAndComesBack() async throws {
+        let scratch = try Scratch(), port = try Ports.base(3), etcdctl = Etcdctl(["127.0.0.1:\(port)"], scratch)
+        var terminal = try open([], port: port, in: scratch)
+        try terminal.wait(for: "take the course")
+        terminal.send(Self.next)
+        try terminal.wait(for: "Start the course?")
+        terminal.send("y")
+        try terminal.wait("the first page", seconds: 60) { $0.text.contains("Keys and revisions") && $0.text.contains("^n next") }
+
+        // Real etcdctl in another terminal does the task. The page waits all the same.
+        try turn(terminal, to: "2/11", waitingFor: "do it for me")
+        _ = try await etcdctl("put", "/app/greeting", "mine")
+        try terminal.wait("the task to be noticed") { $0.text.contains(" 2/11") && $0.text.contains("^n next") }
+        try turn(terminal, to: "3/11", waitingFor: "answer")
+        terminal.send("b")
+        try terminal.wait(for: "do it for me")
+        try turn(terminal, to: "4/11")
+        try turn(terminal, to: "5/11")
+        #expect(terminal.screen.text.contains("You said: the version"))
+
+        // Going back undoes the write of the step before.
+        terminal.send(Self.back)
+        try terminal.wait("the step before", seconds: 60) { $0.text.contains(" 4/11") && $0.text.contains("do it for me") }
+        #expect(try await etcdctl("get", "/app/", "--prefix", "--keys-only").contains("/app/colour") == false)
+        _ = try await etcdctl("put", "/app/stray", "x")
+        terminal.send("2")
+        try terminal.wait(for: "stray")
+        terminal.send(Self.again)
+        try terminal.wait("the same step on a new cluster", seconds: 60) { $0.text.contains(" 4/11") && $0.text.contains("do it for me") && !$0.text.contains("stray") }
+        try quit(terminal)
+
+        #expect(try await run(["learn", "--list"], in: scratch).text.contains("step 4 of 11"))
+        terminal = try open(["learn"], port: port, in: scratch)
+        try terminal.wait("the kept place", seconds: 60) { $0.text.contains(" 4/11") && $0.text.contains("do it for me") }
+        try quit(terminal)
+        terminal = try open(["learn", "1", "--step", "11"], port: port, in: scratch)
+        try terminal.wait(for: "^n finish", seconds: 60)
+        terminal.send(Self.next)
+        try terminal.wait("the next lesson", seconds: 60) { $0.text.contains("Kill the leader") && $0.text.contains("^n next") }
+        try quit(terminal)
+        #expect(try await run(["learn", "--list"], in: scratch).text.split(separator: "\n")[0].hasSuffix("done"))
+    }
+
+    @Test func aScenarioWaitsForTheKeyAndItsSummaryStays() throws {
+        let scratch = try Scratch(), path = scratch.file("own.yaml")
+        try "title: Mine\nsteps:\n  - say: one\n  - say: two\n    fault: kill leader\n  - expect: {running nodes: 2}\n".write(toFile: path, atomically: false, encoding: .utf8)
+        let terminal = try open(["scenario", path, "--screen"], port: Ports.base(3), in: scratch)
+        try terminal.wait("the first caption", seconds: 60) { $0.text.contains(" 1/3") && $0.text.contains("^n next") }
+        try turn(terminal, to: "2/3")
+        try turn(terminal, to: "3/3", waitingFor: "^n close")
+        #expect(terminal.screen.text.contains("The scenario passed") && terminal.screen.text.contains("✓ running nodes: 2"))
+        terminal.send(Self.next)
+        try terminal.wait(untilGone: "^n close")
+        try quit(terminal)
+    }
+
+    @Test func aLessonShowsARecordingAndReturnsFromIt() throws {
+        let scratch = try Scratch(), path = scratch.file("own.yaml")
+        let steps = "  - say: past\n    view: elections\n    simulate: {find: split-vote}\n  - say: now\n    task: t\n    until: /a exists\n    solution: [{put: /a b}]\n"
+        try ("title: Mine\nnodes: 1\nsteps:\n" + steps).write(toFile: path, atomically: false, encoding: .utf8)
+        let terminal = try open(["learn", path], port: Ports.base(1), in: scratch)
+        try terminal.wait("the recording", seconds: 90) { $0.text.contains("REPLAY") && $0.text.contains("^n next") }
+        try turn(terminal, to: "2/2", waitingFor: "do it for me")
+        try terminal.wait(untilGone: "REPLAY")
+        try quit(terminal)
+    }
+
+    @Test(arguments: [("split-vote", "4", "split vote"), ("lost-write", "1", "starts without")])
+    func aSimulationIsRecordedAndReplayed(moment: String, view: String, text: String) async throws {
+        let scratch = try Scratch(), path = scratch.file("run.jsonl"), arguments = ["simulate", "--profile", "ambush", "--find", moment, "--record"]
+        let first = try await run(arguments + [path], in: scratch)
+        #expect(first.status == 0 && first.text.contains("has a \(moment) after"), "\(first.text)")
+        _ = try await run(arguments + [path + "2"], in: scratch)
+        #expect(try Data(contentsOf: URL(fileURLWithPath: path)).count == Data(contentsOf: URL(fileURLWithPath: path + "2")).count)
+        #expect(try await run(arguments + [path], in: scratch).text.contains("file exists"))
+        let terminal = try PseudoTerminal([quarterdeck, "replay", path], environment: ["HOME": scratch.path], columns: 200, rows: 60)
+        try terminal.wait(for: "REPLAY")
+        terminal.send(view + "$")
+        try terminal.wait("the \(moment)") { $0.text.lowercased().contains(text) }
+        try quit(terminal)
+    }
+}

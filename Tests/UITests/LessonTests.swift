@@ -1,0 +1,101 @@
+import Base
+import Testing
+
+@testable import QuarterdeckUI
+@testable import QuarterdeckValues
+
+@Suite struct LessonTests {
+    private static func page(_ status: LessonPage.Status = .task) -> LessonPage {
+        var page = LessonPage(title: "Kill the leader", isLesson: true, count: 12)
+        (page.number, page.status) = (3, status)
+        page.text = "Each follower has an election timer, and every heartbeat restarts it. A partition would stop them. `?` explains the words."
+        page.outcome = LessonPage.Outcome(guess: "n1", answer: "n2")
+        page.lines = [.command("$ etcdctl put /app/order 42"), .output("OK")]
+        if status == .task { page.task = LessonPage.Task(text: "Kill the leader with `K`.") }
+        if status == .question { page.question = LessonPage.Question(text: "Which node will lead?", choices: ["n1", "n2"]) }
+        return page
+    }
+
+    private func open(_ columns: Int, _ rows: Int, _ page: LessonPage = page()) -> Session {
+        var session = Session(Size(columns: columns, rows: rows))
+        session.tell(.lesson(page))
+        return session
+    }
+
+    @Test(arguments: [(40, 10), (80, 24), (120, 36), (200, 60)])
+    func aPageIsShownInEverySize(columns: Int, rows: Int) {
+        var session = open(columns, rows)
+        #expect(session.grid.size == Size(columns: columns, rows: rows))
+        expectGolden(session.screen, "lesson-\(columns)x\(rows)")
+        session.tell(.lesson(nil))
+        #expect(session.model.size == Size(columns: columns, rows: rows) && !session.screen.contains("Kill the leader"))
+    }
+
+    @Test func withoutRoomForAPanelTheFirstKeyFoldsThePageToALineAndStillActs() {
+        var session = open(80, 24)
+        session.press("4")
+        #expect(session.model.screen == .elections && session.screen.contains("3/12 Kill the leader with K.") && !session.screen.contains("every heartbeat"))
+        session.press(.control("t"))
+        #expect(session.screen.contains("every heartbeat"))
+        session.press(.escape)
+        #expect(session.model.screen == .elections && !session.screen.contains("every heartbeat"))
+    }
+
+    @Test func aPageThatIsTooLongCanBeReadToItsEnd() {
+        var page = Self.page()
+        page.text = String(repeating: "word ", count: 400)
+        var session = open(120, 36, page)
+        #expect(session.screen.contains("^t more") && !session.screen.contains("with K."))
+        session.press(.control("t"), .control("t"))
+        #expect(session.screen.contains("with K."))
+    }
+
+    @Test func lettersAnswerOnlyAnOpenQuestion() {
+        var session = open(120, 36, Self.page(.question))
+        session.press("c", "b")
+        session.tell(.lesson(Self.page(.held)))
+        session.press("a")
+        #expect(session.commands.filter { if case .lesson = $0 { true } else { false } } == [.lesson(.answer(1))])
+    }
+
+    @Test func theEditorLetsTheLessonContinueAndKeepsItsRedo() {
+        var session = open(120, 36, Self.page(.held))
+        session.press("2")
+        KeysScreen.act(in: &session.model) { $0.openEditor(EditorState(key: Key("k"), base: nil)) }
+        session.press(.control("r"), .control("n"))
+        #expect(session.commands.contains(.lesson(.next)) && !session.commands.contains(.lesson(.again)) && session.model.keys.editor != nil)
+    }
+
+    @Test func aPageOpensItsViewOnceAndDoesNotHoldTheLearnerThere() {
+        var page = Self.page()
+        page.view = LessonPage.View(name: "elections")
+        var session = open(120, 36, page)
+        #expect(session.model.screen == .elections)
+        session.press("1")
+        page.task?.isDone = true
+        session.tell(.lesson(page))
+        #expect(session.model.screen == .overview)
+        #expect(LessonPage.View.names.allSatisfy { name in ViewID.allCases.contains { $0.title.lowercased() == name } })
+    }
+
+    @Test func helpBeginsWithTheWordsOfTheLesson() throws {
+        var session = open(120, 36)
+        session.press("?")
+        let help = try #require(session.model.overlay as? HelpPage)
+        #expect(help.part == .words && help.words.prefix(5).contains { $0.word.name == "partition" })
+    }
+
+    @Test(arguments: [("partition", "partition"), ("conflict", "conflict"), ("stale", "stale"), ("out of date", "stale"), ("vote", "vote"), ("commit", "commit")])
+    func theSearchFindsTheExactTermFirst(text: String, name: String) { #expect(Glossary.search(text).named.first?.name == name) }
+
+    @Test func aPlaygroundOffersTheCourseAndSaysWhatBecomesOfItsData() {
+        var session = Session()
+        session.press(.control("n"))
+        #expect(session.screen.contains("The data are deleted") && session.commands.isEmpty)
+        session.press("y")
+        #expect(session.commands == [.lesson(.open(nil))])
+        session.model.world.cluster.keptDirectory = "~/demo"
+        session.press(.control("c"))
+        #expect(Quit().text(session.model).lines[0][0].text.hasSuffix("The data are kept in ~/demo."))
+    }
+}

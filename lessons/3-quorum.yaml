@@ -1,0 +1,113 @@
+title: Quorum
+description: How many nodes may fail, what each side of a split network does, and why four nodes are no better than three.
+nodes: 5
+steps:
+  - say: >
+      This cluster has five nodes. A write, an election and an up-to-date read each need a quorum: more than half of all members, here 3.
+      Any two quorums share a node, so a new quorum always knows what an earlier one decided.
+    view: overview
+    put: /app/owner alice
+  - ask: How many of the five nodes may fail while writes still succeed?
+    choices: ["1", "2", "3", "4"]
+
+  - say: The top line says how many more may fail.
+    view: overview
+    task: Kill two nodes. Select one with the arrows and press `K`, then another.
+    until: [2 nodes down, a leader]
+    solution:
+      - pick: {two: minority without leader}
+      - fault: kill two
+
+  - say: Three nodes are a quorum of five, so this write succeeds.
+    ctl: put /app/test 1
+  - task: Kill a third node.
+    until: [3 nodes down, no leader]
+    solution:
+      - fault: kill any follower
+
+  - say: >
+      Two nodes cannot know whether the other three are dead, or only out of reach and at work. So they do not take writes.
+      The cluster has stopped, but it has lost nothing.
+    reveal: "2"
+  - ctl: put /app/test 2 --command-timeout=1s
+    fails: true
+  - task: Start the nodes again with `H`.
+    until: [all up, all caught up]
+    solution:
+      - heal: all
+
+  - say: Next the network will split. The leader {{leader}} and one follower will be on one side, and three followers on the other. All five keep running.
+    pick: {old: leader, friend: any follower}
+  - ask: Which side will take writes?
+    choices: [the side with the leader, the side with three nodes, both sides, neither side]
+
+  - say: >
+      The network is split, and a client at once sent a write to {{old}}. It appended the write to its log, but only {{friend}} could copy it.
+      Two copies are not a quorum, so the client gets an error after 7 s. Meanwhile the other three elect a leader.
+    view: elections
+    fault: partition minority with leader | rest
+  # The node itself must give up. Until then it would hand the write to a new leader.
+  - ctl: put /app/owner mallory --command-timeout=15s
+    on: old
+    fails: true
+  - wait: {for: another leader, within: 20s}
+  - ctl: put /app/owner bob
+    on: leader
+  - reveal: the side with three nodes
+
+  - say: "{{leader}} leads term {{term}}, and /app/owner is bob there. {{old}} is still in term {{term of old}}, and has applied nothing since the split."
+    ask: What will {{old}} answer to a read of /app/owner?
+    choices: [alice, mallory, bob, an error]
+
+  - say: >
+      A normal read is linearizable: the node first confirms with a quorum that it is up to date, and {{old}} cannot. A serializable read, the second one,
+      asks only that node. It is quick and always answers, but it may be stale: alice is out of date. Use it only where an old value does no harm.
+    ctl: get /app/owner --command-timeout=1s
+    on: old
+    fails: true
+  - ctl: get /app/owner --consistency=s --print-value-only
+    on: old
+    prints: alice
+  - reveal: an error
+
+  - say: "{{old}} and {{friend}} still have the write of mallory in their logs."
+    ask: What will they hold when the network heals?
+    choices: [alice, mallory, bob]
+
+  - say: The cut links carry messages again when the fault ends.
+    view: elections
+    task: Heal the network with `H`.
+    until: [no fault, all caught up]
+    solution:
+      - heal: all
+
+  - say: >
+      {{old}} gave up its leadership when it had not heard from a quorum for a second. Now it has seen the higher term {{term}}, and follows {{leader}}.
+      The leader's log wins: it replaced the entry of mallory, which was never committed. No client was told that it had succeeded.
+    ctl: get /app/owner --consistency=s --print-value-only
+    on: old
+    prints: bob
+  - reveal: bob
+
+  - say: Three nodes survive one failure, and five survive two. The lesson now removes a member, so that four are left.
+    view: overview
+    pick: {extra: any follower}
+  - wait: {for: {ctl: "member remove {{id of extra}}"}, within: 20s}
+  - wait: {for: extra down, within: 20s}
+  - ask: How many of four nodes may fail?
+    choices: ["1", "2"]
+
+  - say: >
+      Two of the four are killed, and the write fails: more than half of 4 is 3. So four nodes survive one failure, as three do, and have one more
+      machine that can fail. That is why clusters have 3, 5 or 7 members.
+    fault: kill any follower
+  - fault: kill any follower
+  - ctl: put /app/test 3 --command-timeout=1s
+    fails: true
+  - reveal: "1"
+
+  - say: >
+      An election can fail, too. In a split vote, several nodes stand at once and none gets a quorum. That is rare, so this is a recording from the
+      simulator, which runs the same code. Press `'` for each next event, and `;` to go back. Each candidate waits for a new random time, and a later term has a winner.
+    view: elections
+    simulate: {find: split-vote}

@@ -1,0 +1,69 @@
+title: etcd under Kubernetes
+description: What an API server stores, and how the earlier lessons show up in a Kubernetes cluster.
+steps:
+  - say: >
+      Kubernetes keeps all its objects in etcd, and only its API server talks to etcd. Each object is one key: /registry/KIND/NAMESPACE/NAME.
+      No API server runs here, so the lesson writes three objects in its place. It uses JSON, where a real one uses protobuf for built-in kinds.
+    put: '/registry/deployments/default/web {"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":"web"},"spec":{"replicas":2}}'
+  - put: '/registry/pods/default/web-1 {"apiVersion":"v1","kind":"Pod","metadata":{"name":"web-1"},"spec":{"nodeName":"worker-1"}}'
+  - put: '/registry/secrets/default/db {"apiVersion":"v1","kind":"Secret","metadata":{"name":"db"},"data":{"password":"aHVudGVyMg=="}}'
+    view: keys /registry/deployments/default/web
+
+  - say: >
+      `kubectl get pods` is a read of a prefix, as below. Each object that kubectl shows has a resourceVersion, but the stored value has none.
+    ctl: get /registry/pods/default/ --prefix --keys-only
+  - ask: Where does the resourceVersion come from?
+    choices: [the version of the key, the revision of its last change, the term]
+
+  - say: >
+      The Deployment was last changed at revision {{revision of /registry/deployments/default/web}}, and that is its resourceVersion. An update is the transaction of
+      lesson 4: it succeeds only if the revision is still the same. Otherwise kubectl reports "the object has been modified".
+    reveal: the revision of its last change
+    view: keys /registry/deployments/default/web
+  - note: {read: "{{revision of /registry/deployments/default/web}}"}
+
+  - say: >
+      A controller lists its objects once and then watches them, as in lesson 5. When a Deployment asks for more replicas, its controller gets the event and
+      creates Pods. In a real cluster, change objects only with kubectl: a write to etcd skips every check.
+    view: watch /registry/
+  - view: keys /registry/deployments/default/web
+    task: Press `e`, set replicas to 3, and save with `^s`. Then press `3` for the event.
+    until: /registry/deployments/default/web has version 2
+    solution:
+      - ctl: put /registry/deployments/default/web '{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":"web"},"spec":{"replicas":3}}'
+
+  - say: >
+      The API server compacts every five minutes. A watch that is too far behind then fails, as below. Kubernetes passes that on as
+      "too old resource version", and the controller lists everything again. Many such lists at once are a common cause of a slow etcd.
+    ctl: compaction {{revision}}
+  - ctl: watch /registry/ --prefix --rev={{read}}
+    fails: true
+    prints: compacted
+  - ask: Who can read the password in the Secret?
+    choices: [only users whom Kubernetes allows it, everyone who can read etcd]
+
+  - say: >
+      A Secret is only base64, and the rights of Kubernetes do not exist in etcd. So etcd and every snapshot of it are as secret as all Secrets together.
+      Use client certificates, and let the API server encrypt Secrets before it stores them.
+    view: keys /registry/secrets/default/db
+    ctl: get /registry/secrets/default/db --print-value-only
+    prints: aHVudGVyMg
+  - reveal: everyone who can read etcd
+
+  - say: When the database fills up, one kind is usually the cause, often Events. Here 200 of them arrive. This view counts the space of each kind.
+    put: '/registry/events/default {"apiVersion":"v1","kind":"Event","reason":"BackOff","message":"Back-off restarting failed container"}'
+    times: 200
+  - view: kubernetes
+
+  - say: Last, etcd loses its quorum.
+    view: overview
+    task: Kill two nodes with the arrows and `K`.
+    until: [2 nodes down, no leader]
+    solution:
+      - fault: kill followers
+
+  - say: >
+      In Kubernetes, containers that run would keep running. But nothing could change: no Pod would be scheduled or replaced, and kubectl would get errors
+      like this one. That is the end of the course. `quarterdeck attach` shows the same views for your own cluster.
+    ctl: get /registry/pods/default/web-1 --command-timeout=1s
+    fails: true
