@@ -110,4 +110,4 @@ steps:
       An election can fail, too. In a split vote, several nodes stand at once and none gets a quorum. That is rare, so this is a recording from the
       simulator, which runs the same code. Press `'` for each next event, and `;` to go back. Each candidate waits for a new random time, and a later term has a winner.
     view: elections
-    simulate: {find: split-vote}
+    simulate: {find: split-vote, seed: 212}

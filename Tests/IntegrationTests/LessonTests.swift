@@ -106,7 +106,7 @@ extension Integration.LessonTests {
 
     @Test func aLessonShowsARecordingAndReturnsFromIt() throws {
         let scratch = try Scratch(), path = scratch.file("own.yaml")
-        let steps = "  - say: past\n    view: elections\n    simulate: {find: split-vote}\n  - say: now\n    task: t\n    until: /a exists\n    solution: [{put: /a b}]\n"
+        let steps = "  - say: past\n    view: elections\n    simulate: {find: split-vote, seed: 212}\n  - say: now\n    task: t\n    until: /a exists\n    solution: [{put: /a b}]\n"
         try ("title: Mine\nnodes: 1\nsteps:\n" + steps).write(toFile: path, atomically: false, encoding: .utf8)
         let terminal = try open(["learn", path], port: Ports.base(1), in: scratch)
         try terminal.wait("the recording", seconds: 90) { $0.text.contains("REPLAY") && $0.text.contains("^n next") }
@@ -117,7 +117,9 @@ extension Integration.LessonTests {
 
     @Test(arguments: [("split-vote", "4", "split vote"), ("lost-write", "1", "starts without")])
     func aSimulationIsRecordedAndReplayed(moment: String, view: String, text: String) async throws {
-        let scratch = try Scratch(), path = scratch.file("run.jsonl"), arguments = ["simulate", "--profile", "ambush", "--find", moment, "--record"]
+        let scratch = try Scratch(), path = scratch.file("run.jsonl")
+        // These seeds have the moments. A search for a split vote can take minutes.
+        let arguments = ["simulate", "--profile", "ambush", "--seed", moment == "split-vote" ? "212" : "1", "--find", moment, "--record"]
         let first = try await run(arguments + [path], in: scratch)
         #expect(first.status == 0 && first.text.contains("has a \(moment) after"), "\(first.text)")
         _ = try await run(arguments + [path + "2"], in: scratch)

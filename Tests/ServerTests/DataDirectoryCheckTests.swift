@@ -75,7 +75,8 @@ private func poke(_ path: String, _ offset: Int, _ byte: UInt8) throws {
                     #expect(result.store?.revision == sound.store!.revision && result.store?.records == sound.store!.records && result.applied == sound.applied, "flip at \(at)")
                 } else {
                     found += 1
-                    #expect(result.problems.allSatisfy { $0.place == "store 1" }, "\(result.problems)")
+                    // A store whose applied index cannot be found counts as missing, and the place is then its folder.
+                    #expect(result.problems.allSatisfy { $0.place == "store 1" || $0.place.hasSuffix("/member/store") }, "\(result.problems)")
                 }
                 try poke(store, at, whole[at])
             }
