@@ -106,7 +106,8 @@ extension Integration.LessonTests {
 
     @Test func aLessonShowsARecordingAndReturnsFromIt() throws {
         let scratch = try Scratch(), path = scratch.file("own.yaml")
-        let steps = "  - say: past\n    view: elections\n    simulate: {find: split-vote, seed: 212}\n  - say: now\n    task: t\n    until: /a exists\n    solution: [{put: /a b}]\n"
+        let steps =
+            "  - say: past\n    view: elections\n    simulate: {find: split-vote, seed: 212}\n  - say: now\n    task: t\n    until: /a exists\n    solution: [{put: /a b}]\n"
         try ("title: Mine\nnodes: 1\nsteps:\n" + steps).write(toFile: path, atomically: false, encoding: .utf8)
         let terminal = try open(["learn", path], port: Ports.base(1), in: scratch)
         try terminal.wait("the recording", seconds: 90) { $0.text.contains("REPLAY") && $0.text.contains("^n next") }
