@@ -77,7 +77,7 @@ final class LogSink: @unchecked Sendable {
             switch target {
             case .descriptor(let descriptor): write(bytes, to: descriptor)
             case .file(let file):
-                // What a full disk did not take.
+                // Count the lines that a full disk refused.
                 let lost = bytes[file.write(bytes)...].count { $0 == UInt8(ascii: "\n") }
                 if lost > 0 { condition.withLock { dropped += lost } }
             }

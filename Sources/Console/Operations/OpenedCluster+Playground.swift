@@ -20,7 +20,7 @@ extension OpenedCluster {
         host = try extend(host, funnel)
         // Even a SIGKILL leaves nothing behind. Without the helper all other ends still clean up.
         if host.isTemporary { _ = qd_remove_at_end(host.dataDirectory) }
-        // Two playgrounds beside each other are told apart by where their data are kept.
+        // The name of its data directory distinguishes a playground from others.
         let name = options.dataDirectory?.fileName ?? (scenario?.isLesson == true ? "course" : "demo")
         let members = host.nodes.map { MemberState(id: $0.id, name: $0.name, endpoint: $0.clientEndpoint) }
         var cluster = ClusterState(name: name, kind: .playground, mode: isReadOnly ? .readOnly : .readWrite, members: members)
