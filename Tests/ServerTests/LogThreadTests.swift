@@ -1,4 +1,5 @@
 import Foundation
+import Logging
 import NIOConcurrencyHelpers
 import PosixDisk
 import QuarterdeckTestSupport
@@ -45,7 +46,7 @@ import Testing
         for name in ["linked", "alone"] { try bytes.write(to: URL(fileURLWithPath: folder + "/" + name)) }
         #expect(link(folder + "/linked", folder + "/backup") == 0)
         let alone = try #require(FileHandle(forReadingAtPath: folder + "/alone"))
-        for name in ["linked", "alone"] { try SegmentRemoval.remove(folder + "/" + name, from: PosixDisk()) }
+        for name in ["linked", "alone"] { try SegmentRemoval.remove(folder + "/" + name, from: PosixDisk(), logger: Logger(label: "test")) }
         #expect(try FileManager.default.contentsOfDirectory(atPath: folder) == ["backup"])
         try await eventually("the last step") { try alone.seekToEnd() == 1 << 20 }
         #expect(try Data(contentsOf: URL(fileURLWithPath: folder + "/backup")) == bytes)

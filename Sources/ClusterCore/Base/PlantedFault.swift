@@ -71,6 +71,8 @@ public enum PlantedFault: String, CaseIterable, Sendable {
     case leavesLeasesOutOfRestores
     /// A restored cluster shows what was compacted, as far as it is there.
     case restoresForgetCompaction
+    /// The founders of a cluster wait for their timers, although a majority is connected.
+    case foundersWaitForTimers
 
     // What crash enumeration must catch.
 
@@ -98,6 +100,8 @@ public enum PlantedFault: String, CaseIterable, Sendable {
     case startsOnStoreWithoutName
     /// A vote is told before it is on disk.
     case votesBeforeSync
+    /// An old segment is truncated while a power cut can still bring its name back.
+    case shrinksSegmentsThatMayReturn
 
     #if PLANTED_FAULTS
     /// The one that the process plants. Set before the first member starts; the simulator has one thread a cluster and one fault a process.

@@ -162,8 +162,11 @@ public final class Node: @unchecked Sendable {
         let disk = environment.disk
         let diskThread = DiskThread(name: "\(configuration.name)-disk", log: opened.value.log, clock: clock, metrics: metrics,
                                     persisted: { driver.post(.persisted($0)) },
-                                    // A file that stays is found and removed at the next start.
-                                    released: { paths in backendThread.submit(.run { for path in paths { try? SegmentRemoval.remove(path, from: disk) } }) },
+                                    released: { [logger] paths in
+                                        backendThread.submit(.run {
+                                            do { for path in paths { try SegmentRemoval.remove(path, from: disk, logger: logger) } } catch { fail("the log stopped: \(error)") }
+                                        })
+                                    },
                                     failed: { fail("the log stopped: \($0)") })
         let storeNumber = NIOLockedValueBox(opened.value.storeNumber)
 

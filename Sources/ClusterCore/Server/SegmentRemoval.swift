@@ -1,4 +1,5 @@
 import Log
+import Logging
 import QuarterdeckPlatform
 
 /// Removes a segment of the log without delaying the next sync.
@@ -10,11 +11,18 @@ enum SegmentRemoval {
     /// Syncs get the disk in between. A segment is gone after half a second.
     private static let pauseSeconds = 0.006
 
-    static func remove(_ path: String, from disk: any Disk) throws(DiskError) {
+    /// A segment that cannot be removed is logged. The next start removes it.
+    /// - Throws: a sync has failed.
+    static func remove(_ path: String, from disk: any Disk, logger: Logger) throws(DiskError) {
         let file = open(path, O_WRONLY | O_CLOEXEC)
-        guard file >= 0 else { return try disk.remove(path) }
-        defer { startThread(name: "log-removal", stackBytes: 256 << 10) { shrinkAndClose(file) } }
-        try disk.remove(path)
+        var isDurable = false
+        defer {
+            if isDurable { startThread(name: "log-removal", stackBytes: 256 << 10) { shrinkAndClose(file) } } else if file >= 0 { close(file) }
+        }
+        do { try disk.remove(path) } catch { return logger.warning("an old segment of the log was not removed", metadata: ["error": "\(error)"]) }
+        guard file >= 0 else { return }
+        try disk.syncRemoval(ofSegment: path)
+        isDurable = true
     }
 
     private static func shrinkAndClose(_ file: Int32) {

@@ -69,8 +69,9 @@ final class WorkerThread<Job: Sendable>: @unchecked Sendable {
         condition.lock()
         let wasEmpty = jobs.isEmpty
         jobs.append(job)
-        if wasEmpty { condition.signal() }
         condition.unlock()
+        // After the unlock: the thread would otherwise wake, find the lock taken, and sleep again.
+        if wasEmpty { condition.broadcast() }
     }
 
     /// Does the job on the caller's thread, which saves waking two threads. Returns false, and does nothing, unless the worker is idle.

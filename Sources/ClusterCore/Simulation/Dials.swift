@@ -84,6 +84,11 @@ public struct Dials: Sendable {
     public var segmentBytes = 64 << 10
     public var snapshotChunkBytes = 4 << 10
 
+    /// Old segments are truncated after their removal. A real node does not do that to a file with a second name.
+    var shrinksSegments = false
+    /// As `--initial-election-tick-advance`.
+    var advancesFirstElection = false
+
     /// Per million, each node its own.
     public var maxDriftPPM: Int64 = 0
     public var options = ReplicaOptions()
@@ -270,6 +275,8 @@ public struct Dials: Sendable {
                      (.leaseGrant, 3), (.leasePut, 6), (.leaseRenew, 4), (.leaseRevoke, 1)]
         // The watch is on one more node than there are voters, so that every member serves some.
         dials.options = options
+        // Lessons name seeds of `ambush`, so its runs stay as they are.
+        if profile != .ambush { (dials.shrinksSegments, dials.advancesFirstElection) = (number(0...3) > 0, number(0...3) > 0) }
         return dials
     }
 

@@ -137,6 +137,7 @@ final class SimulatedNode {
         /// What is in the machine's log, written or not.
         var shadow: ShadowLog
         var seen = Seen()
+        var firstElection: FirstElection?
         init(replica: Replica, log: WriteAheadLog, backend: any Backend, storeNumber: UInt64, shadow: ShadowLog) {
             self.replica = replica
             self.log = log

@@ -18,6 +18,8 @@ public final class Simulation {
         case committed(SimulatedNode, life: Int)
         case remove(SimulatedNode, life: Int, paths: [String])
         case start(SimulatedNode)
+        case firstCampaign(SimulatedNode, life: Int)
+        case firstLeaderDue
         case transfer(SnapshotTransfer)
         case client(SimulatedClient, serial: Int, SimulatedClient.Step)
         case watcher(SimulatedWatcher, serial: Int, SimulatedWatcher.Step)
@@ -83,6 +85,7 @@ public final class Simulation {
             if dials.maxDriftPPM > 0 { node.clock.setDrift(Int64.random(in: -dials.maxDriftPPM...dials.maxDriftPPM, using: &nodeSeeds), at: 0) }
             if node.isMember { start(node) }
         }
+        if dials.advancesFirstElection { connectFounders() }
         world.begin(self)
         nemesis.begin(self)
     }
@@ -130,7 +133,10 @@ public final class Simulation {
         case .committed(let node, let life):
             if node.life == life { backendCommitted(node) }
         case .remove(let node, let life, let paths):
-            if node.life == life { for path in paths { try? node.disk.remove(path) } }
+            if node.life == life { removeSegments(paths, of: node) }
+        case .firstCampaign(let node, let life):
+            if node.life == life { campaignFirst(node) }
+        case .firstLeaderDue: checkFirstLeader()
         case .start(let node):
             if node.process == nil, !node.isLost { start(node) }
         case .transfer(let transfer): step(transfer)

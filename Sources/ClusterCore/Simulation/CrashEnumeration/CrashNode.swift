@@ -170,8 +170,7 @@ final class CrashNode {
             }
             inbox.append(.backendCommitted(commit.token, backend.size))
         case .removeFiles(let paths):
-            // A file that stays is found and removed at the next start.
-            for path in paths { try? disk.remove(path) }
+            do { for path in paths { try disk.removeSegmentInSteps(path) } } catch { stop("the log stopped: \(error)") }
         case .receive(let piece, let sender): receive(piece, from: sender)
         case .adopt(let metadata, let number, let backend, let sender):
             do {
