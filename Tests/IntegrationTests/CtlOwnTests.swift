@@ -105,6 +105,34 @@ extension Integration.CtlOwnTests {
         }
     }
 
+    @Test(arguments: [["lock", "q"], ["elect", "q", "me"]]) func aWaiterKeepsItsPlaceWhenItsMemberRestarts(_ words: [String]) async throws {
+        try await withCtl { ctl, cluster in
+            func queue() async throws -> [[UInt8]] { try await cluster.client.range(RangeQuery(.prefix(Key("q/")))).kvs.map(\.key) }
+            let holder = try ctl.start(["lock", "q", "--ttl", "600"])
+            try await eventually("the lock\n\(holder.errors)") { holder.output.hasPrefix("q/") }
+            let waiter = try ctl.start(words + (words[0] == "lock" ? ["--ttl", "600"] : []))
+            try await eventually("the second one in the queue") { try await queue().count == 2 }
+            let keys = try await queue()
+            try await cluster.nodes[0].kill()
+            try cluster.nodes[0].start()
+            try await cluster.waitForLeader()
+            #expect(try await queue() == keys && waiter.output.isEmpty)
+            holder.signal(SIGINT)
+            #expect(try await holder.exit() == 0)
+            try await eventually("its turn") { waiter.output.contains("\n") || !waiter.errors.isEmpty }
+            #expect(keys.contains { waiter.output.utf8.starts(with: $0) }, "\(waiter.errors)")
+            waiter.signal(SIGINT)
+            #expect(try await waiter.exit() == 0)
+        }
+    }
+
+    @Test func aCommandUnderALockDoesNotInheritTheConnection() async throws {
+        try await withCtl { ctl, _ in
+            let files = try await ctl("lock", "l", "--", "sh", "-c", "ls -l /proc/$$/fd")
+            #expect(files.contains("/dev/null") && !files.contains("socket:"), "\(files)")
+        }
+    }
+
     @Test func aMirrorFollows() async throws {
         try await withCtl { ctl, cluster in
             try await withServers { other in

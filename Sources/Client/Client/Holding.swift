@@ -173,7 +173,7 @@ extension EtcdClient {
     }
 
     /// For calls that may be repeated.
-    private func persistently<Result: Sendable>(until end: ContinuousClock.Instant? = nil, _ call: () async throws -> Result) async throws -> Result {
+    package func persistently<Result: Sendable>(until end: ContinuousClock.Instant? = nil, _ call: () async throws -> Result) async throws -> Result {
         var failures = 0
         while true {
             do { return try await call() } catch let error as EtcdError where error.isAccident && end.map({ ContinuousClock.now < $0 }) ?? true {

@@ -20,6 +20,7 @@ enum ChildCommand {
             posix_spawnattr_destroy(&attributes)
         }
         posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0)
+        keepSockets()
         // It gets ^C with us, and decides by itself.
         var every = sigset_t(), none = sigset_t()
         sigfillset(&every)
@@ -48,6 +49,14 @@ enum ChildCommand {
         if status & 0x7f != 0 { throw Fault(text: "signal: \(String(cString: strsignal(status & 0x7f)).lowercased())", status: 255) }
         let code = status >> 8 & 0xff
         if code != 0 { throw Fault(text: "exit status \(code)", status: code) }
+    }
+
+    /// The command does not inherit our connections to the cluster. It does inherit the files that the shell gave us, as for `diff <(a) <(b)`.
+    private static func keepSockets() {
+        for file in ((try? FileManager.default.contentsOfDirectory(atPath: "/dev/fd")) ?? []).compactMap({ Int32($0) }) where file > STDERR_FILENO {
+            var facts = stat()
+            if fstat(file, &facts) == 0, facts.st_mode & S_IFMT == S_IFSOCK { _ = fcntl(file, F_SETFD, FD_CLOEXEC) }
+        }
     }
 
     private static func pointer(_ bytes: [UInt8]) -> UnsafeMutablePointer<CChar>? { (bytes + [0]).withUnsafeBytes { strdup($0.baseAddress!.assumingMemoryBound(to: CChar.self)) } }

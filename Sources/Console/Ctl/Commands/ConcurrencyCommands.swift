@@ -10,14 +10,10 @@ enum ConcurrencyCommands {
             let command = Array(invocation.arguments.dropFirst())
             let session = try await invocation.connect()
             try await withLease(session, ttl: invocation.flags.int("ttl"), lost: "session expired") { lease in
-                var request = PBLockRequest()
-                request.name = .init(name)
-                request.lease = lease.rawValue
-                guard let lock = try await invocation.stopped.orEnd(of: { [request] in try await waiting(session, .lock, request, PBLockResponse.self) }) else {
-                    throw Failure(.error, "context canceled")
-                }
+                let lock = LockQueue(name, lease: lease, client: session.client)
+                guard let revision = try await invocation.stopped.orEnd(of: { try await lock.waitForTurn() }) else { throw Failure(.error, "context canceled") }
                 guard command.isEmpty else {
-                    let variables = [("ETCD_LOCK_KEY", [UInt8](lock.key)), ("ETCD_LOCK_REV", Array("\(lock.header.revision)".utf8))]
+                    let variables = [("ETCD_LOCK_KEY", lock.key), ("ETCD_LOCK_REV", Array("\(revision.rawValue)".utf8))]
                     // ^C reaches it as well; the lock is held until it ends.
                     do throws(ChildCommand.Fault) {
                         try await ChildCommand.run(command, environment: invocation.environment, added: variables.map { (name: $0.0, value: $0.1) })
@@ -26,7 +22,7 @@ enum ConcurrencyCommands {
                     }
                     return
                 }
-                let held = try await read(session, [UInt8](lock.key))
+                let held = try await read(session, lock.key)
                 if held.kvs.isEmpty { throw Failure(.error, "lock lost on init") }
                 try session.printer.print(held)
                 session.output.flush()
@@ -46,13 +42,9 @@ enum ConcurrencyCommands {
             if listens { return try await observe(words[0], session, invocation) }
             // etcd's sessions last a minute.
             try await withLease(session, ttl: 60, lost: "elect: session expired") { lease in
-                var request = PBCampaignRequest()
-                request.name = .init(words[0])
-                request.value = .init(words[1])
-                request.lease = lease.rawValue
-                let answer = try await invocation.stopped.orEnd { [request] in try await waiting(session, .campaign, request, PBCampaignResponse.self) }
-                guard let answer else { throw Failure(.error, "context canceled") }
-                try session.printer.print(try await read(session, [UInt8](answer.leader.key)))
+                let election = LockQueue(words[0], lease: lease, client: session.client)
+                guard try await invocation.stopped.orEnd(of: { try await election.waitForTurn(value: words[1]) }) != nil else { throw Failure(.error, "context canceled") }
+                try session.printer.print(try await read(session, election.key))
                 session.output.flush()
                 await invocation.stopped.wait()
             }
@@ -73,11 +65,6 @@ enum ConcurrencyCommands {
             } catch let error as EtcdError { throw Failure(.error, Reason(error).text) }
             throw Failure(.error, "elect: observer lost")
         }
-    }
-
-    /// No time limit: others decide how long it takes.
-    private static func waiting<Answer: ProtobufMessage>(_ session: Session, _ method: MethodID, _ request: some ProtobufMessage, _ type: Answer.Type) async throws -> Answer {
-        do { return try await session.client.call(method, request, type) } catch let error as EtcdError { throw Failure(.error, Reason(error).text, hint: Reason(error).hint) }
     }
 
     private static func read(_ session: Session, _ key: [UInt8]) async throws -> PBRangeResponse {
