@@ -222,3 +222,19 @@ tests:
             exp_annotations:
               summary: "x:9379: the backup is too old, fails, or cannot be restored"
               description: Look at the log of quarterdeck backup run.
+
+  # The same figures: etcd is full, and Quarterdeck's engine has room.
+  - name: a large file after a compaction
+    interval: 1m
+    input_series:
+      - { series: 'quarterdeck_build_info{job="etcd",instance="own:2379",version="1"}', values: 1x30 }
+      - { series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd",instance="own:2379"}', values: 2100000000x30 }
+      - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="etcd",instance="own:2379"}', values: 200000000x30 }
+      - { series: 'etcd_server_quota_backend_bytes{job="etcd",instance="own:2379"}', values: 2000000000x30 }
+      - { series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd",instance="a:2379"}', values: 2100000000x30 }
+      - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="etcd",instance="a:2379"}', values: 200000000x30 }
+      - { series: 'etcd_server_quota_backend_bytes{job="etcd",instance="a:2379"}', values: 2000000000x30 }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname=~"etcd.*Database.*",alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{ labels: '{instance="a:2379"}', value: 3 }]

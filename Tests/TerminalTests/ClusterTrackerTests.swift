@@ -26,6 +26,20 @@ import Testing
         return tracker
     }
 
+    /// After a compaction the file of our own engine keeps its size, and writes work again.
+    @Test func theQuotaLimitsTheFileOfEtcdAndTheUsedBytesOfOurEngine() {
+        for (start, percent) in [(Self.playground(), 1), (Self.attached(), 119)] as [(ClusterTracker, Int64)] {
+            var tracker = start
+            let answer = ClusterTracker.StatusAnswer(
+                member: 1, leader: 1, term: 1, raftIndex: 9, appliedIndex: 9, revision: 5, version: "3.5.33", databaseBytes: 9_520_000, databaseInUseBytes: 80_000,
+                isLearner: false, latencyMicroseconds: 100, quotaBytes: 8_000_000)
+            tracker.receive(answer, at: Self.at(10), toleranceMilliseconds: nil)
+            let state = tracker.state, problems = state.problems(state.verdict(at: Self.at(10)), at: Self.at(10))
+            #expect(state.members[0].quotaPercent == percent)
+            #expect(problems.contains { $0.kind == .nearlyFull(1) } == (percent > 100))
+        }
+    }
+
     private static func event(_ node: UInt64, _ process: NodeProcessState, _ milliseconds: Int64) -> NodeEvent {
         NodeEvent(node: node, atMilliseconds: at(milliseconds).milliseconds, process: process)
     }

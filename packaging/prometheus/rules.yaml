@@ -102,10 +102,12 @@ groups:
             {{ if eq $labels.alarm "nospace" }}Every put is refused. Compact, defragment each member, then disarm the alarm.
             {{- else }}Its data differ from the others'. Find out which member differs, and replace it.{{ end }}
 
+      # The quota of `quarterdeck serve` limits the bytes in use, and its file does not shrink.
       - alert: etcdDatabaseQuotaLowSpace
         expr: |
           quarterdeck_problem{problem="etcdDatabaseQuotaLowSpace"}
-            or etcd_mvcc_db_total_size_in_bytes{member=""} / etcd_server_quota_backend_bytes{member=""} > 0.8 unless on (job, instance) quarterdeck:exported_target
+            or (etcd_mvcc_db_total_size_in_use_in_bytes{member=""} and on (job, instance) quarterdeck_build_info or etcd_mvcc_db_total_size_in_bytes{member=""})
+              / etcd_server_quota_backend_bytes{member=""} > 0.8 unless on (job, instance) quarterdeck:exported_target
         labels: { severity: '{{ or $labels.severity "warning" }}' }
         annotations:
           summary: "{{ or $labels.subject $labels.instance }}: the database fills more than 80% of its quota"
@@ -113,7 +115,8 @@ groups:
 
       - alert: etcdExcessiveDatabaseGrowth
         expr: |
-          predict_linear(etcd_mvcc_db_total_size_in_bytes[4h], 4 * 3600) > etcd_server_quota_backend_bytes unless on (job, instance) quarterdeck:exported_target
+          (predict_linear(etcd_mvcc_db_total_size_in_use_in_bytes[4h], 4 * 3600) and on (job, instance) quarterdeck_build_info
+            or predict_linear(etcd_mvcc_db_total_size_in_bytes[4h], 4 * 3600)) > etcd_server_quota_backend_bytes unless on (job, instance) quarterdeck:exported_target
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -123,7 +126,7 @@ groups:
       - alert: etcdDatabaseHighFragmentationRatio
         expr: |
           etcd_mvcc_db_total_size_in_use_in_bytes / etcd_mvcc_db_total_size_in_bytes < 0.5 and etcd_mvcc_db_total_size_in_use_in_bytes > 100 * 1024 * 1024
-            unless on (job, instance) quarterdeck:exported_target
+            unless on (job, instance) (quarterdeck:exported_target or quarterdeck_build_info)
         for: 10m
         labels: { severity: warning }
         annotations:

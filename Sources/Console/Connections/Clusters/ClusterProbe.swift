@@ -111,8 +111,8 @@ extension ClusterSight {
         quorum = facts.holds ? .holds : isOpen ? .unknown : .missing
         let reported = cluster.members.filter { $0.isUp && $0.errors != nil }
         if !reported.isEmpty { alarms = Set(cluster.alarms.map(\.kind)).sorted() }
-        let largest = reported.max { ($0.dbSizeBytes ?? 0) < ($1.dbSizeBytes ?? 0) }
-        (databaseBytes, quotaBytes, version) = (largest?.dbSizeBytes, largest?.quotaBytes, reported.first?.version)
+        let largest = reported.max { ($0.limitedBytes ?? 0) < ($1.limitedBytes ?? 0) }
+        (databaseBytes, quotaBytes, version) = (largest?.limitedBytes, largest?.quotaBytes, reported.first?.version)
         let problems = cluster.problems(verdict, at: now).filter { $0.severity > .note }
         self.problems = problems.map { "\($0.cause) \($0.remedy)" }
         worst = problems.first

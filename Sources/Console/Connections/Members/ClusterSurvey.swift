@@ -90,6 +90,7 @@ package struct ClusterSurvey: Sendable {
         tracker.receive(nil, of: member, startedAt: page.startMoment, at: now)
         tracker.receive(contacts[member, default: PeerContacts()].read(page, at: now), of: member)
         if let quota = page.quotaBytes { tracker.setQuota(quota, of: member) }
+        if page.isOwnEngine { tracker.noteOwnEngine(of: member) }
         if let revision = page.compactRevision { tracker.setCompactRevision(revision) }
     }
 }

@@ -365,6 +365,7 @@ package struct ClusterTracker: Sendable {
         guard let index = index(id) else { return }
         streaming.insert(id)
         silent.remove(id)
+        noteOwnEngine(of: id)
         brokenAt[id] = nil
         failures[id] = 0
         if !isHosted(id) { isUp(index, at: now) }
@@ -381,7 +382,11 @@ package struct ClusterTracker: Sendable {
         streaming.remove(id)
         silent.insert(id)
         state.isPushed = false
+        if let index = index(id) { state.members[index].isQuotaOnUsedBytes = nil }
     }
+
+    /// The member runs Quarterdeck's engine.
+    package mutating func noteOwnEngine(of id: UInt64) { if let index = index(id) { state.members[index].isQuotaOnUsedBytes = true } }
 
     /// Takes the latest states, one for each member.
     package mutating func receive(_ samples: [NodeSample], at now: Moment) {

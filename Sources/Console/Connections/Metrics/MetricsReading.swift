@@ -33,6 +33,8 @@ package struct MetricsReading: Sendable {
     var lateHeartbeats = 0.0
     var failedCalls = 0.0
     var quota = 0.0
+    /// The page is one of Quarterdeck's engine.
+    var isOwnEngine = false
     /// Seconds since 1970.
     var startedAt = 0.0
     /// The member that the page names.
@@ -86,6 +88,7 @@ package struct MetricsReading: Sendable {
         case "etcd_server_heartbeat_send_failures_total": lateHeartbeats = value
         case "grpc_server_handled_total": if MetricsReading.isServersFault(series) { failedCalls += value }
         case "etcd_server_quota_backend_bytes": quota = value
+        case "quarterdeck_build_info": isOwnEngine = true
         case "process_start_time_seconds": startedAt = value
         case "etcd_server_id": if value == 1 { member = MetricsReading.member("server_id", series) }
         case "etcd_network_active_peers": if let peer = MetricsReading.member("Remote", series) { connectedPeers[peer] = value > 0 }
@@ -105,6 +108,7 @@ package struct MetricsReading: Sendable {
     private static func isWanted(_ line: UnsafeBufferPointer<UInt8>) -> Bool {
         switch line.first {
         case UInt8(ascii: "e"), UInt8(ascii: "p"): prefixes.contains { line.starts(with: $0) }
+        case UInt8(ascii: "q"): line.starts(with: "quarterdeck_build_info".utf8)
         case UInt8(ascii: "g"): !line.suffix(2).elementsEqual(" 0".utf8) && line.starts(with: "grpc_server_handled_total".utf8)
         default: false
         }

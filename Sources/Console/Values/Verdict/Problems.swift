@@ -20,8 +20,11 @@ extension ClusterState {
 }
 
 extension MemberState {
+    /// The size that its quota limits.
+    package var limitedBytes: Int64? { isQuotaOnUsedBytes == true ? dbSizeInUseBytes ?? dbSizeBytes : dbSizeBytes }
+
     package var quotaPercent: Int64? {
-        guard let size = dbSizeBytes, let quota = quotaBytes, quota > 0 else { return nil }
+        guard let size = limitedBytes, let quota = quotaBytes, quota > 0 else { return nil }
         return size * 100 / quota
     }
 }
@@ -185,7 +188,8 @@ private struct Inspection {
     // MARK: What may stop writes soon
 
     private var size: Problem? {
-        let fullest = cluster.members.filter { $0.quotaPercent != nil }.max { $0.quotaPercent! < $1.quotaPercent! }
+        // The size of a member that is away may be from before a compaction.
+        let fullest = cluster.members.filter { $0.isUp && $0.quotaPercent != nil }.max { $0.quotaPercent! < $1.quotaPercent! }
         guard let member = fullest, let share = member.quotaPercent, share >= Inspection.fullPercent, let quota = member.quotaBytes else { return nil }
         return Problem(
             .nearlyFull(member.id), share > Inspection.nearlyFullPercent ? .critical : .warning, subject: member.name,

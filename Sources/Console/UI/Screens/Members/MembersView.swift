@@ -53,7 +53,7 @@ extension MembersScreen {
             return Column("DATABASE", 9, .right, rank: 2) { .text($0.isUp ? $0.dbSizeBytes.map { Format.bytes(Int($0)) } : nil, .dim) }
         }
         var column = Column<MemberState>("DATABASE", width, rank: 2) { member in
-            guard member.isUp, let size = member.dbSizeBytes else { return .text(nil) }
+            guard member.isUp, let size = member.limitedBytes else { return .text(nil) }
             return .drawing { canvas, cell in
                 canvas.textRight(Format.bytes(Int(size)), endingAt: cell.column + 8, cell.row, .ink(.dim))
                 guard let share = member.quotaPercent else { return }
@@ -160,8 +160,8 @@ extension MembersScreen {
         let reports = reports(of: member), isReporting = reports?.isEmpty == false
         if isReporting { fact("reports", reports?.joined(separator: ", "), .bad) }
         let quota = member.quotaBytes.map { " of \(Format.bytes(Int($0)))" } ?? ", quota not known"
-        let unused = member.holesBytes.map { "; \(Format.bytes(Int($0))) of it unused" } ?? ""
-        fact("database", member.dbSizeBytes.map { "\(Format.bytes(Int($0)))\(quota)\(unused)" })
+        let unused = member.holesBytes.map { "; \(Format.bytes(Int($0))) \(member.isQuotaOnUsedBytes == true ? "more in its file are free" : "of it unused")" } ?? ""
+        fact("database", member.limitedBytes.map { "\(Format.bytes(Int($0)))\(quota)\(unused)" })
         guard member.isUp else {
             // These figures are old.
             fact("log", member.applied.map { "\(Format.count($0)) applied when it last answered" })

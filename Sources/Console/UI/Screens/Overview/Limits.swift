@@ -27,7 +27,7 @@ extension OverviewScreen {
     /// The worst member for each limit.
     var limits: [Limit] {
         var list: [Limit] = []
-        if let fullest = cluster.members.filter({ $0.quotaPercent != nil }).max(by: { $0.quotaPercent! < $1.quotaPercent! }), let size = fullest.dbSizeBytes,
+        if let fullest = cluster.members.filter({ $0.quotaPercent != nil }).max(by: { $0.quotaPercent! < $1.quotaPercent! }), let size = fullest.limitedBytes,
             let quota = fullest.quotaBytes
         {
             list.append(Limit(title: "database", value: Format.bytes(Int(size)), bound: Format.bytes(Int(quota)), share: Int(fullest.quotaPercent!), member: fullest.name))
