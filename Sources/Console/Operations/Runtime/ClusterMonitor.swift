@@ -107,7 +107,9 @@ final class ClusterMonitor: ObserverSink {
             }
             return (lost, state.onMemberLost)
         }
-        if lost { call(event.node) }
+        guard lost else { return }
+        call(event.node)
+        checkMembership()
     }
 
     func onMemberLost(_ call: @escaping @Sendable (UInt64) -> Void) { state.withLock { $0.onMemberLost = call } }
@@ -173,7 +175,16 @@ final class ClusterMonitor: ObserverSink {
     /// The newest revision at a time, and the time of the first observation.
     func revision(at moment: Moment) -> (revision: Int64?, since: Moment?) { state.withLock { ($0.revisions.revision(at: moment), $0.revisions.since) } }
 
-    /// Polls everything now.
+    /// Reads the list of members out of turn. A member that has ended may have been removed, and then it does not count for the quorum.
+    func checkMembership() {
+        guard state.withLock({ $0.lastAnswer != nil && !$0.hasEnded }) else { return }
+        Task.detached { [weak self, client] in
+            guard let list = try? await client.members(isLinearizable: false, options: CallOptions(timeout: .seconds(1))) else { return }
+            await self?.learn(list)
+        }
+    }
+
+    /// Polls the members now.
     func refresh() {
         for sleeper in state.withLock({ Array($0.sleepers.values) }) { sleeper.cancel() }
     }
@@ -268,8 +279,8 @@ final class ClusterMonitor: ObserverSink {
             setMetricsPeriod()
             await sleep(milliseconds: period())
         }
-        for task in state.withLock({ Array($0.pollers.values) + Array($0.followers.values) }) { task.cancel() }
         state.withLock { $0.hasEnded = true }
+        for task in state.withLock({ Array($0.pollers.values) + Array($0.followers.values) }) { task.cancel() }
         setMetricsPeriod()
     }
 
@@ -431,6 +442,7 @@ final class ClusterMonitor: ObserverSink {
 
     private func startPollers() {
         state.withLock { state in
+            guard !state.hasEnded else { return }
             for (member, poller) in state.pollers where state.endpoints[member] == nil {
                 poller.cancel()
                 state.pollers[member] = nil
@@ -582,7 +594,9 @@ final class ClusterMonitor: ObserverSink {
             state.lostAt[member] = Clock.now()
             return state.onMemberLost
         }
-        call?(member)
+        guard let call else { return }
+        call(member)
+        checkMembership()
     }
 
     private func hasAnswered(_ member: UInt64, _ state: inout State, at now: Moment) {
