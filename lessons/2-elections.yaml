@@ -40,7 +40,7 @@ steps:
       The system closes the connections of a dead process, and these nodes take that as a hint. (etcd itself always waits for the timer.)
       A machine that hangs or loses its power closes nothing.
     pick: {second: leader}
-  - ask: How will the followers notice that {{second}} hangs?
+  - ask: How will a follower notice that {{second}} hangs?
     choices: [a closed connection, its timer, a message from the leader]
 
   - say: A pause stops the process, and leaves its connections open.

@@ -36,13 +36,13 @@ steps:
     background: app
     prints: DELETE
   - reveal: all three changes
-  - end: app
 
   - say: >
       Client libraries do that by themselves when a node dies. Every node has the same history, so any other one can continue the stream.
       This program knows all three nodes.
     view: elections
-    pick: {victim: leader}
+    end: app
+  - pick: {victim: leader}
   - ctl: watch /app/colour --rev={{revision of /app/colour}}
     on: all
     background: app
@@ -55,11 +55,11 @@ steps:
   - say: "{{victim}} is dead, and {{leader}} leads. The next write reaches the program and this view all the same, whichever node they had used."
     view: watch /app/
     ctl: put /app/colour green
-  - heal: all
-  - wait: {for: all caught up}
 
   - say: One thing can break the chain. The history up to now is compacted, with revision {{next}} in it.
     end: app
+  - heal: all
+  - wait: {for: all caught up}
   - ctl: compaction {{revision}}
   - ask: A client that was away asks for a watch from revision {{next}} on. What does it get?
     choices: [the changes that are left, an error, no answer]
@@ -74,7 +74,7 @@ steps:
       The client then begins again: it reads all keys, notes the revision in the answer, and watches from the next one. Nothing can fall between
       the two. This is "list and watch", and every controller of Kubernetes works that way.
     ctl: get /app/ --prefix
-  - ctl: watch /app/ --prefix --rev={{revision}}
+  - ctl: watch /app/ --prefix --rev={{next revision}}
     background: app
   - task: Write the key `/app/done`, and see its event arrive.
     until: /app/done exists

@@ -28,16 +28,18 @@ steps:
       renewing. The oldest key holds the lock. Here alice takes it, with a lease of 5 s, and bob asks for it after her.
     view: leases
     ctl: lock /jobs/report --ttl=5
+    on: all
     background: alice
     prints: /jobs/report/
   - ctl: lock /jobs/report --ttl=5
+    on: all
     background: bob
   - wait: {for: {ctl: "get /jobs/report/ --prefix --count-only --write-out=fields", prints: '"Count" : 2'}}
 
   - say: >
       There are two leases, and both jump back up as their owners renew them. Only alice has printed her key. bob watches that key, and waits for
       its deletion. Now the leader of the cluster will die.
-    view: elections
+    view: leases
     pick: {victim: leader}
   - ask: What happens to the lock of alice?
     choices: [she keeps it, bob gets it, both lose their keys]
@@ -53,8 +55,8 @@ steps:
       Both keys are still there. The new leader {{leader}} cannot know when each lease was last renewed, so it starts all their timers anew.
       A lease may last longer than its time, but never shorter.
     view: leases
-    ctl: get /jobs/report/ --prefix --count-only --write-out=fields
-    prints: '"Count" : 2'
+    ctl: get /jobs/report/ --prefix --keys-only
+  - wait: {for: {ctl: "get /jobs/report/ --prefix --count-only --write-out=fields", prints: '"Count" : 2'}}
   - reveal: she keeps it
   - heal: all
   - wait: {for: all caught up}

@@ -53,7 +53,7 @@ steps:
     prints: space exceeded
   - ctl: get /app/greeting --print-value-only
   - reveal: reads and deletions
-  - task: Press Tab and Enter for the repair, and `y` to start it.
+  - task: Press Enter on the problem, and `y` to start the repair. Tab moves between the problem and the members.
     until: {ctl: "put /app/note x"}
     solution:
       - ctl: compaction {{revision}} --physical
@@ -84,7 +84,7 @@ steps:
 
   - say: The cluster copies a mistake as faithfully as any other write.
     view: keys /app/orders/
-    task: Select the folder `orders/` with the left arrow, and delete it with `D`.
+    task: Delete the selected folder, `orders/`, with `D`.
     until: /app/orders/7 is gone
     solution:
       - ctl: del /app/orders/ --prefix

@@ -18,7 +18,7 @@ steps:
 
   - say: A new role may do nothing.
     view: access
-    task: Select the role web, press `E`, and let it read the prefix `/web/`.
+    task: Press `E` on the role web, and let it read the prefix `/web/`. Tab moves between users and roles.
     until: {ctl: role get web, prints: prefix /web/}
     solution:
       - ctl: role grant-permission web read /web/ --prefix

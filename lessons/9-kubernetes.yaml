@@ -50,7 +50,7 @@ steps:
     prints: aHVudGVyMg
   - reveal: everyone who can read etcd
 
-  - say: When the database fills up, one kind is usually the cause, often Events. Here 200 of them arrive. This view counts the space of each kind.
+  - say: When the database fills up, one kind is usually the cause, often Events. Here 200 of them arrive. `c` in this view counts the space of each kind.
     put: '/registry/events/default {"apiVersion":"v1","kind":"Event","reason":"BackOff","message":"Back-off restarting failed container"}'
     times: 200
   - view: kubernetes

@@ -48,6 +48,34 @@ extension Integration.LessonTests {
         #expect(bad.status == 2 && bad.text.contains("own.yaml:8: step 2: say: unknown placeholder"), "\(bad.text)")
     }
 
+    @Test func aCommandThatFailsInTheBackgroundFailsTheCheck() async throws {
+        let scratch = try Scratch(), path = scratch.file("own.yaml")
+        let steps = [
+            "say: s\n    ctl: put /a b", "ctl: watch /a --rev=2\n    background: app\n    prints: PUT", "ctl: put /a c", "ctl: compaction 3",
+            // The first command of this name has printed the same text, and this one never does.
+            "ctl: watch /a --rev=2\n    background: app\n    prints: PUT",
+        ]
+        try ("title: t\nnodes: 1\nsteps:\n" + steps.map { "  - \($0)\n" }.joined()).write(toFile: path, atomically: false, encoding: .utf8)
+        let stale = try await run(["learn", "--check", path, "--base-port", "\(Ports.base(1))"], in: scratch)
+        #expect(stale.status == 1 && stale.text.contains("app has ended"), "\(stale.text)")
+        let late = steps[..<4] + ["ctl: watch /a --rev=2\n    background: late"]
+        try ("title: t\nnodes: 1\nsteps:\n" + late.map { "  - \($0)\n" }.joined() + String(repeating: "  - ctl: get /a\n", count: 40))
+            .write(toFile: path, atomically: false, encoding: .utf8)
+        let failed = try await run(["learn", "--check", path, "--base-port", "\(Ports.base(1))"], in: scratch)
+        #expect(failed.status == 1 && failed.text.contains("late has "), "\(failed.text)")
+    }
+
+    @Test func aRemovedMemberLeavesTheScreenWhenItEnds() async throws {
+        let scratch = try Scratch(), port = try Ports.base(3), terminal = try open(["playground"], port: port, in: scratch)
+        try terminal.wait(for: "All 3 nodes work")
+        let list = try await run(["ctl", "--endpoints=127.0.0.1:\(port)", "member", "list"], in: scratch).text
+        let id = try #require(list.split(separator: "\n").first { $0.contains(", n3,") }?.prefix { $0 != "," })
+        try await eventually("the removal") { try await run(["ctl", "--endpoints=127.0.0.1:\(port)", "member", "remove", String(id)], in: scratch).status == 0 }
+        // The regular reading of the list comes every ten seconds.
+        try terminal.wait("two members", seconds: 3) { $0.text.contains(" 2/2") }
+        try quit(terminal)
+    }
+
     @Test(.enabled(if: EtcdTools.isWanted, EtcdTools.advice)) func aLearnerActsPredictsUndoesAndComesBack() async throws {
         let scratch = try Scratch(), port = try Ports.base(3), etcdctl = Etcdctl(["127.0.0.1:\(port)"], scratch)
         var terminal = try open([], port: port, in: scratch)

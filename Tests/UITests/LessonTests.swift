@@ -41,6 +41,26 @@ import Testing
         #expect(session.model.screen == .elections && !session.screen.contains("every heartbeat"))
     }
 
+    @Test func accessShowsAStepOfTheLessonWithoutWaitingForItsNextPoll() {
+        var session = open(160, 40)
+        session.tell(.cluster(session.model.cluster))
+        session.press("8")
+        #expect(session.screen.contains("Authentication is OFF"))
+        AccessTests.fill(&session.cluster.accounts)
+        (session.cluster.accounts.control.isEnabled, session.cluster.accounts.control.you) = (true, .root)
+        session.tell(.lesson(Self.page(.held)))
+        #expect(session.screen.contains("Authentication is ON") && session.screen.contains("grafana"))
+    }
+
+    @Test func aKeyThatIsBeingLookedForIsFoundAfterTheTreeWasLoadedAgain() {
+        var session = Session()
+        session.meanwhile { $0.put("/zoo/deep/key", "1") }
+        session.press("2")
+        KeysScreen.act(in: &session.model) { $0.show(Key("/zoo/deep/key")) }
+        session.tell(.keysStale)
+        #expect(session.model.keys.selectedKey == Key("/zoo/deep/key"))
+    }
+
     @Test func aPageThatIsTooLongCanBeReadToItsEnd() {
         var page = Self.page()
         page.text = String(repeating: "word ", count: 400)

@@ -69,7 +69,7 @@ final class LogSink: @unchecked Sendable {
             isWriting = true
             swap(&bytes, &waiting)
             if dropped > 0 {
-                bytes.append(contentsOf: "{\"level\":\"warn\",\"ts\":\"\(JSONLogHandler.timestamp())\",\"msg\":\"log lines were dropped because nobody took them\",\"lines\":\(dropped)}\n".utf8)
+                bytes.append(contentsOf: "{\"level\":\"warn\",\"ts\":\"\(JSONLogHandler.timestamp())\",\"msg\":\"log lines were dropped because their reader was too slow\",\"lines\":\(dropped)}\n".utf8)
                 dropped = 0
             }
         }

@@ -72,6 +72,15 @@ final class LessonProcesses: Sendable {
         return process
     }
 
+    /// The name of a command in the background that has failed by itself. Each is reported once.
+    func takeFailed() -> String? {
+        state.withLock { state in
+            guard let name = state.running.keys.sorted().first(where: { state.running[$0]?.end.map { $0.status != 0 } ?? false }) else { return nil }
+            state.running[name] = nil
+            return name == Self.spareName ? "the spare node" : name
+        }
+    }
+
     /// Kills a command, which gets no chance to clean up.
     func kill(_ name: String) async {
         guard let process = state.withLock({ $0.running.removeValue(forKey: name) }) else { return }

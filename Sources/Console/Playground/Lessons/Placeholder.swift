@@ -5,6 +5,7 @@ enum Placeholder: Hashable {
     enum ClusterFact: String, CaseIterable {
         case term, revision, voters, outage, folder, output, ctl
         case firstToNotice = "first to notice"
+        case nextRevision = "next revision"
         case lastWord = "last word"
         case sign = "noticed by"
     }

@@ -105,8 +105,11 @@ extension ScenarioRunner {
             if let reason = Self.surprise(in: result, line, wanted) { throw Failure(reason + ": " + (output.last ?? "no output")) }
             return (shown + output).joined(separator: " | ")
         }
+        // An earlier command of this name may have printed its own text.
+        await processes.kill(name)
+        state.withLock { _ = $0.printed.remove(name) }
         let process = try await processes.start(arguments, as: name, input: input) { [weak self] text in
-            self?.reader?.add(.output("\(name): \(text)"))
+            for text in Self.readable([text]) { self?.reader?.add(.output("\(name): \(text)")) }
             self?.state.withLock { if text.contains(wanted) { $0.printed.insert(name) } }
         }
         try await until("until \(name) prints \"\(wanted)\"", Self.printMilliseconds) {

@@ -59,6 +59,7 @@ extension ScenarioRunner {
         switch fact {
         case .term: "\(await stage.freshViews().map(\.term).max() ?? 0)"
         case .revision: "\(await stage.freshViews().map(\.revision).max() ?? 0)"
+        case .nextRevision: "\((await stage.freshViews().map(\.revision).max() ?? 0) + 1)"
         case .folder: try processes.folder()
         case .output: state.withLock(\.output)
         case .lastWord: String(state.withLock(\.output).split(separator: " ").last ?? "")

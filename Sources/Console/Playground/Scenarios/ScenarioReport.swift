@@ -143,15 +143,18 @@ package enum ScenarioText {
 
     /// For "waits until ...".
     package static func text(_ condition: Scenario.Condition, _ names: (Scenario.Selector) -> String) -> String {
-        switch condition {
+        func clause(_ nodes: Scenario.Selector, _ ofOne: String, _ ofSeveral: String) -> String {
+            names(nodes) + " " + ([.all, .followers, .rest, .down].contains(nodes) ? ofSeveral : ofOne)
+        }
+        return switch condition {
         case .leader: "there is a leader"
         case .anotherLeader: "there is another leader"
         case .noLeader: "there is no leader"
         case .leads(let nodes): "\(names(nodes)) leads"
-        case .follows(let nodes): "\(names(nodes)) follows the leader"
-        case .down(let nodes): "\(names(nodes)) is down"
-        case .up(let nodes): "\(names(nodes)) is up"
-        case .caughtUp(let nodes): "\(names(nodes)) has caught up"
+        case .follows(let nodes): clause(nodes, "follows the leader", "follow the leader")
+        case .down(let nodes): clause(nodes, "is down", "are down")
+        case .up(let nodes): clause(nodes, "is up", "are up")
+        case .caughtUp(let nodes): clause(nodes, "has caught up", "have caught up")
         case .writesSucceed: "writes succeed"
         case .writesFail: "writes fail"
         case .writes(let count): "\(ScenarioText.count(count)) writes were acknowledged"

@@ -171,6 +171,7 @@ package final class ScenarioRunner: Sendable {
         let began = Clock.now().milliseconds, start = Clock.monotonicNanoseconds()
         var detail = "", failure: (any Error)?
         do { detail = try await perform(step.action) } catch { failure = error }
+        if let name = processes.takeFailed(), failure == nil { failure = Failure("\(name) has failed in the background") }
         let expectations = state.withLock { $0.expectations }
         let broken = expectations.first { !$0.held }.map { "expected \($0.what): \($0.wanted), found \($0.found)" }
         let text = failure.map { "\($0)" } ?? broken ?? detail

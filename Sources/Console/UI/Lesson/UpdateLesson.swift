@@ -96,6 +96,11 @@ extension Model {
         // The session behind a recording gets the page, too.
         guard !world.hasPresent else { return page?.replay == nil ? ask(.leavePast) : () }
         if let view = page?.view, isNew || view != old?.view { show(view) }
+        // The lesson and the learner change users and leases from outside, and these two views poll only every few seconds.
+        if let page, isNew || page.status != old?.status, [.held, .task, .question].contains(page.status) {
+            AccessScreen.act(in: &self) { $0.perform(.refresh) }
+            LeasesScreen.act(in: &self) { $0.perform(.refresh) }
+        }
         if let replay = page?.replay, replay != old?.replay { ask(.openRecording(path: replay.path, at: replay.at.advanced(byMilliseconds: -1))) }
     }
 

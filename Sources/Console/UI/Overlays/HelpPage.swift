@@ -232,7 +232,7 @@ extension Model {
         guard isAll else { return full }
         let half = rows.startIndex + (rows.count + 1) / 2
         let places = rows.indices.filter { $0 >= half && $0 <= full && rows.endIndex - $0 <= height }
-        return places.first { rows[$0].line.isTitle } ?? places.first { !rows[$0].key.isEmpty } ?? half
+        return places.first { rows[$0].line.isTitle } ?? places.first { !rows[$0].key.isEmpty } ?? (rows.count <= height ? rows.endIndex : half)
     }
 
     fileprivate func drawHelpLine(_ page: HelpPage, _ canvas: inout Canvas) {

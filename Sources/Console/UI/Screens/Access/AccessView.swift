@@ -73,7 +73,9 @@ extension AccessScreen {
     }
 
     private func count(_ shown: Int, of all: Int?) -> [Span] {
-        all.map { [Span(shown == $0 ? Format.count($0) : "\(Format.count(shown)) of \(Format.count($0))", .dim)] } ?? []
+        // A list that was refused is not known to be empty.
+        if all == 0, state.control?.refusals.isEmpty == false { return [] }
+        return all.map { [Span(shown == $0 ? Format.count($0) : "\(Format.count(shown)) of \(Format.count($0))", .dim)] } ?? []
     }
 
     private func emptyLines(_ none: String, _ isFiltered: Bool) -> [[Span]] {
@@ -144,7 +146,7 @@ extension AccessScreen {
         guard let control = state.control else { return }
         var known: Set<KeyRange> = []
         let ranges = control.roles.flatMap { $0.rights ?? [] }.filter { known.insert($0.range).inserted }
-        if ranges.isEmpty { return drawPlaceholder(&canvas, area, "No role has a permission yet.") }
+        if ranges.isEmpty { return drawPlaceholder(&canvas, area, control.refusals.isEmpty ? "No role has a permission yet." : "The permissions are not shown to you.") }
         _ = area.takeTop(1)
         var columns = [
             Column<AccessControl.User>("USER", min(24, max(8, state.users.prefix(200).map(\.name.text.cellWidth).max() ?? 8)), rank: 0) { user in

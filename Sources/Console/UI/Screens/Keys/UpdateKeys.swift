@@ -29,7 +29,8 @@ extension KeysScreen {
     /// Loads the tree again, and returns to the selected key.
     /// - Parameter isOld: the keys are read from one member. nil: as before.
     mutating func reload(isOld: Bool? = nil) {
-        let selected = state.selectedKey ?? state.currentDirectory
+        // A key that is still being looked for is the one to return to, not the folder that was reached so far.
+        let selected = state.reveal ?? state.selectedKey ?? state.currentDirectory
         let separator = state.isFlat ? nil : state.separator
         state.tree = KeyTree(root: Key([]), separator: separator, tops: state.access.tops(separator: separator), isOld: isOld ?? state.tree.isOld,
                              revision: state.past?.revision ?? 0)

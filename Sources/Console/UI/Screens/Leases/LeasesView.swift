@@ -11,8 +11,11 @@ extension LeasesScreen {
             return Sentence(.warning, "Lease …\(LeaseText.short(id)) ends in \(left)s\(silence). \(keys).", "A lease ends in \(left)s. \(keys).", "\(keys) in \(left)s")
         }
         if list.count == 0 { return Sentence(.neutral, "No key has a lease, so none is deleted by itself.", "No leases.") }
+        if list.count == 1, let id = list.ids.first, state.facts[id]?.isGone == true { return Sentence(.neutral, "The only lease has ended.") }
         let count = "\(Format.plural(Int64(list.count), "lease"))."
-        guard state.order == .ends, !state.leases.isFiltered, let next = state.rows.first.flatMap({ state.facts[$0]?.leftSeconds(at: now) }) else {
+        guard state.order == .ends, !state.leases.isFiltered,
+            let next = state.rows.first(where: { state.facts[$0]?.isGone != true }).flatMap({ state.facts[$0]?.leftSeconds(at: now) })
+        else {
             return Sentence(.neutral, count)
         }
         return Sentence(
