@@ -8,6 +8,27 @@ import Testing
         #expect(text.cellWidth == width)
     }
 
+    /// Texts of simple signs skip the search for grapheme clusters, and rows are compared as memory first.
+    @Test func theQuickWaysToDrawAndCompareAgreeWithTheSlowOnes() {
+        for value in 0x80...0x3000 as ClosedRange<UInt32> {
+            let sign = String(Unicode.Scalar(value)!), text = "a\(sign)\(sign)b"
+            #expect(text.cellWidth == text.reduce(0) { $0 + CharacterWidth.of($1) }, "\(value)")
+        }
+        var random = Seeded(7), quick = Canvas(size: Size(columns: 13, rows: 2)), slow = quick
+        for _ in 0..<3_000 {
+            let before = quick.grid, text = ["ab", "─→…x", "日本", "a日b", "\u{7}é", "long text, cut at the edge"].randomElement(using: &random)!
+            let row = Int.random(in: 0...1, using: &random), style = Style.ink(Bool.random(using: &random) ? .dim : .text)
+            var column = Int.random(in: -4...13, using: &random)
+            quick.text(text, column, row, style)
+            for character in text { column += slow.text(String(character), column, row, style) }
+            #expect(quick.grid.cells == slow.grid.cells)
+            let runs = quick.grid.runs(changedFrom: before)
+            for column in 0..<13 where quick.grid[column, row] != before[column, row] {
+                #expect(runs.contains { $0.row == row && $0.column..<$0.column + $0.columns ~= column })
+            }
+        }
+    }
+
     @Test func wideCharacterIsNeverCutInHalf() {
         var canvas = Canvas(size: Size(columns: 5, rows: 1))
         canvas.text("日本語", 0, 0)

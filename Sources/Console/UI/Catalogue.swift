@@ -117,8 +117,10 @@ enum Catalogue {
     }
 
     static func entries(in contexts: [Context]) -> [CatalogueEntry] {
-        contexts.flatMap { context in entries.filter { $0.context == context } }
+        contexts.flatMap { entriesByContext[$0] ?? [] }
     }
+
+    private static let entriesByContext = Dictionary(grouping: entries, by: \.context)
 }
 
 extension KeyPress {

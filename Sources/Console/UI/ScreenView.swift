@@ -193,14 +193,15 @@ extension Model {
         let room = rect.columns - freshness.cellWidth - 2 - 2 * Rect.marginColumns
         struct Hint { var spans: [Span]; var rank: Int; var group: Int; var width: Int }
         var hints: [Hint] = []
-        var seen: Set<Verb> = [], taken: Set<KeyPress> = []
+        var seen: Set<Verb> = [], taken: Set<KeyPress> = [], screens = ScreenObstacles()
+        let ownHint = shownScreen.hints(in: self)
         for entry in Catalogue.entries(in: contexts) {
             // A key has the meaning of this screen: in a recording, the blank belongs to the recording.
             guard let key = entry.keys.first, taken.insert(key).inserted, let full = entry.hint, seen.insert(entry.verb).inserted else { continue }
-            let reason = obstacle(to: entry), isOff = reason != nil
+            let reason = obstacle(to: entry, &screens), isOff = reason != nil
             if entry.verb == .filter && isOff || reason.map(isLasting) ?? false { continue }
             let label = key.label(glyphs)
-            let hint = replayHint(of: entry.verb) ?? shownScreen.hint(of: entry.verb, in: self) ?? (rect.columns >= 110 ? full : Catalogue.short(full))
+            let hint = replayHint(of: entry.verb) ?? ownHint(entry.verb) ?? (rect.columns >= 110 ? full : Catalogue.short(full))
             let group = entry.context == .everywhere ? (entry.verb == .filter || entry.verb == .enlarge ? 0 : 2) : (entry.changes && entry.context != .editor ? 1 : 0)
             hints.append(Hint(spans: [Span(label, .ink(isOff ? .faint : .key, isOff ? [] : .bold)), Span(" " + hint, isOff ? .faint : .dim)],
                               rank: entry.rank, group: group, width: label.cellWidth + 1 + hint.cellWidth))

@@ -113,13 +113,26 @@ extension Model {
 
     /// Why an action cannot be done now. nil: it can.
     func obstacle(to entry: CatalogueEntry) -> String? {
+        var screens = ScreenObstacles()
+        return obstacle(to: entry, &screens)
+    }
+
+    /// The screens that were asked so far. Making one copies the world, which costs more than its answer.
+    typealias ScreenObstacles = [ViewID: (Verb) -> String?]
+
+    func obstacle(to entry: CatalogueEntry, _ screens: inout ScreenObstacles) -> String? {
         if entry.changes, let readOnlyReason { return readOnlyReason }
         switch entry.verb {
         case .view(let view): return obstacle(toSeeing: view)
         case .enlarge where isSmall, .shrink where isSmall: return "this window has room for one panel: Tab shows the next"
         case .replay(let verb): return obstacle(to: verb)
         case .lesson(let verb): return obstacle(to: verb)
-        default: return (entry.context.screen.flatMap(Screens.screen) ?? shownScreen).obstacle(to: entry.verb, in: self)
+        default:
+            let id = entry.context.screen ?? console.screen
+            if let known = screens[id] { return known(entry.verb) }
+            let obstacles = (Screens.screen(id) ?? shownScreen).obstacles(in: self)
+            screens[id] = obstacles
+            return obstacles(entry.verb)
         }
     }
 

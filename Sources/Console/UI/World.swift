@@ -5,13 +5,21 @@ struct World: Sendable {
     /// The part of the terminal that the views have. The panel of a lesson is to the right of it.
     var size: Size
     var lessonColumns = 0
-    var now: Moment
+    var now: Moment { didSet { if now != oldValue { judge() } } }
     var timeZoneOffsetSeconds = 0
     var glyphs: GlyphSet
     /// `--read-only`: no command that changes the cluster is ever emitted.
     let isReadOnly: Bool
 
-    var cluster: ClusterState
+    var cluster: ClusterState {
+        didSet {
+            leader = cluster.leader
+            judge()
+        }
+    }
+    /// `cluster.leader` and the verdict on the cluster. A frame reads them dozens of times.
+    private(set) var leader: MemberState?
+    private(set) var verdict: ClusterVerdict
     var hasClusterData = false
     var clusterHeardAt: Moment?
     /// Newest last; at most `eventLimit`.
@@ -23,7 +31,7 @@ struct World: Sendable {
     /// The newest of each node.
     var samples: [UInt64: NodeSample] = [:]
     /// Oldest first.
-    var faults: [ActiveFault] = []
+    var faults: [ActiveFault] = [] { didSet { judge() } }
     var faultSupport = FaultSupport()
     var isCanaryOn = false
     var canaryCheck: CanaryCheck?
@@ -55,9 +63,12 @@ struct World: Sendable {
         self.glyphs = glyphs
         self.isReadOnly = isReadOnly
         self.cluster = cluster
+        (leader, verdict) = (cluster.leader, cluster.verdict(at: now))
         if isReadOnly { self.cluster.mode = .readOnly }
         elections.observe(self.cluster, at: now)
     }
+
+    private mutating func judge() { verdict = cluster.verdict(at: now, faults: faults.map(\.fault)) }
 }
 
 /// Reads the state of the cluster, and cannot change it.
@@ -108,10 +119,10 @@ extension ClusterReader {
     }
 
     /// A member leads, so that linearizable reads and writes are possible.
-    var hasLeader: Bool { cluster.connection == .connected && cluster.leader != nil }
+    var hasLeader: Bool { cluster.connection == .connected && world.leader != nil }
 
     /// The servers answer, and no member leads.
-    var lacksLeader: Bool { cluster.connection == .connected && hasClusterData && cluster.leader == nil && cluster.file == nil }
+    var lacksLeader: Bool { cluster.connection == .connected && hasClusterData && world.leader == nil && cluster.file == nil }
 
     /// Puts are refused, and by some releases of etcd every transaction.
     var lacksSpace: Bool { cluster.alarms.contains { $0.kind == "NOSPACE" } }

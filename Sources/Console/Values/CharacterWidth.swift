@@ -10,6 +10,7 @@ public enum CharacterWidth {
     public static func of(_ scalar: Unicode.Scalar) -> Int {
         let value = scalar.value
         if value < 0x300 { return value == 0xad ? 0 : 1 }
+        if isPlainSign(value) { return 1 }
         if contains(zeroWidth, value) { return 0 }
         return value >= 0x1100 && contains(wide, value) ? 2 : 1
     }
@@ -27,14 +28,24 @@ public enum CharacterWidth {
 
     /// Cells that `text` takes on one line.
     public static func of(_ text: String) -> Int {
-        var isAscii = true
-        var bytes = 0
-        for byte in text.utf8 {
-            if byte >= 0x80 { isAscii = false; break }
-            bytes += 1
+        plainCount(text) ?? text.reduce(0) { $0 + of($1) }
+    }
+
+    /// The number of code points, if each is a character of one cell by itself. Such a text needs no search for grapheme clusters, which is slow.
+    package static func plainCount(_ text: String) -> Int? {
+        var text = text
+        if text.withUTF8({ $0.reduce(0, |) < 0x80 }) { return text.utf8.count }
+        var count = 0
+        for scalar in text.unicodeScalars {
+            guard (0x20..<0x300).contains(scalar.value) && scalar.value != 0xad || isPlainSign(scalar.value) else { return nil }
+            count += 1
         }
-        if isAscii { return bytes }
-        return text.reduce(0) { $0 + of($1) }
+        return count
+    }
+
+    /// Punctuation, arrows, lines, blocks and Braille: most of the signs that the console draws.
+    private static func isPlainSign(_ value: UInt32) -> Bool {
+        (0x2010...0x2027).contains(value) || (0x2190...0x22ff).contains(value) || (0x2500...0x25fc).contains(value) || (0x2800...0x28ff).contains(value)
     }
 
     private static func contains(_ table: [ClosedRange<UInt32>], _ value: UInt32) -> Bool {

@@ -64,7 +64,7 @@ extension ClusterReader {
 
     /// The newest sample of the leader. nil: it is old.
     var leaderSample: NodeSample? {
-        guard let leader = cluster.leader, let sample = samples[leader.id], sample.role == .leader, isFresh(sample) else { return nil }
+        guard let leader = world.leader, let sample = samples[leader.id], sample.role == .leader, isFresh(sample) else { return nil }
         return sample
     }
 

@@ -50,7 +50,7 @@ extension ConsoleUser {
             if case .down = member.health { return "\(member.name) is down" }
             if member.role == .leader { return "\(member.name) leads already" }
             if member.role == .learner { return "\(member.name) is a learner and cannot lead" }
-            guard let leader = cluster.leader else {
+            guard let leader = world.leader else {
                 if case .none = verdict.leadership { return "no leader now: leadership cannot be handed over" }
                 return "who leads is not known here, and only the leader hands over"
             }

@@ -36,7 +36,7 @@ enum RoleLanes {
 }
 
 extension ClusterReader {
-    var verdict: ClusterVerdict { cluster.verdict(at: now, faults: faults.map(\.fault)) }
+    var verdict: ClusterVerdict { world.verdict }
 
     func condition(of member: MemberState) -> RoleLanes.State { verdict[member.id]?.state ?? .starting }
 

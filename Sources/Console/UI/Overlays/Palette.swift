@@ -105,23 +105,23 @@ extension Model {
         let items = nodeItems + faultItems + [loadItem] + catalogueItems + settingItems + orderItems + clusterItems + lessonItems
 
         // Best match first; of equal ones the recently used, then the order of the table.
-        let scored = items.enumerated().compactMap { index, item -> (score: Int, index: Int, item: PaletteItem)? in
+        let scored = items.enumerated().compactMap { index, item -> (score: Int, index: Int)? in
             let recent = paletteHistory.lastIndex(of: item.title).map { $0 + 1 } ?? 0
             // Enter changes nothing before anything is typed: actions on the cluster are last.
-            if words.isEmpty { return (recent * 1_000 - (item.obstacle == nil ? 0 : 500) + (item.changes ? -1_000_000 : item.rank), index, item) }
+            if words.isEmpty { return (recent * 1_000 - (item.obstacle == nil ? 0 : 500) + (item.changes ? -1_000_000 : item.rank), index) }
             let byTitle = Fuzzy.score(text, item.title)
             let byDetail = Fuzzy.score(text, item.detail).map { $0 / 4 - 20 }
             guard let best = [byTitle, byDetail].compactMap({ $0 }).max() else { return nil }
-            return (best * 4 + recent - (item.obstacle == nil ? 0 : 12), index, item)
+            return (best * 4 + recent - (item.obstacle == nil ? 0 : 12), index)
         }
-        return scored.sorted { $0.score != $1.score ? $0.score > $1.score : $0.index < $1.index }.map(\.item)
+        return scored.sorted { $0.score != $1.score ? $0.score > $1.score : $0.index < $1.index }.map { items[$0.index] }
     }
 
     private var nodeItems: [PaletteItem] {
         cluster.members.enumerated().flatMap { index, member in
             let verbs: [(Verb, String, String)] = [(.kill, "kill", "K"), (.restart, "restart", "R"), (.pause, "pause", "P"), (.isolate, "isolate", "X"), (.lead, "lead", "L")]
             return verbs.filter { cluster.kind == .playground || $0.0 == .lead }.map { verb, word, key in
-                let detail = cluster.leader?.id == member.id ? "leads now" : condition(of: member) == .down ? "down" : "node at \(member.endpoint)"
+                let detail = world.leader?.id == member.id ? "leads now" : condition(of: member) == .down ? "down" : "node at \(member.endpoint)"
                 return PaletteItem(
                     title: "\(word) \(member.name)", detail: detail, key: key, completion: "\(word) \(member.name)", obstacle: readOnlyReason ?? nodeObstacle(to: verb, member), changes: true
                 ) { model in
@@ -138,14 +138,21 @@ extension Model {
         }
     }
 
-    private var catalogueItems: [PaletteItem] {
+    private static let paletteEntries: [CatalogueEntry] = {
         var seen: Set<String> = []
-        return Catalogue.entries.compactMap { entry in
+        return Catalogue.entries.filter { entry in
             let isView = if case .view = entry.verb { true } else { false }
-            guard isView || entry.section != .move && entry.context != .editor, entry.verb != .palette, entry.verb != .goBack, seen.insert(entry.name).inserted else { return nil }
+            return (isView || entry.section != .move && entry.context != .editor) && entry.verb != .palette && entry.verb != .goBack && seen.insert(entry.name).inserted
+        }
+    }()
+
+    private var catalogueItems: [PaletteItem] {
+        var screens = ScreenObstacles()
+        return Model.paletteEntries.map { entry in
+            let isView = if case .view = entry.verb { true } else { false }
             return PaletteItem(
-                title: entry.name, detail: entry.help, key: entry.keys.first?.label(glyphs) ?? "", completion: entry.name, obstacle: obstacle(to: entry), changes: entry.changes,
-                rank: isView ? 100 : 0, explainsItself: true
+                title: entry.name, detail: entry.help, key: entry.keys.first?.label(glyphs) ?? "", completion: entry.name, obstacle: obstacle(to: entry, &screens),
+                changes: entry.changes, rank: isView ? 100 : 0, explainsItself: true
             ) { model in
                 // An action of this screen needs no change of view.
                 if let here = Catalogue.entries(in: model.contexts).first(where: { $0.name == entry.name }) { return model.perform(here) }

@@ -131,13 +131,15 @@ extension Screen {
         }
     }
     static func due(in model: Model) -> Moment? { seen(in: model).due }
-    static func obstacle(to verb: Verb, in model: Model) -> String? {
+    static func obstacle(to verb: Verb, in model: Model) -> String? { obstacles(in: model)(verb) }
+    /// Answers for many verbs with one copy of the screen.
+    static func obstacles(in model: Model) -> (Verb) -> String? {
         let screen = seen(in: model)
-        return screen.listObstacle(to: verb) ?? screen.obstacle(to: verb)
+        return { screen.listObstacle(to: $0) ?? screen.obstacle(to: $0) }
     }
     static func activeContexts(in model: Model) -> [Context] { seen(in: model).activeContexts }
     static func sentence(in model: Model) -> Sentence { seen(in: model).sentence }
-    static func hint(of verb: Verb, in model: Model) -> String? { seen(in: model).hint(of: verb) }
+    static func hints(in model: Model) -> (Verb) -> String? { seen(in: model).hint(of:) }
     static func draw(_ model: Model, _ canvas: inout Canvas, _ body: Rect) { seen(in: model).draw(&canvas, body) }
 }
 

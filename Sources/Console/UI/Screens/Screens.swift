@@ -38,7 +38,23 @@ public enum ViewID: Int, CaseIterable, Hashable, Sendable {
     /// Always among the tabs. Others are there while they are shown, if there is room.
     var hasTab: Bool { rawValue <= 10 }
 
-    var title: String { self == .registry ? "Kubernetes" : "\(self)".capitalizedFirst }
+    var title: String {
+        switch self {
+        case .overview: "Overview"
+        case .keys: "Keys"
+        case .watch: "Watch"
+        case .elections: "Elections"
+        case .latency: "Latency"
+        case .members: "Members"
+        case .leases: "Leases"
+        case .access: "Access"
+        case .chaos: "Chaos"
+        case .log: "Log"
+        case .clusters: "Clusters"
+        case .registry: "Kubernetes"
+        case .incidents: "Incidents"
+        }
+    }
 
     /// Fits 80 columns with all ten.
     var shortTitle: String {

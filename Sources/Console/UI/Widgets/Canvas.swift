@@ -42,14 +42,11 @@ struct Canvas {
         guard row >= clip.row, row < clip.endRow else { return text.cellWidth }
         var x = column
         let end = clip.endColumn
-        var isAscii = true
-        for byte in text.utf8 where byte >= 0x80 { isAscii = false; break }
-        if isAscii {
-            for byte in text.utf8 {
-                if x >= clip.column, x < end { grid.set(x, row, scalar: byte >= 0x20 && byte < 0x7f ? UInt32(byte) : 0xfffd, style: style) }
-                x += 1
-            }
-            return x - column
+        if let count = CharacterWidth.plainCount(text) {
+            let first = max(column, clip.column), columns = first..<max(first, min(column + count, end))
+            var scalars = text.unicodeScalars.dropFirst(first - column).makeIterator()
+            grid.set(columns, row, style: style) { scalars.next().flatMap { $0.value < 0x20 || $0.value == 0x7f ? nil : $0.value } ?? 0xfffd }
+            return count
         }
         for character in text {
             let width = CharacterWidth.of(character)
@@ -103,9 +100,7 @@ struct Canvas {
     mutating func fill(_ rect: Rect, _ scalar: Unicode.Scalar = " ", _ style: Style = .plain) {
         let area = rect.intersection(clip)
         guard !area.isEmpty else { return }
-        for row in area.row..<area.endRow {
-            for column in area.column..<area.endColumn { grid.set(column, row, scalar: scalar.value, style: style) }
-        }
+        for row in area.row..<area.endRow { grid.set(area.column..<area.endColumn, row, style: style) { scalar.value } }
     }
 
     /// Gives cells another background and keeps their text.
@@ -159,7 +154,7 @@ struct Canvas {
     }
 
     mutating func line(_ column: Int, _ row: Int, width: Int, _ style: Style = .ink(.border), isHeavy: Bool = false) {
-        for x in column..<max(column, column + width) { glyph(isHeavy ? "━" : "─", x, row, style) }
+        fill(Rect(column: column, row: row, columns: max(0, width), rows: 1), isHeavy ? "━" : "─", style)
     }
 
     /// A frame: for what is drawn over a screen, and for the parts of a diagram. Panels have none.

@@ -66,6 +66,19 @@ public struct CellGrid: Sendable {
         cells[index] = Cell(scalar: scalar, style: style)
     }
 
+    /// Writes narrow code points into neighbouring cells, all of which must be inside.
+    @inline(__always)
+    mutating func set(_ columns: Range<Int>, _ row: Int, style: Style, next: () -> UInt32) {
+        guard let last = columns.last else { return }
+        let start = row * size.columns
+        // Only the cells at the two ends can be halves of wide characters that remain.
+        breakWide(start + columns.lowerBound, columns.lowerBound)
+        breakWide(start + last, last)
+        cells.withUnsafeMutableBufferPointer { cells in
+            for column in columns { cells[start + column] = Cell(scalar: next(), style: style) }
+        }
+    }
+
     /// Writes a cluster of `width` cells; both halves must be inside.
     mutating func set(_ column: Int, _ row: Int, character: Character, width: Int, style: Style) {
         guard column >= 0, row >= 0, column + width <= size.columns, row < size.rows else { return }
@@ -113,7 +126,7 @@ public struct CellGrid: Sendable {
         var result: [CellRun] = []
         let old = previous?.size == size ? previous : nil
         for row in 0..<size.rows {
-            var column = 0
+            var column = old.map { firstDifference(from: $0, in: row) } ?? 0
             while column < size.columns {
                 if let old, isSame(as: old, column, row) { column += 1; continue }
                 var start = column
@@ -130,6 +143,19 @@ public struct CellGrid: Sendable {
             }
         }
         return result
+    }
+
+    /// A column before which the row has not changed. Most rows are unchanged, and comparing their memory is several times as quick as comparing cells.
+    private func firstDifference(from other: CellGrid, in row: Int) -> Int {
+        guard clusters == other.clusters else { return 0 }
+        return cells.withUnsafeBytes { own in
+            other.cells.withUnsafeBytes { theirs in
+                let stride = MemoryLayout<Cell>.stride, start = row * size.columns * stride, end = start + size.columns * stride
+                var at = start
+                while at + 8 <= end, own.loadUnaligned(fromByteOffset: at, as: UInt64.self) == theirs.loadUnaligned(fromByteOffset: at, as: UInt64.self) { at += 8 }
+                return (at - start) / stride
+            }
+        }
     }
 
     private func isSame(as other: CellGrid, _ column: Int, _ row: Int) -> Bool {

@@ -9,7 +9,7 @@ extension OverviewScreen {
         let inside = canvas.panel(rect, title: [Span("Raft", .title, .bold)])
         guard inside.rows >= 10 else { return }
         if cluster.members.isEmpty { return drawPlaceholder(&canvas, inside, connectionText) }
-        let leader = cluster.leader
+        let leader = world.leader
         let below = cluster.members.filter { $0.id != leader?.id }
         let middle = inside.column + inside.columns / 2
         // The leader.
