@@ -7,6 +7,7 @@
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 #include <openssl/rsa.h>
+#include <openssl/sha.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
@@ -32,6 +33,17 @@ static inline const X509_REVOKED *quarterdeck_revoked_at(X509_CRL *list, int at)
 }
 
 static inline void quarterdeck_free(void *memory) { OPENSSL_free(memory); }
+
+/// SHA-1 without OpenSSL's providers, whose start takes 2 ms. OpenSSL 3 deprecates these functions for that very reason: they bypass the providers.
+static inline void quarterdeck_sha1(const void *bytes, size_t count, unsigned char *hash) {
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+    SHA_CTX context;
+    SHA1_Init(&context);
+    SHA1_Update(&context, bytes, count);
+    SHA1_Final(hash, &context);
+#pragma GCC diagnostic pop
+}
 
 // TLS
 

@@ -51,6 +51,12 @@ public struct Digest {
     }
 
     public static func of(_ bytes: [UInt8], _ algorithm: Algorithm) -> [UInt8] {
+        // Each start derives the IDs of members with SHA-1.
+        guard algorithm != .sha1 else {
+            var hash = [UInt8](repeating: 0, count: Int(SHA_DIGEST_LENGTH))
+            quarterdeck_sha1(bytes, bytes.count, &hash)
+            return hash
+        }
         var digest = Digest(algorithm)
         digest.update(bytes)
         return digest.value()

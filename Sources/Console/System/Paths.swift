@@ -2,14 +2,17 @@ import QuarterdeckPlatform
 
 /// Where things live, by the XDG base directory specification.
 package enum Paths {
-    package static func home() -> String { ProcessInfo.processInfo.environment["HOME"].flatMap { $0.isEmpty ? nil : $0 } ?? FileManager.default.homeDirectoryForCurrentUser.path }
+    package static func home() -> String { environment("HOME").flatMap { $0.isEmpty ? nil : $0 } ?? FileManager.default.homeDirectoryForCurrentUser.path }
 
     package static func configuration() -> String { base("XDG_CONFIG_HOME", ".config") }
     package static func state() -> String { base("XDG_STATE_HOME", ".local/state") }
 
+    /// `ProcessInfo` would copy all variables for each lookup.
+    private static func environment(_ name: String) -> String? { getenv(name).map { String(cString: $0) } }
+
     private static func base(_ variable: String, _ standard: String) -> String {
         // The specification: relative paths are invalid and ignored.
-        if let path = ProcessInfo.processInfo.environment[variable], path.hasPrefix("/") { return path + "/quarterdeck" }
+        if let path = environment(variable), path.hasPrefix("/") { return path + "/quarterdeck" }
         return home() + "/" + standard + "/quarterdeck"
     }
 
