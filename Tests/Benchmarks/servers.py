@@ -38,6 +38,19 @@ def free_ports(count):
     for s in socks: s.close()
     return ports
 
+def first_read_ms(port: int, deadline: float) -> float:
+    """The time from the moment at which a new member's port is open until it has answered a linearizable read."""
+    opened = None
+    while time.time() < deadline:
+        try:
+            socket.create_connection(("127.0.0.1", port)).close()
+            opened = opened or time.monotonic()
+            urllib.request.urlopen(f"http://127.0.0.1:{port}/v3/kv/range", b'{"key":"YQ=="}', timeout=10).read()
+            return (time.monotonic() - opened) * 1000
+        except OSError:
+            time.sleep(0.002)
+    return float("inf")
+
 class Cluster:
     def __init__(self, command, nodes, tls=False):
         """With `tls`, each node has a second port for clients, with a certificate that is made here."""
@@ -59,6 +72,7 @@ class Cluster:
                 "--initial-advertise-peer-urls", f"http://127.0.0.1:{peers[i]}", "--initial-cluster", initial, "--log-level", "error"],
                 stdout=log, stderr=log))
         deadline = time.time() + 30
+        self.first_read_ms = first_read_ms(self.clients[0], deadline)
         for port in self.clients:
             while True:
                 try:
