@@ -13,6 +13,8 @@ package final class ConsoleLoop {
     /// so that a steady stream cannot starve the screen).
     private enum Pace {
         static let data: Int64 = 50_000_000
+        /// For figures that the members report regularly. Each reports at its own moment, and a frame for each would be most of an idle console's work.
+        static let figures: Int64 = 200_000_000
         static let unfocused: Int64 = 500_000_000
         /// The upper bound of 30 frames a second, also for a key held down.
         static let input: Int64 = 33_000_000
@@ -34,6 +36,8 @@ package final class ConsoleLoop {
     private var lastFrame: Int64 = 0
     private var lastInputFrame: Int64 = 0
     private var needsFrame = false
+    /// Nothing but regular figures has arrived since the last frame.
+    private var hasOnlyFigures = true
     private var answersInput = false
     private var isFocused = true
     private var end: ConsoleEnd?
@@ -104,7 +108,7 @@ package final class ConsoleLoop {
     private func frameDue() -> Int64 {
         // The first key after a rest is drawn at once; only a stream of them is paced.
         if answersInput { return lastInputFrame + Pace.input }
-        return lastFrame + (isFocused ? Pace.data : Pace.unfocused)
+        return lastFrame + (!isFocused ? Pace.unfocused : hasOnlyFigures ? Pace.figures : Pace.data)
     }
 
     private func drawIfDue() {
@@ -118,6 +122,7 @@ package final class ConsoleLoop {
         lastFrame = start
         if answersInput { lastInputFrame = start }
         needsFrame = false
+        hasOnlyFigures = true
         answersInput = false
     }
 
@@ -126,6 +131,11 @@ package final class ConsoleLoop {
     private func apply(_ action: Action) {
         let commands = update(&model, action, at: runner.now())
         needsFrame = true
+        switch action {
+        // A change of a role or of a member's health comes with an event, too.
+        case .data(.cluster), .data(.samples), .data(.metrics): break
+        default: hasOnlyFigures = false
+        }
         carryOut(commands)
     }
 

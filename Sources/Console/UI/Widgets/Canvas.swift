@@ -44,8 +44,12 @@ struct Canvas {
         let end = clip.endColumn
         if let count = CharacterWidth.plainCount(text) {
             let first = max(column, clip.column), columns = first..<max(first, min(column + count, end))
-            var scalars = text.unicodeScalars.dropFirst(first - column).makeIterator()
-            grid.set(columns, row, style: style) { scalars.next().flatMap { $0.value < 0x20 || $0.value == 0x7f ? nil : $0.value } ?? 0xfffd }
+            var scalars = text.unicodeScalars.makeIterator()
+            for _ in 0..<min(count, first - column) { _ = scalars.next() }
+            grid.set(columns, row, style: style) {
+                guard let value = scalars.next()?.value, value >= 0x20, value != 0x7f else { return 0xfffd }
+                return value
+            }
             return count
         }
         for character in text {
