@@ -71,8 +71,6 @@ public enum PlantedFault: String, CaseIterable, Sendable {
     case leavesLeasesOutOfRestores
     /// A restored cluster shows what was compacted, as far as it is there.
     case restoresForgetCompaction
-    /// The founders of a cluster wait for their timers, although a majority is connected.
-    case foundersWaitForTimers
 
     // What crash enumeration must catch.
 
@@ -100,10 +98,15 @@ public enum PlantedFault: String, CaseIterable, Sendable {
     case startsOnStoreWithoutName
     /// A vote is told before it is on disk.
     case votesBeforeSync
+
+    #if PLANTED_FAULTS
+    // Faults that came after the release of this enum exist only in these builds: a new case would break a program's `switch`.
+
+    /// The founders of a cluster wait for their timers, although a majority is connected.
+    case foundersWaitForTimers
     /// An old segment is truncated while a power cut can still bring its name back.
     case shrinksSegmentsThatMayReturn
 
-    #if PLANTED_FAULTS
     /// The one that the process plants. Set before the first member starts; the simulator has one thread a cluster and one fault a process.
     nonisolated(unsafe) public static var active: PlantedFault?
     #endif

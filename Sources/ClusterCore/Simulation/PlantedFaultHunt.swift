@@ -34,7 +34,7 @@ public struct PlantedFaultHunt {
         for seed in first...UInt64.max {
             if tried == seeds { break }
             // Some show only in the very worst moments, others of rare paths in the widest net, and a few where trouble does not hide them.
-            let profile: Profile = fault == .foundersWaitForTimers ? .clean : seed % 8 == 0 ? .busy : seed % 2 == 1 ? .ambush : .swarm
+            let profile: Profile = fault.isOfTheStart ? .clean : seed % 8 == 0 ? .busy : seed % 2 == 1 ? .ambush : .swarm
             if fault.isOfTheAccounts, Dials.draw(profile, seed: seed).users == 0 { continue }
             tried += 1
             let result = Simulation.run(seed: seed, profile: profile, simulated: .seconds(60))
@@ -93,13 +93,24 @@ extension PlantedFault {
         }
     }
 
+    /// Shows only in a new cluster without other faults.
+    var isOfTheStart: Bool {
+        #if PLANTED_FAULTS
+        self == .foundersWaitForTimers
+        #else
+        false
+        #endif
+    }
+
     /// Shows when the power goes at the right call: crash enumeration looks at every one.
     public var isOfTheDisk: Bool {
         switch self {
         case .reportsWritesBeforeSync, .releasesSegmentsBeforeStart, .leavesSegmentNameUnsynced, .leavesDirectoriesUnsynced, .ignoresFailedSync, .trustsRecoveredTail,
-             .leavesTornTail, .writesAppliedIndexFirst, .removesSupersededStoreFirst, .installsSnapshotBeforeItsNameIsDurable, .startsOnStoreWithoutName, .votesBeforeSync,
-             .shrinksSegmentsThatMayReturn:
+             .leavesTornTail, .writesAppliedIndexFirst, .removesSupersededStoreFirst, .installsSnapshotBeforeItsNameIsDurable, .startsOnStoreWithoutName, .votesBeforeSync:
             true
+        #if PLANTED_FAULTS
+        case .shrinksSegmentsThatMayReturn: true
+        #endif
         default: false
         }
     }
