@@ -221,8 +221,8 @@ extension Integration.FailoverTests {
             let leader = try await cluster.waitForLeader()
             let follower = try #require(cluster.nodes.first { $0 !== leader })
             try await follower.kill()
-            // The others keep 5,000 entries or 32 MB of them for members that are behind: more than that is written now.
-            try await load.writeBulk(count: 640, bytes: 64 << 10)
+            // The leader keeps up to 128 MiB of entries for a member that it has heard from in the last second: more than that is written now.
+            try await load.writeBulk(count: 2_400, bytes: 64 << 10)
             try follower.start()
             try await eventually("\(follower.name) installing a snapshot\n\(cluster.logs.suffix(6_000))", seconds: 60) { follower.log.contains("snapshot installed") }
             try await load.waitForMore(100, "with \(follower.name) back")

@@ -51,14 +51,14 @@ extension Integration.LessonTests {
     @Test func aCommandThatFailsInTheBackgroundFailsTheCheck() async throws {
         let scratch = try Scratch(), path = scratch.file("own.yaml")
         let steps = [
-            "say: s\n    ctl: put /a b", "ctl: watch /a --rev=2\n    background: app\n    prints: PUT", "ctl: put /a c", "ctl: compaction 3",
+            "say: s\n    ctl: put /a b", "ctl: watch /a --rev=2\n    background: app\n    prints: PUT", "ctl: put /a c", "ctl: get /a", "end: app", "ctl: compaction 3",
             // The first command of this name has printed the same text, and this one never does.
             "ctl: watch /a --rev=2\n    background: app\n    prints: PUT",
         ]
         try ("title: t\nnodes: 1\nsteps:\n" + steps.map { "  - \($0)\n" }.joined()).write(toFile: path, atomically: false, encoding: .utf8)
         let stale = try await run(["learn", "--check", path, "--base-port", "\(Ports.base(1))"], in: scratch)
         #expect(stale.status == 1 && stale.text.contains("app has ended"), "\(stale.text)")
-        let late = steps[..<4] + ["ctl: watch /a --rev=2\n    background: late"]
+        let late = steps.dropLast() + ["ctl: watch /a --rev=2\n    background: late"]
         try ("title: t\nnodes: 1\nsteps:\n" + late.map { "  - \($0)\n" }.joined() + String(repeating: "  - ctl: get /a\n", count: 40))
             .write(toFile: path, atomically: false, encoding: .utf8)
         let failed = try await run(["learn", "--check", path, "--base-port", "\(Ports.base(1))"], in: scratch)

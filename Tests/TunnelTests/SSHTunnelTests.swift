@@ -31,6 +31,9 @@ struct SSHTunnelTests {
 
     @Test func allMembersAreReachedThroughOneNode() async throws {
         try await NodeLab.with(members: 3) { lab in
+            // etcd listens before it has published its client URLs.
+            let direct = try lab.client()
+            try await eventually("all client URLs", seconds: 60) { (try? await direct.members().members.allSatisfy { !$0.clientURLs.isEmpty }) ?? false }
             let client = try EtcdClient(configuration: try configuration(lab))
             #expect(Set(client.configuration.endpoints.map(\.text)) == Set(lab.ports.map { "https://127.0.0.1:\($0)" }))
             for endpoint in client.configuration.endpoints { _ = try await client.status(of: endpoint) }
