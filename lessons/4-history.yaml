@@ -76,6 +76,7 @@ steps:
   - say: >
       Every key still has its value. But you can no longer read an earlier revision, start a watch there, or bring an old value back.
       So keep as much history as your slowest client needs. Kubernetes compacts every five minutes.
+      History still has the versions that the console read before. Press `F5` to read it again.
     view: keys /app/limit
     ctl: get /app/limit --rev=2
     fails: true
