@@ -4,12 +4,17 @@ import fcntl, os, pty, re, signal, struct, sys, termios, threading, time
 
 class Terminal:
     def __init__(self, command, columns, rows, environment={}):
+        clock, report = os.pipe()
         self.pid, self.fd = pty.fork()
         if self.pid == 0:
             os.environ.update(TERM="xterm-256color", COLORTERM="truecolor", **environment)
             os.environ.pop("NO_COLOR", None)
             fcntl.ioctl(0, termios.TIOCSWINSZ, struct.pack("HHHH", rows, columns, 0, 0))
+            os.write(report, struct.pack("d", time.monotonic()))
             os.execv(command[0], command)
+        # The moment of the exec. Python's own fork before it is not the program's time.
+        self.started, = struct.unpack("d", os.read(clock, 8))
+        os.close(clock); os.close(report)
         fcntl.ioctl(self.fd, termios.TIOCSWINSZ, struct.pack("HHHH", rows, columns, 0, 0))
         self.lock, self.bytes, self.recent, self.arrived = threading.Lock(), 0, b"", threading.Condition()
         threading.Thread(target=self.read, daemon=True).start()
