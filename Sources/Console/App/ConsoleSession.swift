@@ -21,6 +21,15 @@ struct ConsoleSession {
     /// How long the runner may take to end; after that its `abandon` must do.
     private static let stopLimitNanoseconds: Int64 = 5_000_000_000
 
+    /// Draws a frame that is never shown, on another thread. The first frame of a process takes 7 ms, nearly all of it for tables and type metadata that are
+    /// made once, and a playground needs as long to prepare its nodes.
+    static func prepareFirstFrame() {
+        startThread(stackBytes: 8 << 20) {
+            let cluster = ClusterState(name: "demo", kind: .playground, members: [MemberState(id: 1, name: "n1", endpoint: "")])
+            _ = view(Model(size: Size(columns: 160, rows: 48), now: Clock.now(), cluster: cluster, theme: .quarterdeckDark, glyphs: .unicode, isReadOnly: false))
+        }
+    }
+
     /// - Throws: `CommandFailure` before anything was started, `ExitCode` after a signal.
     func run() throws {
         let themes = ThemeLibrary()

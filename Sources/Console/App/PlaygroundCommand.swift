@@ -45,6 +45,7 @@ struct PlaygroundCommand: ParsableCommand {
     static func open(_ options: PlaygroundOptions, console: ConsoleFlags, scenario: Scenario? = nil, firstPage: Int = 0, procfile: String? = nil) throws {
         // Before anything starts a thread.
         let signals = SignalInbox.install()
+        ConsoleSession.prepareFirstFrame()
         let opened = try OpenedCluster(playground: options, scenario: scenario, firstPage: firstPage, isReadOnly: console.isReadOnly) { host, logs in
             try procfile.map { try HostWithServices(host, procfile: $0, logs: logs) } ?? host
         }
