@@ -221,7 +221,7 @@ extension Integration.FailoverTests {
             let leader = try await cluster.waitForLeader()
             let follower = try #require(cluster.nodes.first { $0 !== leader })
             try await follower.kill()
-            // The leader keeps up to 128 MiB of entries for a member that it has heard from in the last second: more than that is written now.
+            // The leader keeps up to 128 MiB of entries for a member that answered within the last second: more than that is written now.
             try await load.writeBulk(count: 2_400, bytes: 64 << 10)
             try follower.start()
             try await eventually("\(follower.name) installing a snapshot\n\(cluster.logs.suffix(6_000))", seconds: 60) { follower.log.contains("snapshot installed") }
