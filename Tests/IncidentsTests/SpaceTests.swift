@@ -41,6 +41,17 @@ import Testing
         #expect(night.history.report(.space, zone: 0).summary.contains("It grew by 40.0 MB in the last 59m55s"))
     }
 
+    @Test func freePagesOfOurEngineDoNotCountAgainstItsQuota() {
+        var night = Night()
+        for index in 0..<3 { (night.cluster.members[index].isQuotaOnUsedBytes, night.cluster.members[index].dbSizeBytes) = (true, 2_100_000_000) }
+        night.pass(5)
+        night.nextFile()
+        write(quarters: 20, &night)
+        let report = night.history.report(.space, zone: 0)
+        #expect(report.summary.contains("has 300.0 MB, 15% of its quota") && report.summary.contains("full in 1d18h"), "\(report.summary)")
+        #expect(report["What takes"].contains("do not count against the quota") && !report["What to do"].contains("Defragment"))
+    }
+
     @Test func rowsBeyondTheLimitStayInTheSum() {
         var sample = WriteSample()
         sample.prefixes = (1...30).map { number in

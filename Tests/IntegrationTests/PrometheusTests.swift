@@ -146,6 +146,9 @@ extension Integration.PrometheusTests {
                     let query = try #require(panels[panel]["targets"][target]["expr"].text)
                     let actual = query.replacing("$exporter", with: address).replacing("$__rate_interval", with: "15s")
                     try await eventually("data for \(panels[panel]["title"].text ?? "?"): \(actual)") { try await prometheus.ask(actual)?.isEmpty == false }
+                    guard panels[panel]["title"].text == "Share of the quota" else { continue }
+                    let belowFile = "\(actual) < max(etcd_mvcc_db_total_size_in_bytes{member!=\"\"} / etcd_server_quota_backend_bytes)"
+                    try await eventually("free pages do not count: \(belowFile)") { try await prometheus.ask(belowFile)?.isEmpty == false }
                 }
             }
         }

@@ -150,6 +150,20 @@ extension Sample {
         return session
     }
 
+    @Test(arguments: [false, true]) func onlyEtcdNeedsADefragmentation(isOurEngine: Bool) {
+        var session = Self.trouble { state, _ in
+            for index in state.members.indices {
+                (state.members[index].dbSizeBytes, state.members[index].dbSizeInUseBytes) = (900_000_000, 200_000_000)
+                state.members[index].isQuotaOnUsedBytes = isOurEngine ? true : nil
+            }
+        }
+        session.press(KeyPress("F"))
+        #expect(session.screen.contains("This frees nothing") == isOurEngine && session.screen.contains("can be freed") != isOurEngine, "\(session.screen)")
+        session.press(.escape)
+        session.press(KeyPress("1"))
+        #expect(session.screen.contains("unused space in it") != isOurEngine, "\(session.screen)")
+    }
+
     private static func isHeard(_ quiet: Int64, isConnected: Bool = true) -> (inout ClusterState, Moment) -> Void {
         { state, now in
             state.members[0].health = .unreachable(since: now, reason: "no answer within 1 s")

@@ -26,7 +26,7 @@ struct SpaceReport {
 
     var report: Report {
         guard let now = sizes.last else { return Report(title: "\(name): space", summary: "The recording has no size of a database: no member reported one.") }
-        let size = "The database of \(now.member) has \(bytes(now.bytes))" + (quota.map { ", \(now.bytes * 100 / $0)% of its quota of \(bytes($0))." } ?? ".")
+        let size = "The database of \(now.member) has \(bytes(now.limitedBytes))" + (quota.map { ", \(now.limitedBytes * 100 / $0)% of its quota of \(bytes($0))." } ?? ".")
         let span = Format.age(milliseconds: writes.spanMilliseconds) + (writes.isEstimate ? ", estimated from samples" : "")
         return Report(
             title: "\(name): space, \(Format.dayAndClock(now.at, zone: zone))", summary: "\(size) \(forecast)",
@@ -47,12 +47,14 @@ struct SpaceReport {
     private var forecast: String {
         guard let first = sizes.first, let now = sizes.last, now.at - first.at >= SpaceReport.shortestMilliseconds else { return "The recording is too short for a rate." }
         // Without compactions the part in use grows steadily, and fills the free pages first. With them it rises and falls, and only the file shows the trend.
-        let (before, after) = wasCompacted ? (first.bytes, now.bytes) : (first.usedBytes ?? first.bytes, now.usedBytes ?? now.bytes)
+        // The file of Quarterdeck's engine never shrinks, so it may show an old peak.
+        let goesByFile = wasCompacted && now.isQuotaOnUsedBytes != true
+        let (before, after) = goesByFile ? (first.bytes, now.bytes) : (first.usedBytes ?? first.bytes, now.usedBytes ?? now.bytes)
         let span = Format.age(milliseconds: now.at - first.at)
         guard after > before else { return "It has not grown in the last \(span)." }
         let growth = "It grew by \(bytes(after - before)) in the last \(span)."
         guard let quota else { return "\(growth) Its quota is not known." }
-        guard now.bytes < quota else { return "\(growth) The quota is used up." }
+        guard now.limitedBytes < quota else { return "\(growth) The quota is used up." }
         let left = Double(quota - after) / Double(after - before) * Double(now.at - first.at)
         guard left < 365 * Double(SpaceReport.dayMilliseconds) else { return "\(growth) At that rate the quota lasts for more than a year." }
         let full = now.at.advanced(byMilliseconds: Int64(left))
@@ -80,10 +82,13 @@ struct SpaceReport {
         var lines: [String] = []
         if let revisions = keptRevisions(now) {
             let since = now.compactRevision ?? 0 > 0 ? "since the last compaction" : "that were never compacted"
-            let size = historyBytes(now).map { "about \(bytes($0)), or \($0 * 100 / max(1, now.bytes))%, going by the recorded writes" } ?? "size not known"
+            let size = historyBytes(now).map { "about \(bytes($0)), or \($0 * 100 / max(1, now.limitedBytes))%, going by the recorded writes" } ?? "size not known"
             lines.append("History: \(size). It has \(Format.plural(revisions, "revision")) \(since).")
         }
-        if let used = now.usedBytes, used > 0 { lines.append("Free pages: \(bytes(max(0, now.bytes - used))). New writes use them first, and a defragmentation gives them back.") }
+        if let used = now.usedBytes, used > 0 {
+            let remark = now.isQuotaOnUsedBytes == true ? "they do not count against the quota" : "a defragmentation gives them back"
+            lines.append("Free pages: \(bytes(max(0, now.bytes - used))). New writes use them first, and \(remark).")
+        }
         return lines
     }
 
@@ -116,7 +121,7 @@ struct SpaceReport {
         if let growing = top(named, by: SpaceReport.growth).first, SpaceReport.growth(growing) * 10 > used {
             lines.append("Look at the client that adds keys to \(growing.name). No compaction removes them: they need a lease, or a deletion.")
         }
-        if used > 0, used * 2 < now.bytes, now.bytes > AlertRules.smallDatabaseBytes { lines.append("Defragment one member after the other: most of the file is free.") }
+        if used > 0, used * 2 < now.limitedBytes, now.bytes > AlertRules.smallDatabaseBytes { lines.append("Defragment one member after the other: most of the file is free.") }
         return lines
     }
 }

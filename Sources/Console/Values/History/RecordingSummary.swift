@@ -9,13 +9,18 @@ public struct RecordingSummary: Hashable, Codable, Sendable {
         public var quotaBytes: Int64?
         public var revision: Int64?
         public var compactRevision: Int64?
+        /// As in `MemberState`.
+        public var isQuotaOnUsedBytes: Bool?
+
+        /// The size that the quota limits.
+        package var limitedBytes: Int64 { isQuotaOnUsedBytes == true ? usedBytes ?? bytes : bytes }
 
         /// nil: no member that answers has reported its size.
         package init?(_ cluster: ClusterState, at: Moment) {
-            let largest = cluster.members.filter(\.isUp).max { ($0.dbSizeBytes ?? 0) < ($1.dbSizeBytes ?? 0) }
+            let largest = cluster.members.filter(\.isUp).max { ($0.limitedBytes ?? 0) < ($1.limitedBytes ?? 0) }
             guard let largest, let bytes = largest.dbSizeBytes else { return nil }
             (self.at, member, self.bytes, usedBytes, quotaBytes) = (at, largest.name, bytes, largest.dbSizeInUseBytes, largest.quotaBytes)
-            (revision, compactRevision) = (cluster.revision, cluster.compactRevision)
+            (revision, compactRevision, isQuotaOnUsedBytes) = (cluster.revision, cluster.compactRevision, largest.isQuotaOnUsedBytes)
         }
 
         fileprivate var bounded: Size {
