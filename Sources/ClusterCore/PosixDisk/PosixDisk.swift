@@ -111,6 +111,10 @@ final class PosixFile: DiskFile {
     private var descriptor: Int32
     private let path: String
     private let syncs: Bool
+    #if canImport(Glibc)
+    /// Set by `preallocate`.
+    private var direct: DirectWriter?
+    #endif
 
     init(descriptor: Int32, path: String, syncs: Bool) {
         self.descriptor = descriptor
@@ -148,6 +152,9 @@ final class PosixFile: DiskFile {
     }
 
     func write(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(DiskError) {
+        #if canImport(Glibc)
+        if try direct?.write(bytes, at: Int(offset)) == true { return }
+        #endif
         var done = 0
         while done < bytes.count {
             let moved = pwrite(descriptor, bytes.baseAddress! + done, min(bytes.count - done, 1 << 30), off_t(offset) + off_t(done))
@@ -178,12 +185,18 @@ final class PosixFile: DiskFile {
     }
 
     func truncate(to size: UInt64) throws(DiskError) {
+        #if canImport(Glibc)
+        direct?.closeWindow()
+        #endif
         while ftruncate(descriptor, off_t(size)) != 0 {
             if errno != EINTR { throw .last("truncate", path) }
         }
     }
 
     func preallocate(_ size: UInt64) throws(DiskError) {
+        #if canImport(Glibc)
+        if syncs, direct == nil { direct = DirectWriter(path: path) }
+        #endif
         guard try self.size < size else { return }
         #if canImport(Darwin)
         var store = fstore_t(fst_flags: UInt32(F_ALLOCATEALL), fst_posmode: F_PEOFPOSMODE, fst_offset: 0, fst_length: off_t(size), fst_bytesalloc: 0)
@@ -213,6 +226,7 @@ final class PosixFile: DiskFile {
         #elseif canImport(Musl)
         _ = Musl.close(descriptor)
         #else
+        direct = nil
         _ = Glibc.close(descriptor)
         #endif
         descriptor = -1
