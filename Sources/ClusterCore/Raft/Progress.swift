@@ -31,6 +31,8 @@ struct Progress: Sendable {
     var lastHeard: Instant
     /// The newest read round it answered. It answers also for all earlier ones: they started before it replied.
     var ackedRound: ReadRound = .none
+    /// The newest round that was sent to it.
+    var askedRound: ReadRound = .none
     /// From a timed heartbeat to its answer. (`Leadership.timedRounds`)
     var roundTrip: TimeSpan?
     /// Its removal is committed, and it is kept until it has acknowledged that entry, so that it can learn of it; not for ever.

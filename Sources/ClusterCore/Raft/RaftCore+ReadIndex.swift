@@ -18,6 +18,8 @@ struct Following: Sendable {
     /// The id of the next question. Starts at random: see `RaftCore.init`.
     var nextForwardID: UInt64 = 0
     var commands = Forwarding()
+    /// The last acknowledgement of an append. It may still wait for the disk.
+    var accepted = (match: LogIndex.zero, term: Term.zero)
     /// The newest read round this process ever started: numbers are never used again.
     var lastRound: UInt64 = 0
 
@@ -75,6 +77,7 @@ extension RaftCore {
             lead.rounds.removeFirst()
             answer(round, &effects)
         }
+        if lead.rounds.isEmpty { lead.askOthersAt = .distantFuture }
     }
 
     private func answer(_ round: OpenRound, _ effects: inout [RaftEffect]) {

@@ -23,6 +23,8 @@ struct Leadership: Sendable {
     var waitingForwards: [(from: MemberID, id: ReadID)] = []
     var rounds: Deque<OpenRound> = []
     var nextRound: UInt64 = 0
+    /// When the open round goes to the voters that were not asked at first.
+    var askOthersAt = Instant.distantFuture
     /// When rounds were sent, oldest first, to time their answers: about one for each heartbeat interval.
     var timedRounds: Deque<(round: ReadRound, sentAt: Instant)> = []
     /// Enough for round trips of three seconds at etcd's default interval.
@@ -100,7 +102,7 @@ extension RaftCore {
     /// round is asked again, or with a number of its own where none is open, so that its answer can be timed.
     mutating func sendHeartbeats(newRound: ReadRound, _ now: Instant, _ effects: inout [RaftEffect]) {
         let isDue = now >= lead.heartbeatDeadline
-        guard isDue || newRound != .none else { return }
+        guard isDue || newRound != .none else { return askOtherVoters(now, &effects) }
         if isDue { lead.heartbeatDeadline = now + options.heartbeatInterval }
         var round = newRound != .none ? newRound : lead.rounds.last?.round ?? .none
         let isFirstSending = newRound != .none || round == .none
@@ -108,22 +110,30 @@ extension RaftCore {
             lead.nextRound += 1
             round = ReadRound(lead.nextRound)
         }
-        if isFirstSending { timeRound(round, now) }
+        let isTimed = isFirstSending && timeRound(round, now)
+        // A timed round goes to all voters, so that their round trips stay current.
+        if !isDue, !isTimed, askNearestMajority(round, now, &effects) { return }
+        lead.askOthersAt = .distantFuture
         for i in lead.peers.indices {
             guard isDue || lead.peers[i].isVoter else { continue }
             if isDue { noteTick(ofPeerAt: i, now) }
-            let peer = lead.peers[i]
-            send(.heartbeat(commit: min(peer.match, commit), round: round), to: peer.id, &effects)
+            sendHeartbeat(round, toPeerAt: i, &effects)
         }
         // If `timeoutNow` was lost: a target that is already campaigning ignores a repetition.
         if isDue, let transfer = lead.transfer, transfer.isAsked { send(.timeoutNow, to: transfer.target, &effects) }
     }
 
-    /// Remembers when the round left, unless another left less than a heartbeat interval ago.
-    private mutating func timeRound(_ round: ReadRound, _ now: Instant) {
-        if let last = lead.timedRounds.last, now < last.sentAt + options.heartbeatInterval { return }
+    mutating func sendHeartbeat(_ round: ReadRound, toPeerAt i: Int, _ effects: inout [RaftEffect]) {
+        lead.peers[i].askedRound = max(lead.peers[i].askedRound, round)
+        send(.heartbeat(commit: min(lead.peers[i].match, commit), round: round), to: lead.peers[i].id, &effects)
+    }
+
+    /// Remembers when the round left, unless another left less than a heartbeat interval ago. Returns whether it did.
+    private mutating func timeRound(_ round: ReadRound, _ now: Instant) -> Bool {
+        if let last = lead.timedRounds.last, now < last.sentAt + options.heartbeatInterval { return false }
         if lead.timedRounds.count == Leadership.maxTimedRounds { lead.timedRounds.removeFirst() }
         lead.timedRounds.append((round, now))
+        return true
     }
 
     private mutating func noteTick(ofPeerAt i: Int, _ now: Instant) {
@@ -304,7 +314,11 @@ extension RaftCore {
             noteConfiguration(of: entry, &effects)
         }
         let match = max(entries.last?.index ?? previous.index, previous.index < commit ? commit : .zero)
+        // The leader tests the log with empty appends too. If one of those is taken for a commit notice, the next one gets its answer.
+        let isCommitNotice = entries.isEmpty && min(leaderCommit, match) > commit && follow.accepted == (match, term)
         advanceCommit(to: min(leaderCommit, match), &effects)
+        if isCommitNotice, options.savesMessages { return }
+        follow.accepted = (match, term)
         if planted(.acknowledgesBeforeSync) { send(.appendAccepted(match: match), to: leader, &effects) } else { hold(.accept(match: match, term: term, to: leader)) }
     }
 

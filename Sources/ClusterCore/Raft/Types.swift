@@ -366,6 +366,8 @@ public struct RaftOptions: Sendable {
     public var failsOverQuickly = true
     /// A leader whose own disk is stuck hands over.
     public var leavesStuckDisk = true
+    /// A lone read asks only the nearest majority, and a follower does not acknowledge a message that only moves the commit index.
+    public var savesMessages = true
     public init() {}
 }
 

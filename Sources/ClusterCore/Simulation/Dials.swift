@@ -277,6 +277,7 @@ public struct Dials: Sendable {
         dials.options = options
         // Lessons name seeds of `ambush`, so its runs stay as they are.
         if profile != .ambush { (dials.shrinksSegments, dials.advancesFirstElection) = (number(0...3) > 0, number(0...3) > 0) }
+        dials.options.raft.savesMessages = profile != .ambush
         return dials
     }
 
