@@ -155,6 +155,18 @@ extension BackendReader {
         }
     }
 
+    /// Runs of neighbours that skip a key, meet an absent one, and reach the end of the table.
+    @Test(arguments: Kind.allCases) func keysThatAreReadInOrderHaveTheirValues(kind: Kind) throws {
+        let backend = try make(kind, scratch)
+        var batch = BackendBatch()
+        for i in 0..<400 where i % 50 != 25 { batch.put(.key, bytes("k\(1_000 + i)"), bytes("\(i)")) }
+        try backend.commit(batch)
+        let reader = try backend.makeReader()
+        for i in Array(0..<405) + (0..<400).filter({ $0 % 9 != 0 }) + [399, 398] + Array(390..<401) + [3, 4, 5, 5, 6] {
+            try #require(try reader.value(.key, "k\(1_000 + i)") == (i < 400 && i % 50 != 25 ? "\(i)" : nil), "key \(i)")
+        }
+    }
+
     @Test(arguments: Kind.allCases) func scanBeginsAtTheKeyAndStopsOnDemand(kind: Kind) throws {
         let backend = try make(kind, scratch)
         var batch = BackendBatch()

@@ -375,6 +375,8 @@ final class LMDBReader: BackendReader {
     private var finder: OpaquePointer?
     /// `finder` belongs to the transaction as it was renewed last.
     private var isFinderCurrent = false
+    /// The last records that were found were neighbours, as keys are that were written in their order.
+    private var isInRun = false
     private var expected = ExpectedRecords()
 
     init(_ backend: LMDBBackend) throws(BackendError) {
@@ -399,6 +401,7 @@ final class LMDBReader: BackendReader {
         mdb_txn_reset(transaction)
         isActive = false
         isFinderCurrent = false
+        isInRun = false
         expected = ExpectedRecords()
     }
 
@@ -420,8 +423,19 @@ final class LMDBReader: BackendReader {
             guard status == MDB_SUCCESS else { return status }
             isFinderCurrent = true
         }
+        // In a run, one step and one comparison replace the search.
+        var next = MDB_val()
+        if isInRun, mdb_cursor_get(finder, &next, value, MDB_NEXT) == MDB_SUCCESS, compareBytes(UnsafeRawBufferPointer(next), UnsafeRawBufferPointer(name.pointee)) == 0 {
+            name.pointee = next
+            pageFetch.note(value.pointee)
+            return MDB_SUCCESS
+        }
         let status = mdb_cursor_get(finder, name, value, MDB_SET_KEY)
-        if status == MDB_SUCCESS { pageFetch.note(value.pointee) }
+        let wasInRun = isInRun
+        isInRun = false
+        guard status == MDB_SUCCESS else { return status }
+        pageFetch.note(value.pointee)
+        isInRun = !wasInRun && pageFetch.isReadingOnePage
         return status
     }
 

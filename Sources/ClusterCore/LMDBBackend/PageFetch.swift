@@ -10,6 +10,8 @@ struct PageFetch {
     private var page: UInt = 0
     private var records = 0
 
+    var isReadingOnePage: Bool { records >= PageFetch.leastRecords }
+
     /// - Parameter value: found just now.
     @inline(__always)
     mutating func note(_ value: MDB_val) {
@@ -18,7 +20,7 @@ struct PageFetch {
     }
 
     private mutating func turn(to next: UInt) {
-        let isRun = records >= PageFetch.leastRecords
+        let isRun = isReadingOnePage
         page = next
         records = 1
         if isRun { quarterdeck_prefetch(UnsafeRawPointer(bitPattern: next << PageFetch.pageBits), 1 << Int(PageFetch.pageBits)) }

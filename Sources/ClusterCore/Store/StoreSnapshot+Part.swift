@@ -9,6 +9,10 @@ public struct RangePart: Hashable, Sendable {
 }
 
 extension StoreSnapshot {
+    /// The size of a part is estimated from so many keys.
+    private static let sampledKeys = 32
+    private static let maxReservedBytes = 1 << 20
+
     /// Writes key-values in key order, as fields of a RangeResponse, until there are `limit` of them or they have `maxBytes`. Costs what it
     /// writes, at any revision: nothing behind the part is looked at but the next key. Order, filters and limit of `request` play no part.
     ///
@@ -29,11 +33,17 @@ extension StoreSnapshot {
             waiting = nil
             try withValue(change, reader) { writer.appendKeyValue($0, withoutValue: nil) }
         }
-        index.forEach(in: KeyBounds(request.range)) { key, entry in
+        let bounds = KeyBounds(request.range)
+        index.forEach(in: bounds) { key, entry in
             guard let change = entry.pointee.visible(at: at.rawValue) else { return true }
             do throws(ReadFault) {
                 if !request.keysOnly { expectValue(change, reader) }
                 try writeWaiting()
+                if part.count == StoreSnapshot.sampledKeys {
+                    // A buffer that grows by doubling copies the answer once more.
+                    let each = (writer.bytes.count - start) / part.count + 1, keys = min(limit, index.liveCount(in: bounds))
+                    writer.bytes.reserveCapacity(start + min(each * keys * 17 / 16, min(maxBytes, StoreSnapshot.maxReservedBytes) + 2 * each))
+                }
                 guard part.count < limit, writer.bytes.count - start < maxBytes else {
                     part.next = [UInt8](key)
                     return false
