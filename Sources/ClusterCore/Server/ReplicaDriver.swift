@@ -255,10 +255,9 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
         // Before anything leaves: what a peer does about a message comes after what this member says of sending it.
         let stamp = effects.notes.isEmpty ? 0 : clock.wallMicroseconds()
         for batch in effects.persist where !(mayBlockForWrite && diskThread.writeHere(batch)) { diskThread.submit(.persist(batch)) }
-        if !effects.messages.isEmpty {
-            sendToPeers(effects.messages)
-            if let pause = heartbeats.sent(at: now, isLeader: replica.isLeader, interval: identity.options.raft.heartbeatInterval) { noteLateHeartbeat(after: pause) }
-        }
+        // Without new entries the messages mostly carry the commit index, and the answer to a write should not wait for that.
+        let answersFirst = effects.persist.isEmpty && effects.notes.isEmpty && !effects.answers.isEmpty
+        if !answersFirst { sendMessages(at: now) }
         for commit in effects.backendCommits { backendThread.submit(.commit(commit, backend)) }
         if let index = effects.compactLog { diskThread.submit(.compact(upTo: index)) }
         for peer in effects.snapshots { sendSnapshot(peer) }
@@ -268,6 +267,7 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
             publish(at: now)
         }
         deliver()
+        if answersFirst { sendMessages(at: now) }
         for note in effects.notes {
             take(note, at: now, wall: wall, wallMicroseconds: stamp)
             switch note {
@@ -282,6 +282,12 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
             }
         }
         effects.removeAll()
+    }
+
+    private func sendMessages(at now: Instant) {
+        guard !effects.messages.isEmpty else { return }
+        sendToPeers(effects.messages)
+        if let pause = heartbeats.sent(at: now, isLeader: replica.isLeader, interval: identity.options.raft.heartbeatInterval) { noteLateHeartbeat(after: pause) }
     }
 
     private func take(_ note: ReplicaNote, at now: Instant, wall: WallTime, wallMicroseconds: Int64) {
