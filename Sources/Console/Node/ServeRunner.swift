@@ -31,8 +31,9 @@ enum ServeRunner {
         for warning in options.warnings { logger.warning("\(warning)") }
         let manager = options.console == nil ? ServiceManager() : nil
         let replicaGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-        // Two loops for clients: one more than that only adds wake-ups on small machines, and the machine itself is one thread.
-        let clientGroup = MultiThreadedEventLoopGroup(numberOfThreads: max(1, min(4, System.coreCount / 2)))
+        // Lists are made on the clients' loops, so two cores get two of them. A playground's nodes share the cores.
+        let leastLoops = console == nil ? min(2, System.coreCount) : 1
+        let clientGroup = MultiThreadedEventLoopGroup(numberOfThreads: max(leastLoops, min(4, System.coreCount / 2)))
         let started = Completion()
         let configuration = options.node
         // A console that does not say how things stand is not there any more, and its end is ours.
