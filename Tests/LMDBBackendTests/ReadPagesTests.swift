@@ -22,6 +22,18 @@ import Testing
         return kilobytes >> 10
     }
 
+    @Test func commitsDoNotAddUp() throws {
+        let backend = try LMDBBackend(path: scratch.path, mapSizeBytes: 1 << 30, syncs: false)
+        let value = Array(repeating: UInt8(7), count: 300)
+        for commit in 0..<1_000 as Range<UInt64> {
+            var batch = BackendBatch()
+            for number in commit * 200..<commit * 200 + 200 { batch.put(.key, withUnsafeBytes(of: number.bigEndian) { Array($0) }, value) }
+            try backend.commit(batch)
+        }
+        // The file has more than 60 MiB.
+        #expect(try withExtendedLifetime(backend) { try present() } < 16)
+    }
+
     @Test(arguments: [false, true]) func whatWasReadIsGivenBack(byScan: Bool) throws {
         let backend = try LMDBBackend(path: scratch.path, mapSizeBytes: 1 << 30, syncs: false)
         let value = Array(repeating: UInt8(7), count: 3_000)

@@ -18,7 +18,7 @@ import Darwin
 /// One thread commits; readers live on any thread, each confined to one at a time. The environment closes when the backend
 /// and its last reader are gone.
 public final class LMDBBackend: Backend, @unchecked Sendable {
-    // @unchecked: everything but `cachedSize`, which is behind a mutex, never changes after init, and LMDB allows the use of
+    // @unchecked: what is not behind a mutex never changes after init, and LMDB allows the use of
     // an environment and its databases from any thread.
 
     public let path: String
@@ -32,6 +32,7 @@ public final class LMDBBackend: Backend, @unchecked Sendable {
     let damageMet: @Sendable (BackendError) -> Void
     private let isReadOnly: Bool
     private let cachedSize = Mutex(BackendSize(allocatedBytes: 0, usedBytes: 0))
+    private let committedPages = Mutex(ReadPages())
 
     /// Readers at one time: client loops, snapshots and a reserve. A slot is 64 bytes in the lock file.
     private static let maxReaders: UInt32 = 1022
@@ -210,6 +211,22 @@ public final class LMDBBackend: Backend, @unchecked Sendable {
             throw describeFull(error)
         }
         try refreshSize()
+        if batch.changes.contains(where: { if case .put(.key, _, _) = $0 { true } else { false } }) { try noteLastPage() }
+    }
+
+    /// The next commit reads the page of the newest revision through the map. Without this, a node that only gets writes would keep all those pages.
+    private func noteLastPage() throws(BackendError) {
+        var transaction: OpaquePointer?
+        try check(mdb_txn_begin(environment, nil, UInt32(MDB_RDONLY), &transaction), "commit")
+        defer { mdb_txn_abort(transaction) }
+        var cursor: OpaquePointer?
+        try check(mdb_cursor_open(transaction, databases[Int(Table.key.rawValue)], &cursor), "commit")
+        defer { mdb_cursor_close(cursor) }
+        var key = MDB_val()
+        var value = MDB_val()
+        guard mdb_cursor_get(cursor, &key, &value, MDB_LAST) == MDB_SUCCESS else { return }
+        let address = UInt(bitPattern: key.mv_data)
+        committedPages.withLock { $0.noteCommit(at: address) }
     }
 
     private func apply(_ batch: BackendBatch, _ transaction: OpaquePointer) throws(BackendError) {

@@ -13,6 +13,7 @@ import Darwin
 struct ReadPages {
     /// Reading every value of a store took as much processor time with this as without giving anything back.
     static let mostBytes = 16 << 20
+    private static let mostCommits = 4
 
     private var bytes = 0
     private var lowest = UInt.max
@@ -28,6 +29,17 @@ struct ReadPages {
         highest = max(highest, start + UInt(value.count))
         bytes += value.count
         if bytes > ReadPages.mostBytes { giveBack() }
+    }
+
+    /// A commit reads few bytes, but the kernel maps their neighbours too. So the pages of commits are given back by their number.
+    /// - Parameter address: in the map of the file.
+    mutating func noteCommit(at address: UInt) {
+        (lowest, highest) = (min(lowest, address), max(highest, address))
+        bytes += ReadPages.mostBytes / ReadPages.mostCommits
+        guard bytes >= ReadPages.mostBytes else { return }
+        giveBack()
+        // The next range joins this one.
+        (lowest, highest) = (address, address)
     }
 
     private mutating func giveBack() {
