@@ -297,8 +297,8 @@ public struct ReplicaOptions: Sendable {
     public var backendCommitInterval: TimeSpan = .milliseconds(250)
     /// The same while a compaction has history to delete: a batch of it at a time, and the disk to the log in between.
     public var compactionCommitInterval: TimeSpan = .milliseconds(40)
-    /// A batch this large is written at once.
-    public var backendCommitBytes = 8 << 20
+    /// A batch this large is written at once. Until it is durable, memory holds it about three times.
+    public var backendCommitBytes = 1 << 20
     /// Applied but not yet in the backend; more refuses writes with "too many requests" until the disk has caught up.
     public var maxUnwrittenBytes = 256 << 20
     /// Writes that wait for a leader to appear, in bytes; more is refused.
