@@ -51,6 +51,8 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
     typealias OutboundOut = ByteBuffer
 
     static let methods = MethodTable(MethodID.table)
+    /// The largest buffer that a connection keeps between two writes.
+    private static let keptOutputBytes = 64 << 10
 
     let loop: ClientLoop
     private(set) var session: GRPCServerSession!
@@ -221,7 +223,8 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         let chunk = loop.bounds.writeChunkBytes
         do throws(ProtocolFault) {
             while outlet.isWritable {
-                output.clear()
+                // Room for the headers of frames, and for the frame that crosses the limit.
+                output.clear(minimumCapacity: queuedBytes > GRPCConnection.keptOutputBytes / 2 ? min(queuedBytes, chunk) + (20 << 10) : 0)
                 let count = try session.drainOutput(limit: chunk) { bytes in
                     output.writeBytes(bytes)
                     // One frame at a time; type 0 is DATA, whose payload is what was queued.
@@ -240,7 +243,7 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         }
         isWriting = false
         // A buffer that was large once is not kept for ever.
-        if output.capacity > 2 * chunk { output = ByteBufferAllocator().buffer(capacity: 4_096) }
+        if output.capacity > GRPCConnection.keptOutputBytes { output = ByteBufferAllocator().buffer(capacity: 4_096) }
         if !watchesToSettle.isEmpty { settleWatches() }
         if isClogged { unclog() }
         // On a draining loop: the last call has ended and its answer has been handed to the channel.
