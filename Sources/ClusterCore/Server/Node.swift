@@ -31,7 +31,7 @@ public struct NodeEnvironment: Sendable {
 
     /// The only member of a cluster writes a single entry to the log on its own loop. A disk that hangs then blocks the loop, so no other node may share it.
     package var writesSingleEntriesOnLoop = false
-    /// A founder of a new cluster opens its client ports when it has a leader, as etcd does, or after an election timeout. `Node.start` waits for that.
+    /// A founder of a new cluster opens its client ports when it has a leader and is listed as started, as etcd does, or after an election timeout. `Node.start` waits for that.
     package var awaitsFirstLeader = false
 
     public init(clientGroup: any EventLoopGroup, replicaGroup: any EventLoopGroup, logger: Logger, seed: UInt64 = .random(in: .min ... .max)) {
@@ -242,13 +242,13 @@ public final class Node: @unchecked Sendable {
         removed.withLockedValue { $0 = { [weak node] in node?.leave() } }
         try await loop.submit { [logger] in
             peers.setPeers(addresses(of: driver.peers, logger))
+            // Nobody else could be leader, so there is nothing to wait for. Before the first turn: after a slow start, its timer would begin a second election.
+            if configuration.advancesFirstElection, voters == [own] { driver.post(.campaign) }
             driver.start()
             node.autoCompaction = AutoCompactionTimer(configuration.autoCompaction, driver: driver, clock: clock, logger: logger)
-            // Nobody else could be leader, so there is nothing to wait for.
-            if configuration.advancesFirstElection, voters == [own] { driver.post(.campaign) }
         }.get()
         if awaitsLeader {
-            _ = await node.wait(upTo: options.raft.electionTimeout) { $0.leader != .none }
+            _ = await node.wait(upTo: options.raft.electionTimeout) { $0.leader != .none && $0.knownMembers.contains { $0.id == own && !$0.name.isEmpty } }
             var failure: (any Error)?
             do { try await listenForClients() } catch { failure = error }
             node.openListeners.withLockedValue { $0 = listeners }
