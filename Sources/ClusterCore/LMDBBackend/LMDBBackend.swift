@@ -18,7 +18,7 @@ import Darwin
 /// One thread commits; readers live on any thread, each confined to one at a time. The environment closes when the backend
 /// and its last reader are gone.
 public final class LMDBBackend: Backend, @unchecked Sendable {
-    // @unchecked: what is not behind a mutex never changes after init, and LMDB allows the use of
+    // @unchecked: only properties behind a mutex change after init, and LMDB allows the use of
     // an environment and its databases from any thread.
 
     public let path: String

@@ -314,7 +314,7 @@ extension RaftCore {
             noteConfiguration(of: entry, &effects)
         }
         let match = max(entries.last?.index ?? previous.index, previous.index < commit ? commit : .zero)
-        // The leader tests the log with empty appends too. If one of those is taken for a commit notice, the next one gets its answer.
+        // The leader tests the log with empty appends too. If one of those looks like a commit notice, the next one gets its answer.
         let isCommitNotice = entries.isEmpty && min(leaderCommit, match) > commit && follow.accepted == (match, term)
         advanceCommit(to: min(leaderCommit, match), &effects)
         if isCommitNotice, options.savesMessages { return }
