@@ -6,32 +6,53 @@ import QuarterdeckCrypto
 import QuarterdeckPlatform
 import QuarterdeckTLS
 import QuarterdeckValues
+import Synchronization
 
 /// Reads the expiry dates of a cluster's certificates: those in the client's files, and those that the members present.
-package struct CertificateDates: Sendable {
+package final class CertificateDates: Sendable {
     private static let timeout = TimeAmount.seconds(2)
 
     private let configuration: ClientConfiguration
+    private let lastResult = Mutex<[AlertSample.Certificate]>([])
 
     package init(_ configuration: ClientConfiguration) { self.configuration = configuration }
 
     /// Connects to each member once, without sending a request.
+    ///
+    /// A certificate that cannot be read keeps its last known dates. Its alert would otherwise end when it expires, since the handshake fails from then on.
     package func read(_ members: [(name: String, endpoint: Endpoint)]) async -> [AlertSample.Certificate] {
+        let found = await readNow(members)
+        let unread = Set(files.map(\.subject) + members.map { CertificateDates.subject(ofMember: $0.name) }).subtracting(found.map(\.subject))
+        return lastResult.withLock { result in
+            result = (found + result.filter { unread.contains($0.subject) }).sorted { $0.subject < $1.subject }
+            return result
+        }
+    }
+
+    private var files: [(subject: String, path: String)] {
+        [("the CA certificate", configuration.tls?.caFile), ("the client certificate", configuration.tls?.certificateFile)].compactMap { name, path in
+            path.map { ("\(name) \($0)", $0) }
+        }
+    }
+
+    private static func subject(ofMember name: String) -> String { "\(name)'s certificate" }
+
+    private func readNow(_ members: [(name: String, endpoint: Endpoint)]) async -> [AlertSample.Certificate] {
         var found: [AlertSample.Certificate] = []
-        for (name, path) in [("the CA certificate", configuration.tls?.caFile), ("the client certificate", configuration.tls?.certificateFile)] {
-            guard let path, let bytes = try? Data(contentsOf: URL(fileURLWithPath: path)), let certificates = try? PEMFile(bytes).certificates() else { continue }
+        for (subject, path) in files {
+            guard let bytes = try? Data(contentsOf: URL(fileURLWithPath: path)), let certificates = try? PEMFile(bytes).certificates() else { continue }
             // In a bundle, the earliest expiry counts.
-            if let first = certificates.min(by: { $0.notAfter < $1.notAfter }) { found.append(CertificateDates.dates(first, "\(name) \(path)")) }
+            if let first = certificates.min(by: { $0.notAfter < $1.notAfter }) { found.append(CertificateDates.dates(first, subject)) }
         }
         let encrypted = members.filter { $0.endpoint.isTLS ?? (configuration.tls != nil) }
         guard !encrypted.isEmpty, let context = try? configuration.tlsContext(protocols: ["h2"]) else { return found }
         await withTaskGroup(of: AlertSample.Certificate?.self) { group in
             for (name, endpoint) in encrypted {
-                group.addTask { await self.certificate(at: endpoint, context).map { CertificateDates.dates($0, "\(name)'s certificate") } }
+                group.addTask { await self.certificate(at: endpoint, context).map { CertificateDates.dates($0, CertificateDates.subject(ofMember: name)) } }
             }
             for await case let certificate? in group { found.append(certificate) }
         }
-        return found.sorted { $0.subject < $1.subject }
+        return found
     }
 
     private static func dates(_ certificate: X509Certificate, _ subject: String) -> AlertSample.Certificate {
