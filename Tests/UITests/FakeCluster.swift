@@ -21,6 +21,8 @@ struct FakeCluster {
     var now = Moment(milliseconds: 0)
     /// Why reads fail that need a leader.
     var failure: String?
+    /// The history of a key has only its newest version.
+    var isCompacted = false
     /// What the user may read.
     var access = KeyAccess.all
     var leases = FakeLeases()
@@ -138,8 +140,9 @@ struct FakeCluster {
             let then = if case .revision(let revision) = point { at(revision) } else { self }
             return [.value(id, key: key, value: then.entry(key).map { KeyValue(summary: $0.summary, value: $0.value) }, failure: nil)]
         case .loadHistory(let id, let key, _, let limit):
-            let versions = past[key] ?? []
-            return [.history(id, key: key, versions: Array(versions.prefix(limit)), isComplete: versions.count <= limit, compactRevision: nil, failure: nil)]
+            let all = past[key] ?? [], versions = isCompacted ? Array(all.prefix(1)) : all
+            let compacted = isCompacted ? versions.first.map { $0.revision - 1 } : nil
+            return [.history(id, key: key, versions: Array(versions.prefix(limit)), isComplete: versions.count <= limit, compactRevision: compacted, failure: nil)]
         case .loadLease(let id): return [.lease(LeaseState(id: id, grantedSeconds: 30, leftSeconds: 27, sampledAt: now))]
         case .countPrefix(let id, let prefix, let samples):
             let list = entries.filter { $0.summary.key.hasPrefix(prefix) }

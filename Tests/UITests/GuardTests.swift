@@ -87,4 +87,13 @@ import Testing
         session.wait(600)
         #expect(session.screen.contains("created again") && session.screen.contains("deleted"))
     }
+
+    @Test func historySaysThatOlderVersionsWereCompacted() {
+        var session = SessionTests.at("/app/web/cfg/flags")
+        #expect(!session.screen.contains("compacted"))
+        session.cluster.isCompacted = true
+        session.press(KeyPress(.function(5)))
+        session.wait(600)
+        #expect(session.screen.contains("the newest 1 version") && session.screen.contains("older versions were compacted"))
+    }
 }

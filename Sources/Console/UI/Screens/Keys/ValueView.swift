@@ -128,7 +128,8 @@ extension KeysScreen {
             columns.insert(Column("", 7, .right, rank: 2) { .text(versions[$0].version == 0 ? "—" : Format.bytes(versions[$0].value.count), .dim) }, at: 2)
         }
         // The row below the oldest version says where the others are.
-        var table = Table(0..<versions.count + (versions.isEmpty || history.isComplete ? 0 : 1), columns, empty: [empty])
+        let hasOlder = !history.isComplete || (history.compactRevision != nil && !isWhole)
+        var table = Table(0..<versions.count + (!versions.isEmpty && hasOlder ? 1 : 0), columns, empty: [empty])
         let older =
             history.compactRevision.map { $0 > 0 ? "older versions were compacted, up to revision \(Format.count($0))" : "older versions are not read" }
             ?? "older versions are not read: t reads more"
