@@ -22,6 +22,15 @@ import Testing
         return session
     }
 
+    @Test(arguments: [LessonPage.Status.preparing, .working(nil), .held, .task])
+    func onlyAKillDuringATaskIsTheLearners(status: LessonPage.Status) {
+        var session = open(200, 60, Self.page(status))
+        session.tell(.cluster(session.model.cluster))
+        session.tell(.events([ClusterEvent(id: 70, at: session.model.now, kind: .memberDown(member: "n2", reason: "killed", byYou: true, wasLeader: false))]))
+        #expect(session.screen.contains("n2 killed"))
+        #expect(session.screen.contains("n2 killed by you") == (status == .task))
+    }
+
     @Test(arguments: [(40, 10), (80, 24), (120, 36), (200, 60)])
     func aPageIsShownInEverySize(columns: Int, rows: Int) {
         var session = open(columns, rows)

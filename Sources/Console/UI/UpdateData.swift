@@ -95,8 +95,7 @@ extension Model {
 
     private mutating func receive(_ fresh: [ClusterEvent]) {
         for var event in fresh {
-            // A scenario acts by itself.
-            if runningScenario != nil, case .memberDown(let member, let reason, true, let wasLeader) = event.kind {
+            if isScripted, case .memberDown(let member, let reason, true, let wasLeader) = event.kind {
                 event.kind = .memberDown(member: member, reason: reason, byYou: false, wasLeader: wasLeader)
             }
             if let index = events.lastIndex(where: { $0.id == event.id }) {

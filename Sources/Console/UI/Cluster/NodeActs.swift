@@ -110,6 +110,9 @@ extension ConsoleUser {
 
     var runningScenario: ScenarioProgress? { scenario?.state == .running ? scenario : nil }
 
+    /// A scenario or a lesson may have caused the current events. During a task, the lesson waits for the learner.
+    var isScripted: Bool { runningScenario != nil || world.lesson.map { $0.status != .task } ?? false }
+
     mutating func run(scenario name: String) {
         // A scenario has its own load.
         if workload.isOn { switchWorkload() }

@@ -49,7 +49,7 @@ extension ClusterReader {
             let isOurs = cluster.kind == .playground && (found.state == .paused || found.state == .cutOff)
             let age = Format.age(milliseconds: now - since)
             rows.append(
-                (found.state == .leader ? "unreached" : label, [Span(isOurs ? "\(age) ago by you" : "\(age): \(found.reason ?? "no answer")", slot == .text ? .warn : slot)]))
+                (found.state == .leader ? "unreached" : label, [Span(isOurs ? "\(age) ago" : "\(age): \(found.reason ?? "no answer")", slot == .text ? .warn : slot)]))
         }
         if let report = found.report { rows.append(("others", [Span(report, found.works ? .text : slot)])) }
         return rows
