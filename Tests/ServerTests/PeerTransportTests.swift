@@ -155,6 +155,29 @@ import Testing
         try await bed.end()
     }
 
+    @Test func messagesToAPeerThatDoesNotReadAreDroppedUntilItReadsAgain() async throws {
+        let bed = try await Bed()
+        let transport = bed.transport, counters = transport.metrics.peer(Self.peer)
+        let socket = try #require(bed.accepted.withLockedValue { $0.first })
+        let keys = [[UInt8](repeating: 1, count: 1 << 20)]
+        let message = PeerMessage(from: Self.own, to: Self.peer, body: .leaseState(number: 1, remainingSeconds: 1, grantedSeconds: 1, keys: keys))
+        var sent: Int { Int(counters.sentBytes.load(ordering: .relaxed)) }
+        var dropped: UInt64 { counters.sendFailures.load(ordering: .relaxed) }
+
+        try await socket.setOption(.autoRead, value: false).get()
+        try await transport.loop.submit { for _ in 0..<200 { transport.send([message]) } }.get()
+        // The kernel's buffers take a few megabytes more.
+        #expect(sent > PeerTransport.maxPendingBytes && sent < 2 * PeerTransport.maxPendingBytes)
+        #expect(dropped > 0)
+
+        try await socket.setOption(.autoRead, value: true).get()
+        let (sentBefore, droppedBefore) = (sent, dropped)
+        try await eventually("all that was sent") { bed.sent.withLockedValue { $0.count } >= sentBefore }
+        try await transport.loop.submit { transport.send([message]) }.get()
+        #expect(sent > sentBefore + 1 << 20 && dropped == droppedBefore)
+        try await bed.end()
+    }
+
     // MARK: Silent connections
 
     /// Each would keep a descriptor that the log needs.
@@ -212,7 +235,7 @@ import Testing
         init(_ bytes: NIOLockedValueBox<[UInt8]>) { self.bytes = bytes }
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
             let part = unwrapInboundIn(data)
-            bytes.withLockedValue { $0 += part.readableBytesView }
+            bytes.withLockedValue { $0 += [UInt8](buffer: part) }
         }
     }
 

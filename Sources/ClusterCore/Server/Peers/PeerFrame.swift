@@ -95,8 +95,9 @@ struct PeerFrameReader {
     private var buffer = ByteBuffer()
 
     mutating func append(_ bytes: ByteBuffer) {
-        var bytes = bytes
-        if buffer.readableBytes == 0 { buffer = bytes } else { buffer.writeBuffer(&bytes) }
+        guard buffer.readableBytes > 0 else { return buffer = bytes }
+        buffer.discardReadBytes()
+        buffer.writeImmutableBuffer(bytes)
     }
 
     /// Lends the next whole frame's payload; false when more bytes are needed.
@@ -121,7 +122,8 @@ struct PeerFrameReader {
         }
         if let fault { throw fault }
         buffer.moveReaderIndex(forwardBy: total)
-        buffer.discardReadBytes()
+        // The channel can use its buffer again, and the memory of a large frame is freed.
+        if buffer.readableBytes == 0 { buffer = ByteBuffer() }
         return true
     }
 }

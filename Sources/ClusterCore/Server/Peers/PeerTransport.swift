@@ -336,7 +336,6 @@ private final class PeerLink {
     private var wasSeen = false
     private var messages: [PeerMessage] = []
     private var waiting = ByteWriter()
-    private var pendingBytes = 0
     private let counters: PeerCounters
     /// Frames that a link fault holds back.
     private var line = DelayLine<[UInt8]>()
@@ -372,11 +371,13 @@ private final class PeerLink {
         case .success(let channel):
             guard transport.mayConnect, !hasEnded else { return channel.close(promise: nil) }
             self.channel = channel
+            let limit = PeerTransport.maxPendingBytes
+            channel.setOption(.writeBufferWaterMark, value: .init(low: limit, high: limit)).whenFailure { _ in channel.close(promise: nil) }
             connectedAt = .now()
             wasSeen = true
             transport.found(address.id)
             write(PeerFrame.greeting(from: transport.identity, to: address.id))
-            if !waiting.bytes.isEmpty { write(takeWaiting()) }
+            if !waiting.bytes.isEmpty { writeWaiting() }
             sendProbe()
         case .failure(let error):
             if !waiting.bytes.isEmpty { counters.sendFailures.add(1, ordering: .relaxed) }
@@ -391,7 +392,6 @@ private final class PeerLink {
         guard channel != nil else { return }
         channel = nil
         stopProbing()
-        pendingBytes = 0
         dropHeld()
         guard !hasEnded, !isRetired else { return }
         transport.lost(address.id)
@@ -458,12 +458,12 @@ private final class PeerLink {
         }
         // What was held back goes first.
         if !line.isEmpty { linkChanged() }
-        guard channel != nil || waiting.bytes.count < PeerTransport.maxWaitingBytes, pendingBytes < PeerTransport.maxPendingBytes else {
+        guard channel?.isWritable ?? (waiting.bytes.count < PeerTransport.maxWaitingBytes) else {
             counters.sendFailures.add(UInt64(messages.count), ordering: .relaxed)
             return
         }
         encode(into: &waiting)
-        if channel != nil { write(takeWaiting()) }
+        if channel != nil { writeWaiting() }
     }
 
     /// One frame of all messages that wait.
@@ -497,7 +497,7 @@ private final class PeerLink {
 
     /// In a frame of its own, which a faulty link treats as any other.
     func send(_ probe: PeerFrame.Probe) {
-        guard channel != nil, pendingBytes < PeerTransport.maxPendingBytes else { return }
+        guard let channel, channel.isWritable else { return }
         var frame = ByteWriter()
         PeerTransport.encode([], probe, cluster: transport.identity.cluster, from: transport.identity.member, to: address.id, into: &frame)
         guard let treatment = transport.links.treatment(from: transport.identity.member, to: address.id) else { return write(frame.bytes) }
@@ -550,8 +550,8 @@ private final class PeerLink {
     private func release() {
         let now = PeerLink.now()
         while let bytes = line.take(at: now) {
-            if channel != nil {
-                if pendingBytes < PeerTransport.maxPendingBytes { write(bytes) }
+            if let channel {
+                if channel.isWritable { write(bytes) }
             } else if waiting.bytes.count < PeerTransport.maxWaitingBytes {
                 waiting.bytes += bytes
             }
@@ -572,22 +572,16 @@ private final class PeerLink {
         }
     }
 
-    private func takeWaiting() -> [UInt8] {
-        let bytes = waiting.bytes
-        waiting.bytes = []
-        waiting.bytes.reserveCapacity(4096)
-        return bytes
+    private func writeWaiting() {
+        write(waiting.bytes)
+        waiting.bytes.removeAll(keepingCapacity: waiting.bytes.capacity <= 64 << 10)
     }
 
     private func write(_ bytes: [UInt8]) {
         guard let channel else { return }
-        let count = bytes.count
-        pendingBytes += count
-        counters.sentBytes.add(UInt64(count), ordering: .relaxed)
-        let this = UncheckedBox(self)
-        channel.writeAndFlush(channel.allocator.buffer(bytes: bytes)).whenComplete { _ in
-            this.value.pendingBytes = max(0, this.value.pendingBytes - count)
-        }
+        counters.sentBytes.add(UInt64(bytes.count), ordering: .relaxed)
+        // A promise would double the cost of a small write. The channel counts its pending bytes itself, and a failed write closes it.
+        channel.pipeline.syncOperations.writeAndFlush(NIOAny(ByteBuffer(bytes: bytes)), promise: nil)
     }
 }
 
