@@ -7,4 +7,5 @@
 // sees to it that they are given back then even where nothing more is allocated.
 //
 // Most memory is freed by another thread than the one that allocated it, so each further arena only keeps free pages of its own.
-const char *malloc_conf = "oversize_threshold:0,background_thread:true,dirty_decay_ms:1000,narenas:2";
+// Each thread also caches freed blocks. Caching those above 8 KiB costs a node about 2 MiB, and they are rare.
+const char *malloc_conf = "oversize_threshold:0,background_thread:true,dirty_decay_ms:1000,narenas:2,tcache_max:8192";
