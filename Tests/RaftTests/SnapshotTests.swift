@@ -92,6 +92,14 @@ import Testing
         #expect(bytes.core.firstIndex == index(66))
     }
 
+    @Test(arguments: [false, true]) func onlyAMemberWithPeersKeepsEntries(hasLearner: Bool) {
+        var options = benchOptions()
+        options.keptEntries = 10
+        let single = Single(voters: [1], learners: hasLearner ? [2] : [], term: 1, entries: log([UInt64](repeating: 1, count: 100)), applied: 80, options: options)
+        single.step(.compact(upTo: index(70)))
+        #expect(single.core.firstIndex == index(hasLearner ? 61 : 71))
+    }
+
     /// Else a snapshot would follow each snapshot wherever the log moves on faster than the store is streamed.
     @Test func whatAConnectedPeerIsAboutToNeedStays() {
         var options = benchOptions()

@@ -175,7 +175,7 @@ import Testing
         }
         let counts = ["snapshot-count", "experimental-snapshot-catchup-entries", "experimental-max-learners", "max-concurrent-streams"]
         let numbers = try options(counts.map { "--\($0)=0" })
-        #expect(numbers.node.options.snapshotCount == 10_000 && numbers.node.options.raft.keptEntries == 5_000)
+        #expect(numbers.node.options.snapshotCount == 1_000 && numbers.node.options.raft.keptEntries == 5_000)
         #expect(numbers.node.options.maxLearners == 0 && numbers.node.clientBounds.maxConcurrentStreams == 16_384)
         for (text, number) in [("0x10", 16), ("010", 8), ("-0b11", -3), ("0", 0)] { #expect(ServeFlag.number(text) == number, "\(text)") }
         for text in ["0x", "", "1_000", "0x-1", "09"] { #expect(ServeFlag.number(text) == nil, "\(text)") }

@@ -162,7 +162,9 @@ extension RaftCore {
         compacted = index
         var drop = log.start.index
         let covered = role == .leader ? lead.peers.filter { lastDriven - $0.lastHeard < options.electionTimeout }.map(\.covered).min() ?? compacted : compacted
-        while drop < compacted, drop.distance(to: compacted) > options.keptEntries || compactedBytes > options.keptBytes {
+        // A member that joins later needs a snapshot in any case.
+        let keptEntries = configuration.isAlone ? 0 : options.keptEntries
+        while drop < compacted, drop.distance(to: compacted) > keptEntries || compactedBytes > options.keptBytes {
             if drop >= covered, compactedBytes <= options.keptBytesForPeers { break }
             drop = drop.next
             compactedBytes -= log.cost(at: drop)

@@ -351,7 +351,7 @@ public struct RaftOptions: Sendable {
     public var maxUncommittedBytes = 256 << 20
     /// Committed but not applied; handing out stops until the state machine reports progress.
     public var maxUnappliedBytes = 64 << 20
-    /// Entries kept behind the compaction point for slow followers, in number and bytes (whichever is less).
+    /// Entries kept behind the compaction point for slow followers, in number and bytes (whichever is less). A member without peers keeps none.
     public var keptEntries = 5000
     public var keptBytes = 32 << 20
     /// The same for what a follower that is connected still needs: it catches up, or gets a snapshot. Dropped, it would need a snapshot behind every snapshot

@@ -289,8 +289,8 @@ public struct ReplicaOptions: Sendable {
     public var clientURLs: [String] = []
     public var maxRequestBytes = 1_572_864
     public var maxTxnOps = 128
-    /// Applied entries between compactions of the log.
-    public var snapshotCount: UInt64 = 10_000
+    /// Applied entries between compactions of the log. A compaction writes no snapshot and costs little, but memory holds every entry until then.
+    public var snapshotCount: UInt64 = 1_000
     /// 0: 2 GiB; negative: no quota. (etcd's rule)
     public var quotaBytes: Int64 = 0
     /// Longest time that an applied change stays out of the backend. The log has it; this bounds replay at start.
