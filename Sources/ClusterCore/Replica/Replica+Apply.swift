@@ -7,8 +7,13 @@ import Store
 extension Replica {
     /// Passes on what consensus wants done and applies what is committed.
     func carryOut(at now: Instant, wall: WallTime, into effects: inout ReplicaEffects) {
-        let batch = raftEffects
-        raftEffects.removeAll(keepingCapacity: true)
+        guard !raftEffects.isEmpty else { return }
+        // Carrying out an effect may add new ones. Two arrays take turns, so that neither is allocated again.
+        var batch = exchange(&raftEffects, with: exchange(&spareRaftEffects, with: []))
+        defer {
+            batch.clear()
+            spareRaftEffects = batch
+        }
         for effect in batch {
             switch effect {
             case .persist(let write): effects.persist.append(write)

@@ -71,7 +71,7 @@ extension Replica {
     }
 
     func expireChanges(at now: Instant, into effects: inout ReplicaEffects) {
-        changes.queued.removeAll { $0.deadline <= now }
+        if !changes.queued.isEmpty { changes.queued.removeAll { $0.deadline <= now } }
         while let first = changes.pending.first, first.deadline <= now {
             changes.pending.removeFirst()
             effects.answers.append((first.token, .failed(timeoutError(startedAt: first.startedAt, at: now))))

@@ -225,8 +225,8 @@ extension Replica {
 
     /// Answers every read whose index is applied, all with one snapshot.
     func serveReads(at now: Instant, into effects: inout ReplicaEffects) {
-        var tokens = reads.local
-        reads.local.removeAll(keepingCapacity: true)
+        guard !reads.local.isEmpty || !reads.batches.isEmpty else { return }
+        var tokens = exchange(&reads.local, with: [])
         var at = 0
         while at < reads.batches.count {
             guard let index = reads.batches[at].index, index <= applied.index || planted(.servesReadsBeforeApply) else {

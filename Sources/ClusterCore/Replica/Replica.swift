@@ -49,6 +49,8 @@ public final class Replica {
 
     public internal(set) var counters = ReplicaCounters()
     var raftEffects: [RaftEffect] = []
+    /// Always empty between two calls of `carryOut`, which reuses its capacity.
+    var spareRaftEffects: [RaftEffect] = []
     /// Set when a committed entry could not be applied or this member's state is not the cluster's: it does nothing any more.
     var isHalted = false
     /// This member is not part of the cluster any more: it answers nothing and says nothing.

@@ -245,16 +245,16 @@ public struct ReplicaEffects: Sendable {
     public init() {}
 
     public mutating func removeAll() {
-        persist.removeAll(keepingCapacity: true)
-        messages.removeAll(keepingCapacity: true)
-        answers.removeAll(keepingCapacity: true)
-        grants.removeAll(keepingCapacity: true)
-        watch.removeAll(keepingCapacity: true)
-        leaderlessStreams.removeAll(keepingCapacity: true)
-        backendCommits.removeAll(keepingCapacity: true)
+        persist.clear()
+        messages.clear()
+        answers.clear()
+        grants.clear()
+        watch.clear()
+        leaderlessStreams.clear()
+        backendCommits.clear()
         compactLog = nil
-        snapshots.removeAll(keepingCapacity: true)
-        notes.removeAll(keepingCapacity: true)
+        snapshots.clear()
+        notes.clear()
     }
 }
 
@@ -332,4 +332,9 @@ public struct ReplicaOptions: Sendable {
     public var effectiveWatchProgressInterval: TimeSpan { watchProgressInterval > .zero ? watchProgressInterval : .seconds(600) }
     public var effectiveQuotaBytes: Int64 { quotaBytes == 0 ? 2 << 30 : quotaBytes < 0 ? .max : quotaBytes }
     public init() {}
+}
+
+extension Array {
+    /// Keeps the capacity. Most lists of a turn are empty, and `removeAll(keepingCapacity:)` does work even for those.
+    @inline(__always) mutating func clear() { if !isEmpty { removeAll(keepingCapacity: true) } }
 }

@@ -367,8 +367,7 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
             deliveries[Int(stream.loop)].leaderlessStreams.append(stream)
         }
         for number in deliveries.indices where !deliveries[number].isEmpty {
-            var delivery = deliveries[number]
-            deliveries[number] = ReplicaDelivery()
+            var delivery = exchange(&deliveries[number], with: ReplicaDelivery())
             delivery.revision = replica.revision
             guard let port = ports[number] else { continue }
             port.eventLoop.execute { [delivery] in port.deliver(delivery) }
