@@ -106,6 +106,10 @@ public enum PlantedFault: String, CaseIterable, Sendable {
     case foundersWaitForTimers
     /// An old segment is truncated while a power cut can still bring its name back.
     case shrinksSegmentsThatMayReturn
+    /// A leader that has asked only the nearest voters takes their silence for a confirmation.
+    case trustsSilentNearestVoters
+    /// A leader keeps the deadline of commit notices that it has sent, so its timer fires without end.
+    case keepsDeadlineOfSentNotices
 
     /// The one that the process plants. Set before the first member starts; the simulator has one thread a cluster and one fault a process.
     nonisolated(unsafe) public static var active: PlantedFault?

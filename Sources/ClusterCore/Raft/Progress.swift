@@ -27,6 +27,8 @@ struct Progress: Sendable {
     var mustSend = false
     /// The commit index last sent.
     var toldCommit: LogIndex = .zero
+    /// Until then, its commit notices are not held back.
+    var hasClientsUntil = Instant.zero
     /// When the peer was last heard in this term.
     var lastHeard: Instant
     /// The newest read round it answered. It answers also for all earlier ones: they started before it replied.

@@ -127,6 +127,7 @@ extension RaftCore {
         // Not leader (any more), or passed on in another term: dropped. While leadership is handed over too: the next term brings the commands
         // again, or, if nothing comes of it, the sender's patience.
         guard role == .leader, messageTerm == term, lead.transfer == nil else { return }
+        noteWaitingClient(at: peer)
         let at: Int
         if let known = lead.forwards.lastIndex(where: { $0.member == peer && $0.stream == stream }) {
             at = known

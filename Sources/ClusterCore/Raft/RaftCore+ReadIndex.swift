@@ -114,6 +114,7 @@ extension RaftCore {
     mutating func onRequestReadIndex(_ read: ReadID, from peer: MemberID, _ now: Instant, _ effects: inout [RaftEffect]) {
         guard role == .leader else { return send(.readIndexRefused(id: read), to: peer, &effects) }
         if let i = lead.indexOfPeer(peer) { lead.peers[i].lastHeard = now }
+        noteWaitingClient(at: peer)
         lead.waitingForwards.removeAll { $0.from == peer }
         lead.waitingForwards.append((peer, read))
     }

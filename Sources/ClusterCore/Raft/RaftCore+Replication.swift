@@ -25,6 +25,9 @@ struct Leadership: Sendable {
     var nextRound: UInt64 = 0
     /// When the open round goes to the voters that were not asked at first.
     var askOthersAt = Instant.distantFuture
+    var streak = WriteStreak()
+    /// When the commit notices that are held back must be sent.
+    var noticesDue = Instant.distantFuture
     /// When rounds were sent, oldest first, to time their answers: about one for each heartbeat interval.
     var timedRounds: Deque<(round: ReadRound, sentAt: Instant)> = []
     /// Enough for round trips of three seconds at etcd's default interval.
@@ -155,6 +158,12 @@ extension RaftCore {
     // MARK: Leader: sending
 
     mutating func sendAppends(_ now: Instant, _ effects: inout [RaftEffect]) {
+        let heldUntil = holdCommitNotices(now)
+        #if PlantedFaults
+        let formerDue = lead.noticesDue
+        defer { if planted(.keepsDeadlineOfSentNotices) { lead.noticesDue = min(lead.noticesDue, formerDue) } }
+        #endif
+        lead.noticesDue = .distantFuture
         for i in lead.peers.indices {
             let mustSend = lead.peers[i].mustSend
             switch lead.peers[i].phase {
@@ -172,7 +181,11 @@ extension RaftCore {
                     didSend = true
                 }
                 if !didSend && lead.peers[i].phase == .replicate && (mustSend || lead.peers[i].toldCommit < commit) {
-                    sendAppend(toPeerAt: i, maxBytes: 0, &effects)
+                    if let heldUntil, !mustSend, now >= lead.peers[i].hasClientsUntil {
+                        lead.noticesDue = heldUntil
+                    } else {
+                        sendAppend(toPeerAt: i, maxBytes: 0, &effects)
+                    }
                 }
             }
             lead.peers[i].mustSend = false

@@ -153,7 +153,7 @@ public struct RaftCore: ~Copyable, Sendable {
     public var nextDeadline: Instant {
         var deadline = Instant.distantFuture
         if role == .leader {
-            deadline = min(lead.heartbeatDeadline, lead.askOthersAt)
+            deadline = min(lead.heartbeatDeadline, lead.askOthersAt, lead.noticesDue)
             if options.checksQuorum { deadline = min(deadline, lead.quorumDeadline) }
             if let transfer = lead.transfer { deadline = min(deadline, transfer.deadline) }
         } else {

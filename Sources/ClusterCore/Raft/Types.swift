@@ -366,7 +366,8 @@ public struct RaftOptions: Sendable {
     public var failsOverQuickly = true
     /// A leader whose own disk is stuck hands over.
     public var leavesStuckDisk = true
-    /// A lone read asks only the nearest majority, and a follower does not acknowledge a message that only moves the commit index.
+    /// A lone read asks only the nearest majority, a follower does not acknowledge a message that only moves the commit index, and during a streak of
+    /// writes the commit index travels with the next write.
     public var savesMessages = true
     public init() {}
 }
