@@ -17,6 +17,8 @@ public enum Profile: String, CaseIterable, Sendable {
     case restarts
     /// No faults at all: nothing may go wrong, and everything must make progress.
     case clean
+    /// One client writes at the leader and one reads, each without a pause, and the members are close to each other. The leader saves messages then.
+    case sequential
 }
 
 /// Everything that differs from run to run, drawn from the seed before the first event.
@@ -54,6 +56,8 @@ public struct Dials: Sendable {
     public var readers = 1
     /// Of them, those that keep one lease alive, at the last moment.
     public var leaseKeepers = 1
+    /// The other clients call a member that takes itself for the leader, if there is one.
+    public var writersFindLeader = false
     /// People with rights of their own; none: nobody ever switches authentication on.
     public var users = 0
     /// Between two changes of users, roles, permissions and the switch, on average.
@@ -222,6 +226,20 @@ public struct Dials: Sendable {
             options.raft.electionTimeout = .milliseconds(election.0)
             options.raft.heartbeatInterval = .milliseconds(election.1)
             dials.clientTimeout = .milliseconds(election.0 * 6)
+        case .sequential:
+            dials.nodes = among([3, 3, 5])
+            dials.spares = 1
+            dials.faults = someFaults(of: Fault.allCases, percent: among([15, 40])).union([.usurper])
+            dials.faultEvery = .milliseconds(number(2_000...8_000))
+            dials.faultLasts = .milliseconds(number(500...8_000))
+            (dials.clients, dials.readers, dials.leaseKeepers, dials.watchers) = (2, 1, 0, 3)
+            dials.writersFindLeader = true
+            // The longest pauses are about as long as those that end a streak of writes: 10 ms with this heartbeat interval.
+            dials.thinkTime = .milliseconds(number(4...5))
+            dials.clientTimeout = .milliseconds(number(100...3_000))
+            dials.latency = 10_000...100_000
+            options.raft.heartbeatInterval = .milliseconds(500)
+            options.raft.electionTimeout = .milliseconds(2500)
         case .calm:
             dials.nodes = 3
             dials.spares = 1
@@ -263,7 +281,7 @@ public struct Dials: Sendable {
             options.raft.keptEntries = min(options.raft.keptEntries, 20)
         }
         let peopled: Int64 = switch profile {
-        case .clean, .longhaul, .restarts: 0
+        case .clean, .longhaul, .restarts, .sequential: 0
         case .busy, .ambush, .calm: 25
         case .swarm: 30
         }
@@ -273,6 +291,7 @@ public struct Dials: Sendable {
         }
         dials.mix = [(.put, 24), (.delete, 4), (.deleteRange, 1), (.read, 14), (.readRange, 6), (.readOld, 3), (.serializable, 8), (.compareAndSwap, 14), (.putAll, 5),
                      (.leaseGrant, 3), (.leasePut, 6), (.leaseRenew, 4), (.leaseRevoke, 1)]
+        if profile == .sequential { dials.mix = [(.put, 24), (.delete, 4), (.compareAndSwap, 14), (.putAll, 5)] }
         // The watch is on one more node than there are voters, so that every member serves some.
         dials.options = options
         // Lessons name seeds of `ambush`, so its runs stay as they are.

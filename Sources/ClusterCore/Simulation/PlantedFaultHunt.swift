@@ -34,7 +34,7 @@ public struct PlantedFaultHunt {
         for seed in first...UInt64.max {
             if tried == seeds { break }
             // Some show only in the very worst moments, others of rare paths in the widest net, and a few where trouble does not hide them.
-            let profile: Profile = fault.isOfTheStart ? .clean : seed % 8 == 0 ? .busy : seed % 2 == 1 ? .ambush : .swarm
+            let profile: Profile = fault.profile ?? (seed % 8 == 0 ? .busy : seed % 2 == 1 ? .ambush : .swarm)
             if fault.isOfTheAccounts, Dials.draw(profile, seed: seed).users == 0 { continue }
             tried += 1
             let result = Simulation.run(seed: seed, profile: profile, simulated: .seconds(60))
@@ -93,12 +93,16 @@ extension PlantedFault {
         }
     }
 
-    /// Shows only in a new cluster without other faults.
-    var isOfTheStart: Bool {
+    /// The profile that the fault needs in order to show. nil: any.
+    var profile: Profile? {
         #if PLANTED_FAULTS
-        self == .foundersWaitForTimers
+        switch self {
+        case .foundersWaitForTimers: .clean
+        case .trustsSilentNearestVoters, .keepsDeadlineOfSentNotices: .sequential
+        default: nil
+        }
         #else
-        false
+        nil
         #endif
     }
 

@@ -183,6 +183,10 @@ final class ClientWorld {
             client.node = candidates.isEmpty || oneIn(10) ? simulation.nodes[Int(generator.next() % UInt64(simulation.nodes.count))]
                 : candidates[Int(generator.next() % UInt64(candidates.count))]
         }
+        if dials.writersFindLeader, client.habit == .everything {
+            let leaders = simulation.nodes.filter { $0.process?.replica.isLeader == true }
+            if !leaders.isEmpty { client.node = leaders[Int(generator.next() % UInt64(leaders.count))] }
+        }
         client.life = client.node.life
         if beginLogin(client, simulation) { return }
         let credential = identify(client)

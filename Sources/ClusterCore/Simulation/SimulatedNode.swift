@@ -125,6 +125,8 @@ final class SimulatedNode {
         var timerAt: Moment = .max
         /// Only the latest timer counts.
         var timerNumber = 0
+        /// Consecutive turns that left the member's deadline in the past.
+        var overdueTurns = 0
         var logJobs: [LogJob] = []
         var logInFlight: [LogJob] = []
         var commitInFlight: BackendCommit?
