@@ -56,7 +56,7 @@ public struct Dials: Sendable {
     public var readers = 1
     /// Of them, those that keep one lease alive, at the last moment.
     public var leaseKeepers = 1
-    /// The other clients call a member that takes itself for the leader, if there is one.
+    /// The other clients call a member that reports itself as the leader, if there is one.
     public var writersFindLeader = false
     /// People with rights of their own; none: nobody ever switches authentication on.
     public var users = 0
