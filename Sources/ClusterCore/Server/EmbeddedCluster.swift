@@ -53,6 +53,7 @@ public final class EmbeddedCluster: @unchecked Sendable {
     private let clientGroup: MultiThreadedEventLoopGroup
     private let logger: Logger
     private let running = NIOLockedValueBox<[MemberID: Node]>([:])
+    private let starts = PendingStarts()
     /// The latest life of each node, also after its end.
     private let latest = NIOLockedValueBox<[MemberID: Life]>([:])
     private final class Life: @unchecked Sendable {
@@ -125,6 +126,8 @@ public final class EmbeddedCluster: @unchecked Sendable {
 
     /// Starts every node. On a failure those already started are killed.
     public func start() async throws(NodeError) {
+        try starts.begin()
+        defer { starts.end() }
         do {
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for place in nodes { group.addTask { try await self.start(place.id) } }
@@ -138,6 +141,8 @@ public final class EmbeddedCluster: @unchecked Sendable {
 
     /// Starts a node that does not run, on the data it has.
     public func start(_ id: MemberID) async throws(NodeError) {
+        try starts.begin()
+        defer { starts.end() }
         let part = try part(id)
         guard node(id) == nil else { throw .configuration("\(part.place.name) runs already") }
         await filesClosed(id)
@@ -254,6 +259,7 @@ public final class EmbeddedCluster: @unchecked Sendable {
 
     /// Stops every node cleanly and gives the threads back.
     public func stop() async {
+        await finishStarts()
         await withTaskGroup(of: Void.self) { group in
             for place in nodes { group.addTask { await self.node(place.id)?.stop(handingOver: false) } }
         }
@@ -263,10 +269,14 @@ public final class EmbeddedCluster: @unchecked Sendable {
 
     /// Kills every node and gives the threads back.
     public func abandon() async {
+        await finishStarts()
         for place in nodes { await kill(place.id) }
         try? await replicaGroup.shutdownGracefully()
         try? await clientGroup.shutdownGracefully()
     }
+
+    /// A start may be waiting for a stuck disk, so the faults end first.
+    private func finishStarts() async { await starts.close { obey(FaultPlan()) } }
 }
 
 /// The last property of an object: gone only when all those before it are, unlike a weak reference to the object itself, which is nil as soon
