@@ -16,6 +16,7 @@ import Testing
     @Test func everyPromiseIsKeptInTheWorstMoments() { run(.ambush, 1...4, seconds: 15) }
     @Test func fiveNodesUnderLoadKeepEveryPromise() { run(.busy, 1...1, seconds: 15) }
     @Test func longLivesKeepEveryPromise() { run(.longhaul, 1...6, seconds: 3600) }
+    @Test func anOnlyVotersOldDiskIsNotPutBack() { run(.longhaul, 204_543...204_543, seconds: 3600) }
 
     @Test func withoutFaultsEverybodyMakesProgress() {
         for seed in UInt64(1)...3 {

@@ -44,6 +44,8 @@ final class Nemesis {
         /// Was being written, and may be on it.
         var inFlight: [LogJob]
         var lowestRevision: Int64
+        /// On such an image the member elects itself at once, and no protocol can prevent that. (longhaul 204543)
+        var isOfOnlyVoter: Bool
     }
 
     private struct Goal {
@@ -484,8 +486,9 @@ final class Nemesis {
             guard let image = images.removeValue(forKey: node.number), image.id == node.id else {
                 guard node.durable.last > 0 else { return }
                 let disk = node.disk.copy()
+                let configurations = simulation.nodes.compactMap(\.process?.replica).flatMap { [$0.appliedConfiguration, $0.status(includingPeers: false).raft.configuration] }
                 images[node.number] = Image(id: node.id, disk: disk, stores: node.stores.moved(to: disk), durable: node.durable, inFlight: node.process?.logInFlight ?? [],
-                                            lowestRevision: node.lowestRevision)
+                                            lowestRevision: node.lowestRevision, isOfOnlyVoter: configurations.contains { $0.voters == [node.id] })
                 return
             }
             putBack(image, on: node, simulation)
@@ -497,7 +500,7 @@ final class Nemesis {
     /// has caught up, that must harm nobody.
     private func putBack(_ image: Image, on node: SimulatedNode, _ simulation: Simulation) {
         let members = simulation.nodes.filter(\.isMember)
-        guard undoings.isEmpty, dials.lossPerMille == 0, dials.keepsOrder, members.count > 2, node.process?.seen.role != .leader,
+        guard !image.isOfOnlyVoter, undoings.isEmpty, dials.lossPerMille == 0, dials.keepsOrder, members.count > 2, node.process?.seen.role != .leader,
               // Its word must not be needed for anything that is not committed yet.
               node.durable.last <= simulation.invariants.ledger.commit,
               members.allSatisfy({ $0.process != nil && !$0.isPaused && !$0.isLost && max($0.stuckUntil, $0.logStuckUntil) <= simulation.time && $0.slowness == 1 && $0.disk.faults.isEmpty }),
