@@ -127,6 +127,13 @@ struct OutputQueue {
         count = 0
     }
 
+    /// Frees the part of a small buffer that holds nothing.
+    mutating func trim() {
+        guard segments.isEmpty, tail.capacity > 2 * count + 512 else { return }
+        tail = tail.withUnsafeBytes { [UInt8]($0[offset...]) }
+        offset = 0
+    }
+
     /// Appends a message with its prefix.
     mutating func append(_ message: [UInt8], isCompressed: Bool = false) {
         if message.count >= OutputQueue.ownedFromBytes {

@@ -53,7 +53,7 @@ public final class GRPCServerSession: HTTP2Session {
     // Exclusivity is unchecked for what each header field touches: the checks were 5 % of a call, and one thread owns it all.
 
     /// Streams that are open, in no order; each knows its place.
-    @exclusivity(unchecked) private var open: [UnsafeMutablePointer<ServerStream>] = []
+    @exclusivity(unchecked) private(set) var open: [UnsafeMutablePointer<ServerStream>] = []
     @exclusivity(unchecked) private var pool: [UnsafeMutablePointer<ServerStream>] = []
     /// Pooled streams kept for reuse: beyond the concurrency of ordinary clients memory is given back.
     private static let maxPooled = 256
@@ -62,6 +62,8 @@ public final class GRPCServerSession: HTTP2Session {
     @exclusivity(unchecked) private var budget = FrameBudget()
     /// The client's first SETTINGS arrived: it speaks HTTP/2, not only its preface.
     public private(set) var hasSettings = false
+    /// The bytes of responses that nghttp2 has not taken, without those of streams that are counted apart.
+    @exclusivity(unchecked) package private(set) var waitingBytes = 0
 
     /// Streams whose drain notice is due.
     @exclusivity(unchecked) private var drained: [StreamID] = []
@@ -106,6 +108,19 @@ public final class GRPCServerSession: HTTP2Session {
         submit(state)
     }
 
+    /// Queues one message that lies in `parts`. They are kept, not copied.
+    /// - Returns: false if they were copied after all, because the stream is compressed.
+    package func sendMessage(_ stream: StreamID, parts: [[UInt8]]) -> Bool {
+        guard let state = find(stream), !state.pointee.isFinishing else { return true }
+        if state.pointee.isGzip {
+            queue(state, Array(parts.joined()))
+        } else {
+            state.pointee.output.append(parts: parts)
+        }
+        submit(state)
+        return !state.pointee.isGzip
+    }
+
     /// Sends the response headers now. `sendMessage` does it by itself.
     public func sendHeaders(_ stream: StreamID) {
         guard let state = find(stream), !state.pointee.isFinishing, !state.pointee.hasSubmitted else { return }
@@ -137,7 +152,10 @@ public final class GRPCServerSession: HTTP2Session {
     /// Ends a call at once, dropping what is queued on it: for a client that does not read. No `cancelled` follows.
     public func abort(_ stream: StreamID, _ code: HTTP2ErrorCode = .cancel) {
         guard let state = find(stream) else { return }
-        state.pointee.isFinishing = true
+        // The reset may wait behind a full socket, and the memory must not.
+        state.pointee.finish(.unavailable, [])
+        state.pointee.output = OutputQueue()
+        recount(state)
         reset(stream, code)
     }
 
@@ -205,6 +223,7 @@ public final class GRPCServerSession: HTTP2Session {
     /// Starts the response, or wakes it.
     private func submit(_ state: UnsafeMutablePointer<ServerStream>) {
         if state.pointee.hasSubmitted { return wake(state) }
+        recount(state)
         state.pointee.hasSubmitted = true
         var provider = dataProvider(state)
         // A failure means that the stream is closing: legal, the client may have reset it.
@@ -217,9 +236,18 @@ public final class GRPCServerSession: HTTP2Session {
 
     /// There is more to send, or the end of it.
     func wake(_ state: UnsafeMutablePointer<ServerStream>) {
+        recount(state)
         guard state.pointee.isDeferred else { return }
         state.pointee.isDeferred = false
         _ = nghttp2_session_resume_data(raw, state.pointee.id)
+    }
+
+    /// Call it after each change of a stream's output.
+    @inline(__always)
+    func recount(_ state: UnsafeMutablePointer<ServerStream>) {
+        let bytes = state.pointee.isCountedApart ? 0 : state.pointee.output.count
+        waitingBytes += bytes - state.pointee.countedBytes
+        state.pointee.countedBytes = bytes
     }
 
     func dataProvider(_ state: UnsafeMutablePointer<ServerStream>) -> nghttp2_data_provider {
@@ -263,6 +291,8 @@ public final class GRPCServerSession: HTTP2Session {
     fileprivate func produce(_ state: UnsafeMutablePointer<ServerStream>, _ room: UnsafeMutableRawBufferPointer,
                              _ flags: UnsafeMutablePointer<UInt32>) -> Int {
         let count = state.pointee.output.take(into: room)
+        recount(state)
+        if count > 0 { state.pointee.stalledLooks = 0 }
         if count > 0, room.count >= FrameBudget.leastPieceBytes || state.pointee.output.count == 0 { budget.earn(FrameBudget.perCall) }
         if state.pointee.drainMark >= 0, state.pointee.output.count <= state.pointee.drainMark {
             state.pointee.drainMark = -1
@@ -319,6 +349,7 @@ public final class GRPCServerSession: HTTP2Session {
         guard let state = find(stream) else { return }
         _ = nghttp2_session_set_stream_user_data(raw, stream, nil)
         let (wasCut, wasPlain) = (state.pointee.isAnnounced && !state.pointee.isFinishing, state.pointee.isPlain)
+        waitingBytes -= exchange(&state.pointee.countedBytes, with: 0)
         let place = state.pointee.place
         let last = open.removeLast()
         if last != state {

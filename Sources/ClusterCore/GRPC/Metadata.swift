@@ -9,6 +9,8 @@ public struct RequestHead: Sendable {
     public var method: UInt16 = 0
     /// `hasleader: true`: fail at once when the member knows no leader.
     public var requiresLeader = false
+    /// `quarterdeck-old-state: true`: a member that has restarted may answer from a state older than it has shown.
+    package var acceptsOldState = false
     /// `grpcgateway-accept` is present: forwarded by the JSON gateway.
     public var isFromGateway = false
     /// From `grpc-timeout`: how long the client waits, counted from the arrival of the headers. nil: no limit.

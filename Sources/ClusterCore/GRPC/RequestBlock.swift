@@ -172,6 +172,9 @@ struct RequestBlock {
             } else {
                 return false
             }
+        case 21:
+            guard bytesEqual(name, "quarterdeck-old-state") else { return false }
+            head.acceptsOldState = bytesEqual(value, "true")
         default: return false
         }
         return true

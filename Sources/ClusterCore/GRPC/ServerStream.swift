@@ -35,6 +35,12 @@ struct ServerStream {
     var isPlain = false
     /// Bytes of a plain request's body that were announced and have not come; -1: it announced none.
     var missingBody = -1
+    /// The bytes of `output` that the session's `waitingBytes` includes.
+    var countedBytes = 0
+    /// The delegate counts this stream's bytes itself.
+    var isCountedApart = false
+    /// The looks in a row that found bytes waiting, with none sent since the look before. (`findStalled`)
+    var stalledLooks: UInt8 = 0
 
     /// What still arrives is thrown away.
     var ignoresInput: Bool { isFinishing || hasRequest }
@@ -64,6 +70,8 @@ struct ServerStream {
         waits = 0
         isPlain = false
         missingBody = -1
+        isCountedApart = false
+        stalledLooks = 0
     }
 
     static func allocate() -> UnsafeMutablePointer<ServerStream> {

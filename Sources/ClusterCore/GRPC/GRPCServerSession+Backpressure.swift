@@ -1,0 +1,43 @@
+import CQuarterdeckNghttp2
+
+// What a server needs to hold little for clients that do not read.
+extension GRPCServerSession {
+    /// A stream with bytes that its client does not take.
+    package struct Stalled {
+        package let stream: StreamID
+        package let bytes: Int
+        /// The calls of `findStalled` since it last sent a byte.
+        package let looks: Int
+    }
+
+    /// The bytes that the client's window of this stream can take beyond those that wait. It may be negative.
+    package func sendRoom(_ stream: StreamID) -> Int {
+        Int(nghttp2_session_get_stream_remote_window_size(raw, stream)) - bufferedBytes(stream)
+    }
+
+    /// The client's window of the whole connection.
+    package var connectionSendRoom: Int { Int(nghttp2_session_get_remote_window_size(raw)) }
+
+    /// Whether `waitingBytes` leaves this stream out. Streams that share their messages must not count them each.
+    package func setCountedApart(_ stream: StreamID, _ isApart: Bool) {
+        guard let state = find(stream) else { return }
+        state.pointee.isCountedApart = isApart
+        recount(state)
+    }
+
+    /// Frees the buffer that a burst has left to a stream.
+    package func trim(_ stream: StreamID) { find(stream)?.pointee.output.trim() }
+
+    /// Call it at even times. It looks at every open stream.
+    package func findStalled() -> [Stalled] {
+        var found: [Stalled] = []
+        for state in open where state.pointee.output.count > 0 {
+            let looks = Int(state.pointee.stalledLooks)
+            if looks > 0 {
+                found.append(Stalled(stream: state.pointee.id, bytes: state.pointee.output.count, looks: looks))
+            }
+            state.pointee.stalledLooks = UInt8(clamping: looks + 1)
+        }
+        return found
+    }
+}
