@@ -164,7 +164,8 @@ import Testing
         #expect(harness.store.fault == nil)
         #expect(throws: ServiceError.self) { try harness.put("k", "w") }  // asks for prev_kv
         #expect(harness.store.fault != nil)
-        #expect(harness.store.revision == Revision(2))
+        // Only the answer needs the old value. The write stands, as it does on every other member.
+        #expect(harness.store.revision == Revision(3))
     }
 
     @Test func leaseRevocationDeletesInOneRevision() throws {

@@ -254,3 +254,17 @@ struct StoreModel {
         return crc.value
     }
 }
+
+extension EncodedKeyValues {
+    /// Field 3 of DeleteRangeResponse.
+    static let deleteTag: UInt8 = 3 << 3 | 2
+
+    /// Copies one encoded key-value in, under `tag`.
+    mutating func append(tag: UInt8, _ kv: UnsafeRawBufferPointer) {
+        var writer = ByteWriter()
+        writer.write(tag)
+        writer.writeCounted([UInt8](kv))
+        bytes += writer.bytes
+        count += 1
+    }
+}

@@ -110,6 +110,14 @@ public enum PlantedFault: String, CaseIterable, Sendable {
     case trustsSilentNearestVoters
     /// A leader keeps the deadline of commit notices that it has sent, so its timer fires without end.
     case keepsDeadlineOfSentNotices
+    /// A member ignores consensus while a job runs, as if it applied on its loop.
+    case heartbeatsWaitForJobs
+    /// A member that has restarted serves reads before it has applied what it may have shown.
+    case servesOldStateAfterRestart
+    /// A watcher whose events came back unsent is not owed them again.
+    case returnedEventsAreLost
+    /// A renewal overtakes an entry that ends its lease.
+    case renewalsOvertakeRevocations
 
     /// The one that the process plants. Set before the first member starts; the simulator has one thread a cluster and one fault a process.
     nonisolated(unsafe) public static var active: PlantedFault?

@@ -150,8 +150,10 @@ final class IndexNode: @unchecked Sendable {
 
     /// `start` empty or `end` nil: no bound on that side. Returns false when `body` stopped the walk.
     func visit(
-        from start: UnsafeRawBufferPointer?, to end: UnsafeRawBufferPointer?, _ body: (UnsafeRawBufferPointer, UnsafePointer<KeyEntry>) -> Bool
+        from start: UnsafeRawBufferPointer?, to end: UnsafeRawBufferPointer?, skipsDead: Bool,
+        _ body: (UnsafeRawBufferPointer, UnsafePointer<KeyEntry>) -> Bool
     ) -> Bool {
+        if skipsDead, live == 0 { return true }
         if isLeaf {
             let first = start.map { keys.lowerBound($0).at } ?? 0
             let last = end.map { keys.lowerBound($0).at } ?? entries.count
@@ -165,9 +167,50 @@ final class IndexNode: @unchecked Sendable {
         let last = end.map { keys.lowerBound($0).at } ?? children.count - 1
         if first > last { return true }
         for at in first...last {
-            if !children[at].visit(from: at == first ? start : nil, to: at == last ? end : nil, body) { return false }
+            let (from, to) = (at == first ? start : nil, at == last ? end : nil)
+            if !children[at].visit(from: from, to: to, skipsDead: skipsDead, body) { return false }
         }
         return true
+    }
+
+    /// The entries of a leaf, or the children of another node, that lie between the bounds. nil: no bound.
+    private func places(from start: UnsafeRawBufferPointer?, to end: UnsafeRawBufferPointer?) -> Range<Int> {
+        let first = start.map { isLeaf ? keys.lowerBound($0).at : keys.upperBound($0) } ?? 0
+        let last = end.map { keys.lowerBound($0).at + (isLeaf ? 0 : 1) } ?? count
+        return first..<max(first, last)
+    }
+
+    /// Subtracts the entries between the bounds from `left`, tombstones too. Stops when it is below 0.
+    func countEntries(from start: UnsafeRawBufferPointer?, to end: UnsafeRawBufferPointer?, left: inout Int) {
+        let places = places(from: start, to: end)
+        if isLeaf {
+            left -= places.count
+            return
+        }
+        for at in places where left >= 0 {
+            children[at].countEntries(
+                from: at == places.first ? start : nil, to: at == places.last ? end : nil, left: &left)
+        }
+    }
+
+    /// Calls `body` for the first `left` live entries between the bounds. `body` must record a tombstone in each.
+    func endLive(
+        from start: UnsafeRawBufferPointer?, to end: UnsafeRawBufferPointer?, left: inout Int,
+        _ body: (UnsafeRawBufferPointer, inout KeyEntry) -> Void
+    ) {
+        let places = places(from: start, to: end)
+        let before = left
+        for at in places where left > 0 {
+            if isLeaf {
+                guard entries[at].isLive else { continue }
+                keys.withKey(at) { body($0, &entries[at]) }
+                left -= 1
+            } else if children[at].live > 0 {
+                let (from, to) = (at == places.first ? start : nil, at == places.last ? end : nil)
+                uniqueChild(at).endLive(from: from, to: to, left: &left, body)
+            }
+        }
+        live -= before - left
     }
 
     /// Live keys < `key`.

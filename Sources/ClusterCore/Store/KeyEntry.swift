@@ -98,7 +98,8 @@ struct KeyEntry {
     mutating func record(_ change: StoredChange, createRevision: Int64, version: Int64, lease: Int64) {
         if latestMain != 0 {
             precondition(latest < change, "change \(change.id) recorded behind \(latest.id)")
-            appendOlder(latest)
+            // Most deleted keys never come back.
+            appendOlder(latest, firstCapacity: change.isTombstone ? 1 : 3)
         }
         latestMain = change.main
         latestSubAndTombstone = change.subAndTombstone
@@ -107,10 +108,10 @@ struct KeyEntry {
         self.lease = lease
     }
 
-    private mutating func appendOlder(_ change: StoredChange) {
+    private mutating func appendOlder(_ change: StoredChange, firstCapacity: Int) {
         let count = Int(olderCount)
         if older == nil {
-            older = ChangeRow.make(capacity: 3)
+            older = ChangeRow.make(capacity: firstCapacity)
         } else if count == older!.header {
             let grown = ChangeRow.make(capacity: count * 2 + 2)
             older!.withUnsafeMutablePointerToElements { source in

@@ -54,15 +54,25 @@ struct KeyIndex: Sendable {
     }
 
     /// Lends keys and entries of `[start, end)` ascending, tombstoned ones included, until `body` returns false.
-    func forEach(in bounds: KeyBounds, _ body: (UnsafeRawBufferPointer, UnsafePointer<KeyEntry>) -> Bool) {
-        if bounds.isEmpty { return }
-        bounds.start.withUnsafeBytes { start in
-            if let end = bounds.end {
-                end.withUnsafeBytes { end in _ = root.visit(from: start, to: end, body) }
-            } else {
-                _ = root.visit(from: start, to: nil, body)
-            }
-        }
+    /// - Parameter skipsDead: leaves out the nodes that have only tombstones, for a walk at the newest revision.
+    func forEach(
+        in bounds: KeyBounds, skipsDead: Bool = false, _ body: (UnsafeRawBufferPointer, UnsafePointer<KeyEntry>) -> Bool
+    ) {
+        bounds.withEnds { _ = root.visit(from: $0, to: $1, skipsDead: skipsDead, body) }
+    }
+
+    /// The entries of `[start, end)`, tombstones too. Costs O(limit): any number above `limit` means "more".
+    func entryCount(in bounds: KeyBounds, limit: Int) -> Int {
+        var left = limit
+        bounds.withEnds { root.countEntries(from: $0, to: $1, left: &left) }
+        return limit - left
+    }
+
+    /// Calls `body` for the first `limit` live keys of `[start, end)`. `body` must record a tombstone in each.
+    mutating func endLive(in bounds: KeyBounds, limit: Int, _ body: (UnsafeRawBufferPointer, inout KeyEntry) -> Void) {
+        if !isKnownUniquelyReferenced(&root) { root = root.copy() }
+        var left = limit
+        bounds.withEnds { root.endLive(from: $0, to: $1, left: &left, body) }
     }
 
     /// Keys of `[start, end)` alive in the newest revision. O(log n).
@@ -76,5 +86,16 @@ struct KeyIndex: Sendable {
     /// Checks the tree's shape; for tests.
     func checkInvariants() {
         _ = root.check(isRoot: true)
+    }
+}
+
+extension KeyBounds {
+    /// Lends start and end, unless the range is empty.
+    @inline(__always)
+    fileprivate func withEnds(_ body: (UnsafeRawBufferPointer, UnsafeRawBufferPointer?) -> Void) {
+        if isEmpty { return }
+        start.withUnsafeBytes { start in
+            if let end { end.withUnsafeBytes { body(start, $0) } } else { body(start, nil) }
+        }
     }
 }

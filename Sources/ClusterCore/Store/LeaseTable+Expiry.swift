@@ -134,7 +134,7 @@ struct LeaseClock: Sendable {
     let startedAt: Instant
     /// Leases with `takenOverSeconds`. Sorted before any walk.
     private(set) var takenOver: Set<LeaseID> = []
-    /// Looked up, never walked.
+    /// Sorted after any walk.
     private var states: [LeaseID: State] = [:]
     private var heap: [Due] = []
     private var entriesMade: UInt64 = 0
@@ -149,6 +149,7 @@ struct LeaseClock: Sendable {
     var heapCount: Int { heap.count }
 
     func expiry(of id: LeaseID) -> Instant? { states[id]?.expiry }
+    var unorderedExpiries: [(expiry: Instant, id: LeaseID)] { states.map { ($0.value.expiry, $0.key) } }
     func renewals(of id: LeaseID) -> UInt64? { states[id]?.renewals }
     func takenOverSeconds(_ id: LeaseID) -> Int64? { states[id]?.takenOverSeconds }
 

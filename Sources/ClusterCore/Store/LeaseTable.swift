@@ -9,13 +9,9 @@ public struct LeaseTable: Sendable {
     /// The longest time to live that may be asked for, in seconds. (etcd MaxLeaseTTL)
     public static let maxTTLSeconds: Int64 = 9_000_000_000
 
-    private struct Entry {
-        var record: LeaseRecord
-        var keys: Set<Key> = []
-    }
-    // Neither is walked without sorting.
-    private var entries: [LeaseID: Entry] = [:]
-    private var leaseOfKey: [Key: LeaseID] = [:]
+    // It is not walked without sorting.
+    private var entries: [LeaseID: LeaseRecord] = [:]
+    private var attached = LeaseKeys()
     /// Nil on every member but a promoted leader.
     var clock: LeaseClock?
 
@@ -25,22 +21,33 @@ public struct LeaseTable: Sendable {
 
     public var count: Int { entries.count }
     /// Keys attached to some lease.
-    public var attachedKeyCount: Int { leaseOfKey.count }
+    public var attachedKeyCount: Int { attached.count }
     public func contains(_ id: LeaseID) -> Bool { entries[id] != nil }
-    public func record(of id: LeaseID) -> LeaseRecord? { entries[id]?.record }
+    public func record(of id: LeaseID) -> LeaseRecord? { entries[id] }
     /// `.none` when the key hangs on no lease.
-    public func lease(of key: Key) -> LeaseID { leaseOfKey[key] ?? .none }
+    public func lease(of key: Key) -> LeaseID { attached.lease(of: key) }
 
     /// The attached keys in ascending order; empty for an unknown lease.
-    public func keys(of id: LeaseID) -> [Key] { entries[id].map { $0.keys.sorted() } ?? [] }
+    public func keys(of id: LeaseID) -> [Key] { attached.sortedKeys(of: id) }
+
+    package var granted: GrantedLeases {
+        var granted = GrantedLeases()
+        granted.records = entries
+        return granted
+    }
+
+    /// Moves the attached keys out. The caller follows the store from then on, and this table has no keys.
+    package mutating func takeKeys() -> LeaseKeys { exchange(&attached, with: LeaseKeys()) }
 
     /// Every lease, by id.
     public var ids: [LeaseID] { entries.keys.sorted() }
 
     /// Every lease as `LeaseLeases` lists them: on a leader by expiry, elsewhere by id.
-    public var idsInListOrder: [LeaseID] {
-        guard let clock else { return ids }
-        return ids.map { (clock.expiry(of: $0) ?? .distantFuture, $0) }.sorted { $0 < $1 }.map { $0.1 }
+    public var idsInListOrder: [LeaseID] { unorderedExpiries.sorted { $0 < $1 }.map(\.id) }
+
+    /// Sorted, these are in list order.
+    package var unorderedExpiries: [(expiry: Instant, id: LeaseID)] {
+        clock?.unorderedExpiries ?? entries.keys.map { (.distantFuture, $0) }
     }
 
     // MARK: applied entries
@@ -67,17 +74,16 @@ public struct LeaseTable: Sendable {
         guard id != .none else { throw .leaseNotFound }
         let effective = try LeaseTable.effectiveTTLSeconds(requested: ttlSeconds, minimum: minimumTTLSeconds)
         guard entries[id] == nil else { throw .leaseExist }
-        entries[id] = Entry(record: LeaseRecord(id: id, grantedTTLSeconds: effective))
+        entries[id] = LeaseRecord(id: id, grantedTTLSeconds: effective)
         clock?.start(id, expiry: now + .seconds(effective))
         return effective
     }
 
     /// Removes the lease and returns the keys that hung on it, ascending; the caller deletes them in one revision.
     public mutating func revoke(_ id: LeaseID) throws(ServiceError) -> [Key] {
-        guard let entry = entries.removeValue(forKey: id) else { throw .leaseNotFound }
-        for key in entry.keys { leaseOfKey[key] = nil }
+        guard entries.removeValue(forKey: id) != nil else { throw .leaseNotFound }
         clock?.stop(id)
-        return entry.keys.sorted()
+        return attached.remove(id)
     }
 
     /// Hangs the key on the lease, off its former one. False, without an effect, when the lease does not exist: a put that
@@ -85,40 +91,25 @@ public struct LeaseTable: Sendable {
     @discardableResult
     public mutating func attach(_ key: Key, to id: LeaseID) -> Bool {
         guard entries[id] != nil else { return false }
-        if let old = leaseOfKey.updateValue(id, forKey: key) {
-            if old == id { return true }
-            entries[old]!.keys.remove(key)
-        }
-        entries[id]!.keys.insert(key)
+        attached.attach(key, to: id)
         return true
     }
 
-    public mutating func detach(_ key: Key) {
-        guard let id = leaseOfKey.removeValue(forKey: key) else { return }
-        entries[id]!.keys.remove(key)
-    }
+    public mutating func detach(_ key: Key) { attached.detach(key) }
 
     /// Follows the store: a put attaches to the lease it names or detaches, a delete detaches.
-    public mutating func follow(_ events: [StoreEvent]) {
-        for event in events {
-            if event.lease != .none {
-                attach(event.key, to: event.lease)
-            } else if !leaseOfKey.isEmpty {
-                detach(event.key)
-            }
-        }
-    }
+    public mutating func follow(_ events: [StoreEvent]) { attached.follow(events, granted) }
 
     /// A replicated checkpoint of the rest of a lease's time; 0 takes an earlier one back. False when the lease is gone.
     @discardableResult
     public mutating func checkpoint(_ id: LeaseID, remainingTTLSeconds: Int64) -> Bool {
         guard entries[id] != nil else { return false }
-        entries[id]!.record.remainingTTLSeconds = remainingTTLSeconds
+        entries[id]!.remainingTTLSeconds = remainingTTLSeconds
         return true
     }
 
     /// A lease from the backend.
     mutating func restore(_ record: LeaseRecord) {
-        entries[record.id] = Entry(record: record)
+        entries[record.id] = record
     }
 }

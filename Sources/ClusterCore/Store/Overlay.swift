@@ -4,8 +4,22 @@ import Base
 /// One change not known to be in the backend yet.
 struct OverlaySlot {
     var change: StoredChange
-    /// The value of Table.key: an encoded key-value, for a tombstone one with only the key.
-    var kv: [UInt8]
+    /// Where the value starts in `bytes`, if the tombstones of a large deletion share that array. Otherwise `.max`.
+    var packedAt = UInt32.max
+    var bytes: [UInt8]
+
+    /// Lends the value of Table.key: an encoded key-value, for a tombstone one with only the key.
+    @inline(__always)
+    func withValue<R>(_ body: (UnsafeRawBufferPointer) -> R) -> R {
+        bytes.withUnsafeBytes { raw in
+            guard packedAt != .max else { return body(raw) }
+            // A tombstone is one field: a tag of one byte, a length and the key.
+            let start = Int(packedAt)
+            var reader = ByteReader(raw, offset: start + 1, count: raw.count - start - 1)
+            guard let length = try? reader.readCount() else { preconditionFailure("no tombstone at \(start)") }
+            return body(UnsafeRawBufferPointer(rebasing: raw[start..<reader.offset + length]))
+        }
+    }
 }
 
 /// A fixed number of slots, filled in order.
@@ -21,11 +35,14 @@ final class OverlayChunk: @unchecked Sendable {
     /// Sequence number of slot 0.
     let base: Int
     let first: StoredChange
+    /// `Overlay.appendedBytes` before slot 0.
+    let bytesBefore: Int
     private let slots: UnsafeMutablePointer<OverlaySlot>
     fileprivate var count = 0
     fileprivate var bytes = 0
 
-    init(base: Int, first: StoredChange) {
+    init(base: Int, first: StoredChange, bytesBefore: Int) {
+        self.bytesBefore = bytesBefore
         self.base = base
         self.first = first
         slots = .allocate(capacity: OverlayChunk.capacity)
@@ -38,10 +55,10 @@ final class OverlayChunk: @unchecked Sendable {
 
     fileprivate var isFull: Bool { count == OverlayChunk.capacity || bytes >= OverlayChunk.maxBytes }
 
-    fileprivate func append(_ slot: OverlaySlot) {
+    fileprivate func append(_ slot: OverlaySlot, valueBytes: Int) {
         (slots + count).initialize(to: slot)
         count += 1
-        bytes += slot.kv.count
+        bytes += valueBytes
     }
 
     /// Precondition: below the reader's own bound.
@@ -61,13 +78,18 @@ struct Overlay: Sendable {
     /// The sequence number of the oldest change here.
     var start: Int { chunks.first?.base ?? end }
 
-    mutating func append(_ change: StoredChange, _ kv: [UInt8]) {
+    /// The memory of all changes since the start of the process, and of those that are here.
+    private(set) var appendedBytes = 0
+    var heldBytes: Int { chunks.first.map { appendedBytes - $0.bytesBefore } ?? 0 }
+
+    mutating func append(_ slot: OverlaySlot, valueBytes: Int) {
         if chunks.isEmpty || chunks[chunks.count - 1].isFull {
-            chunks.append(OverlayChunk(base: end, first: change))
-            if first == nil { first = change }
+            chunks.append(OverlayChunk(base: end, first: slot.change, bytesBefore: appendedBytes))
+            if first == nil { first = slot.change }
         }
-        chunks[chunks.count - 1].append(OverlaySlot(change: change, kv: kv))
+        chunks[chunks.count - 1].append(slot, valueBytes: valueBytes)
         end += 1
+        appendedBytes += valueBytes + MemoryLayout<OverlaySlot>.stride
     }
 
     /// Lets go of chunks whose slots are all below `sequence`.
@@ -83,7 +105,7 @@ struct Overlay: Sendable {
         at + 1 < chunks.count ? chunks[at + 1].base : end
     }
 
-    func find(_ change: StoredChange) -> [UInt8]? {
+    func find(_ change: StoredChange) -> OverlaySlot? {
         guard let first, !(change < first) else { return nil }
         let low = chunks[1...].partitioningIndex { change < $0.first }
         let chunk = chunks[low - 1]
@@ -92,7 +114,7 @@ struct Overlay: Sendable {
         while from < to {
             let middle = (from + to) / 2
             let there = chunk.change(middle)
-            if there == change { return chunk.slot(middle).kv }
+            if there == change { return chunk.slot(middle) }
             if there < change { from = middle + 1 } else { to = middle }
         }
         return nil

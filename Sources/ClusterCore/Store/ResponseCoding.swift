@@ -23,19 +23,6 @@ extension ResponseHeader {
     }
 }
 
-extension EncodedKeyValues {
-    /// Copies one encoded key-value in, under `tag`.
-    mutating func append(tag: UInt8, _ kv: UnsafeRawBufferPointer) {
-        var writer = ByteWriter()
-        swap(&writer.bytes, &bytes)
-        writer.write(tag)
-        writer.writeVarint(UInt64(kv.count))
-        writer.write(kv)
-        swap(&writer.bytes, &bytes)
-        count += 1
-    }
-}
-
 extension RangeResult {
     /// A whole RangeResponse. The header's revision is the result's.
     public func encode(header: ResponseHeader, into writer: inout ByteWriter) {

@@ -47,8 +47,6 @@ public struct KeyValue: Hashable, Sendable {
 public struct EncodedKeyValues: Hashable, Sendable {
     /// Field 2 of RangeResponse.
     static let rangeTag: UInt8 = 2 << 3 | 2
-    /// Field 3 of DeleteRangeResponse.
-    static let deleteTag: UInt8 = 3 << 3 | 2
 
     public internal(set) var bytes: [UInt8] = []
     public internal(set) var count = 0

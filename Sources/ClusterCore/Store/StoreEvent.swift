@@ -39,4 +39,6 @@ public struct HistoryPage: Sendable {
     /// The first revision that this page does not cover: ask again from here. `through + 1` when everything was covered.
     /// May advance without events when the work bound was reached before anything matched.
     public var next: Revision
+    /// Revision `next` is too large for a page.
+    var endsAtLargeRevision = false
 }

@@ -57,16 +57,16 @@ extension StoreSnapshot {
 
     /// Visits the stored changes with main >= `from` in order, those of the overlay included, until `body` returns false.
     func scanChanges(
-        from: Int64, reader: any BackendReader,
+        from: Int64, sub: UInt32 = 0, reader: any BackendReader,
         _ body: (_ change: StoredChange, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
     ) throws(ReadFault) {
         let overlayFirst = overlay.first
-        let start = StoredChange(main: from, sub: 0, tombstone: false)
+        let start = StoredChange(main: from, sub: sub, tombstone: false)
         var isStopped = false
         if overlayFirst.map({ start < $0 }) ?? true {
             var isBroken = false
             do throws(BackendError) {
-                try reader.scan(.key, from: changeKey(main: from, sub: 0, tombstone: false)) { key, value in
+                try reader.scan(.key, from: changeKey(main: from, sub: sub, tombstone: false)) { key, value in
                     guard let change = parseChangeKey(key) else {
                         isBroken = true
                         return false
@@ -89,7 +89,7 @@ extension StoreSnapshot {
         overlay.forEach(from: start) { slot in
             let change = slot.change
             let key = changeKey(main: change.main, sub: change.sub, tombstone: change.isTombstone)
-            return key.withUnsafeBytes { key in slot.kv.withUnsafeBytes { body(change, key, $0) } }
+            return key.withUnsafeBytes { key in slot.withValue { body(change, key, $0) } }
         }
     }
 }

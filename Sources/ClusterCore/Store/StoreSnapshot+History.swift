@@ -14,6 +14,15 @@ extension StoreSnapshot {
         of ranges: [KeyRange], from: Revision, through: Revision, maxRevisions: Int = 1_000, maxBytes: Int = 1 << 20,
         reader: any BackendReader
     ) throws(ServiceError) -> HistoryPage {
+        let limits = WatchHistoryLimits(revisions: maxRevisions, bytes: maxBytes)
+        return try history(of: ranges, from: from, through: through, limits: limits, reader: reader)
+    }
+
+    /// The same, but the page ends before a revision that takes more than `limits.largeRevisionBytes`, also the first.
+    func history(
+        of ranges: [KeyRange], from: Revision, through: Revision, limits: WatchHistoryLimits, reader: any BackendReader
+    ) throws(ServiceError) -> HistoryPage {
+        let maxRevisions = limits.revisions
         precondition(maxRevisions > 0, "history of \(maxRevisions) revisions asked for")
         guard from >= compactRevision else { throw .compacted }
         let through = min(through, revision)
@@ -21,9 +30,9 @@ extension StoreSnapshot {
         let set = KeyRangeSet(ranges)
         do throws(ReadFault) {
             if let changes = changesByIndex(set, from: from.rawValue, through: through.rawValue, maxRevisions: maxRevisions) {
-                return try page(changes, through: through, maxRevisions: maxRevisions, maxBytes: maxBytes, reader: reader)
+                return try page(changes, limits: limits, reader: reader)
             }
-            return try pageByScan(set, from: from, through: through, maxRevisions: maxRevisions, maxBytes: maxBytes, reader: reader)
+            return try pageByScan(set, from: from, through: through, limits: limits, reader: reader)
         } catch {
             throw error.serviceError
         }
@@ -78,62 +87,113 @@ extension StoreSnapshot {
     }
 
     private func page(
-        _ found: IndexedChanges, through: Revision, maxRevisions: Int, maxBytes: Int, reader: any BackendReader
+        _ found: IndexedChanges, limits: WatchHistoryLimits, reader: any BackendReader
     ) throws(ReadFault) -> HistoryPage {
-        var page = HistoryPage(events: [], next: Revision(found.completeThrough).next)
-        var bytes = 0
-        var revisions = 0
-        var last: Int64 = -1
+        var builder = PageBuilder(limits, next: Revision(found.completeThrough).next)
         for change in found.changes where change.main <= found.completeThrough {
-            if change.main != last {
-                if revisions > 0 && (revisions >= maxRevisions || bytes >= maxBytes) {
-                    page.next = Revision(change.main)
-                    break
-                }
-                revisions += 1
-                last = change.main
-            }
+            guard builder.admits(change) else { break }
             let event = try withValue(change, reader) { StoreEvent(change, stored: $0) }
             guard let event else { throw .malformed(change) }
-            bytes += event.kv.count
-            page.events.append(event)
+            builder.add(event)
         }
-        return page
+        return builder.page
     }
 
     private func pageByScan(
-        _ set: KeyRangeSet, from: Revision, through: Revision, maxRevisions: Int, maxBytes: Int, reader: any BackendReader
+        _ set: KeyRangeSet, from: Revision, through: Revision, limits: WatchHistoryLimits, reader: any BackendReader
     ) throws(ReadFault) -> HistoryPage {
-        var page = HistoryPage(events: [], next: through.next)
-        var bytes = 0
-        var revisions = 0
-        var last: Int64 = -1
-        var broken: StoredChange?
-        try scanChanges(from: from.rawValue, reader: reader) { change, _, value in
-            if change.main > through.rawValue { return false }
-            if change.main != last {
-                if revisions > 0 && (revisions >= maxRevisions || bytes >= maxBytes) {
-                    page.next = Revision(change.main)
-                    return false
-                }
-                revisions += 1
-                last = change.main
+        var builder = PageBuilder(limits, next: through.next)
+        try scan(set, from: ChangeID(main: from, sub: 0), reader: reader, into: &builder) { change, builder in
+            change.main <= through.rawValue && builder.admits(change)
+        }
+        return builder.page
+    }
+
+    /// The events of `range` in one revision, from `start` on, until about `bytes` of memory or work are used.
+    func part(
+        of range: KeyRange, from start: ChangeID, bytes: Int, reader: any BackendReader
+    ) throws(ServiceError) -> WatchRevisionPart {
+        var builder = PageBuilder(WatchHistoryLimits(revisions: 1, bytes: bytes), next: start.main)
+        var next: Int64?
+        do throws(ReadFault) {
+            try scan(KeyRangeSet([range]), from: start, reader: reader, into: &builder) { change, builder in
+                guard change.main == start.main.rawValue else { return false }
+                if builder.work >= bytes { next = Int64(change.sub) }
+                return next == nil
             }
+        } catch {
+            throw error.serviceError
+        }
+        return WatchRevisionPart(events: builder.page.events, nextSub: next)
+    }
+
+    private func scan(
+        _ set: KeyRangeSet, from: ChangeID, reader: any BackendReader, into builder: inout PageBuilder,
+        while continues: (StoredChange, inout PageBuilder) -> Bool
+    ) throws(ReadFault) {
+        var broken: StoredChange?
+        try scanChanges(from: from.main.rawValue, sub: UInt32(from.sub), reader: reader) { change, _, value in
+            guard continues(change, &builder) else { return false }
             // Written by etcd's --bump-revision: a revision without a key.
             if value.count == 0 { return true }
             guard let view = KeyValueView(value) else {
                 broken = change
                 return false
             }
-            guard set.contains(view.key(in: value)) else { return true }
-            let event = StoreEvent(change, view, value)
-            bytes += event.kv.count
-            page.events.append(event)
+            if set.contains(view.key(in: value)) {
+                builder.add(StoreEvent(change, view, value))
+            } else {
+                builder.skip(valueBytes: value.count)
+            }
             return true
         }
         if let broken { throw .malformed(broken) }
-        return page
     }
+}
+
+/// Collects the events of whole revisions within the limits of a page.
+private struct PageBuilder {
+    /// An event in memory takes this much besides its key-value.
+    private static let bytesPerEvent = 200
+
+    private let limits: WatchHistoryLimits
+    private(set) var page: HistoryPage
+    /// The memory of the events, and a part of what was read and skipped, in bytes.
+    private(set) var work = 0
+    private var bytes = 0
+    private var revisions = 0
+    /// The revision that is being read, and the state before it.
+    private var current: (main: Int64, events: Int, work: Int) = (-1, 0, 0)
+
+    init(_ limits: WatchHistoryLimits, next: Revision) {
+        self.limits = limits
+        page = HistoryPage(events: [], next: next)
+    }
+
+    /// false: the page is complete without this change.
+    mutating func admits(_ change: StoredChange) -> Bool {
+        if change.main == current.main {
+            guard work - current.work > limits.largeRevisionBytes else { return true }
+            page.events.removeSubrange(current.events...)
+            page.endsAtLargeRevision = true
+        } else if revisions == 0
+            || revisions < limits.revisions && bytes < limits.bytes && work < limits.largeRevisionBytes
+        {
+            revisions += 1
+            current = (change.main, page.events.count, work)
+            return true
+        }
+        page.next = Revision(change.main)
+        return false
+    }
+
+    mutating func add(_ event: StoreEvent) {
+        bytes += event.kv.count
+        work += event.kv.count + PageBuilder.bytesPerEvent
+        page.events.append(event)
+    }
+
+    mutating func skip(valueBytes: Int) { work += 64 + valueBytes / 4 }
 }
 
 extension ReadFault {

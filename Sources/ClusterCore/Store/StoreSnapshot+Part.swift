@@ -34,7 +34,7 @@ extension StoreSnapshot {
             try withValue(change, reader) { writer.appendKeyValue($0, withoutValue: nil) }
         }
         let bounds = KeyBounds(request.range)
-        index.forEach(in: bounds) { key, entry in
+        index.forEach(in: bounds, skipsDead: at == revision) { key, entry in
             guard let change = entry.pointee.visible(at: at.rawValue) else { return true }
             do throws(ReadFault) {
                 if !request.keysOnly { expectValue(change, reader) }

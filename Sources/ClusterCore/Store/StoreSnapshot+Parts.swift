@@ -9,7 +9,7 @@ public struct RangeRest: Sendable {
     fileprivate var room: Int
     fileprivate var written: Int64 = 0
 
-    fileprivate init(_ request: RangeRequest) {
+    init(_ request: RangeRequest) {
         self.request = request
         whole = request.range
         room = request.fetchLimit ?? .max
@@ -53,7 +53,7 @@ extension StoreSnapshot {
     }
 
     /// Whether the answer is made key by key. With a limit, its count is that of all keys, which only the newest revision has at hand.
-    private func isDivisible(_ request: RangeRequest) -> Bool {
+    func isDivisible(_ request: RangeRequest) -> Bool {
         !request.rangeEnd.isEmpty && !request.countOnly && request.isInKeyOrder && !request.hasFilter
             && (request.fetchLimit == nil || request.revision.rawValue <= 0 || request.revision == revision)
     }

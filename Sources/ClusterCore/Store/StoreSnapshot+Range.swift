@@ -2,28 +2,36 @@ import Base
 
 extension StoreSnapshot {
     func evaluateRange(_ request: RangeRequest, reader: any BackendReader) throws(ReadFault) -> RangeResult {
-        var writer = ByteWriter()
-        let outcome = try appendRange(request, reader: reader, into: &writer)
+        var buffer = AnswerBuffer()
+        let outcome = try appendRange(request, reader: reader, into: &buffer)
         var kvs = EncodedKeyValues()
-        kvs.bytes = writer.bytes
+        kvs.bytes = buffer.writer.bytes
         kvs.count = outcome.appended
         return RangeResult(revision: revision, kvs: kvs, more: outcome.more, count: outcome.count)
     }
 
-    /// Appends the range's key-values to `writer` as fields of a RangeResponse. On a throw `writer` may have got some.
+    /// Appends the range's key-values to `buffer` as fields of a RangeResponse. On a throw it may have got some.
     func appendRange(
-        _ request: RangeRequest, reader: any BackendReader, into writer: inout ByteWriter
+        _ request: RangeRequest, reader: any BackendReader, into buffer: inout AnswerBuffer
     ) throws(ReadFault) -> (count: Int64, more: Bool, appended: Int) {
         let at = request.revision.rawValue <= 0 ? revision : request.revision
         guard at <= revision else { throw .service(.futureRev) }
         guard at >= compactRevision else { throw .service(.compacted) }
 
-        if request.rangeEnd.isEmpty { return try appendSingle(request, at: at.rawValue, reader: reader, into: &writer) }
+        if request.rangeEnd.isEmpty {
+            return try appendSingle(request, at: at.rawValue, reader: reader, into: &buffer.writer)
+        }
         let bounds = KeyBounds(request.range)
         if request.countOnly { return (Int64(count(in: bounds, at: at.rawValue)), false, 0) }
-        if request.isInKeyOrder { return try appendInOrder(request, bounds, at: at.rawValue, reader: reader, into: &writer) }
-        if at == revision, let first = try appendFirst(request, bounds, at: at.rawValue, reader: reader, into: &writer) { return first }
-        return try appendSorted(request, bounds, at: at.rawValue, reader: reader, into: &writer)
+        if request.isInKeyOrder {
+            return try appendInOrder(request, bounds, at: at.rawValue, reader: reader, into: &buffer)
+        }
+        if at == revision,
+            let first = try appendFirst(request, bounds, at: at.rawValue, reader: reader, into: &buffer.writer)
+        {
+            return first
+        }
+        return try appendSorted(request, bounds, at: at.rawValue, reader: reader, into: &buffer)
     }
 
     /// Keys alive at `at`.
@@ -60,7 +68,8 @@ extension StoreSnapshot {
 
     /// Ascending keys: each value goes straight to the answer and the walk ends as soon as the answer is known.
     private func appendInOrder(
-        _ request: RangeRequest, _ bounds: KeyBounds, at: Int64, reader: any BackendReader, into writer: inout ByteWriter
+        _ request: RangeRequest, _ bounds: KeyBounds, at: Int64, reader: any BackendReader,
+        into buffer: inout AnswerBuffer
     ) throws(ReadFault) -> (count: Int64, more: Bool, appended: Int) {
         let limit = request.fetchLimit ?? .max
         let isCurrent = at == revision.rawValue
@@ -68,13 +77,16 @@ extension StoreSnapshot {
         var appended = 0
         var more = false
         var fault: ReadFault?
-        index.forEach(in: bounds) { key, entry in
+        index.forEach(in: bounds, skipsDead: isCurrent) { key, entry in
             guard let change = entry.pointee.visible(at: at) else { return true }
             count += 1
             if more { return true }
             do throws(ReadFault) {
                 if appended < limit {
-                    if try append(request, key: key, entry, change, reader: reader, into: &writer) { appended += 1 }
+                    try buffer.checkpoint()
+                    if try append(request, key: key, entry, change, reader: reader, into: &buffer.writer) {
+                        appended += 1
+                    }
                 } else {
                     more = try passesFilters(request, entry, change, reader: reader)
                 }
@@ -109,7 +121,7 @@ extension StoreSnapshot {
         var passed = 0
         var fault: ReadFault?
         var isNewest = true
-        index.forEach(in: bounds) { _, entry in
+        index.forEach(in: bounds, skipsDead: true) { _, entry in
             guard let change = entry.pointee.visible(at: at) else { return true }
             guard change == entry.pointee.latest else {
                 isNewest = false
@@ -140,77 +152,6 @@ extension StoreSnapshot {
         return (Int64(index.liveCount(in: bounds)), passed > 1, best == nil ? 0 : 1)
     }
 
-    /// Any other order: gather, sort, cut.
-    ///
-    /// etcd's quirk: without an explicit order and without filters only the first limit + 1 keys in key order are
-    /// gathered, and the implied ascending order sorts just those. (§4.1)
-    private func appendSorted(
-        _ request: RangeRequest, _ bounds: KeyBounds, at: Int64, reader: any BackendReader, into writer: inout ByteWriter
-    ) throws(ReadFault) -> (count: Int64, more: Bool, appended: Int) {
-        struct Item {
-            var from: Int
-            var view: KeyValueView
-            var end: Int
-        }
-        let limit = request.fetchLimit
-        let isEarlyCut = request.sortOrder == .none && !request.hasFilter
-        let gatherLimit = isEarlyCut ? limit.map { $0 + 1 } ?? .max : .max
-        let isCurrent = at == revision.rawValue
-        var count = 0
-        var gathered = ByteWriter()
-        var items: [Item] = []
-        var fault: ReadFault?
-        index.forEach(in: bounds) { _, entry in
-            guard let change = entry.pointee.visible(at: at) else { return true }
-            count += 1
-            if items.count >= gatherLimit { return !isCurrent }
-            do throws(ReadFault) {
-                if request.hasFilter, try !passesFilters(request, entry, change, reader: reader) { return true }
-                let from = gathered.bytes.count
-                let view = try withValue(change, reader) { raw in
-                    gathered.write(raw)
-                    return KeyValueView(raw)
-                }
-                items.append(Item(from: from, view: try view.orCorrupt(change), end: gathered.bytes.count))
-            } catch {
-                fault = error
-                return false
-            }
-            return true
-        }
-        if let fault { throw fault }
-        if isCurrent { count = index.liveCount(in: bounds) }
-
-        let all = gathered.bytes
-        var order = Array(items.indices)
-        all.withUnsafeBytes { raw in
-            func bytes(_ item: Item) -> UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: raw[item.from..<item.end]) }
-            func compare(_ a: Item, _ b: Item) -> Int {
-                func numbers(_ x: Int64, _ y: Int64) -> Int { x == y ? 0 : x < y ? -1 : 1 }
-                return switch request.sortTarget {
-                case .version: numbers(a.view.version, b.view.version)
-                case .createRevision: numbers(a.view.createRevision, b.view.createRevision)
-                case .modRevision: numbers(a.view.modRevision, b.view.modRevision)
-                case .value: compareBytes(a.view.value(in: bytes(a)), b.view.value(in: bytes(b)))
-                default: compareBytes(a.view.key(in: bytes(a)), b.view.key(in: bytes(b)))
-                }
-            }
-            // Ties keep key order in both directions, as etcd shows for small sets.
-            let isDescending = request.sortOrder == .descending
-            order.sort { x, y in
-                let difference = compare(items[x], items[y])
-                if difference != 0 { return isDescending ? difference > 0 : difference < 0 }
-                return x < y
-            }
-            for at in order.prefix(limit ?? .max) {
-                let item = items[at]
-                writer.appendKeyValue(bytes(item), withoutValue: request.keysOnly ? item.view : nil)
-            }
-        }
-        let appended = min(items.count, limit ?? .max)
-        return (Int64(count), items.count > appended, appended)
-    }
-
     /// Appends one key-value unless a filter drops it. Returns whether it was appended.
     @discardableResult
     func append(
@@ -236,7 +177,7 @@ extension StoreSnapshot {
         return true
     }
 
-    private func passesFilters(
+    func passesFilters(
         _ request: RangeRequest, _ entry: UnsafePointer<KeyEntry>, _ change: StoredChange, reader: any BackendReader
     ) throws(ReadFault) -> Bool {
         func isOutside(_ value: Int64, _ low: Revision, _ high: Revision) -> Bool {

@@ -77,7 +77,7 @@ extension StoreSnapshot {
             if let entry = index.find(compare.key) { try check(entry) }
         } else {
             var fault: ReadFault?
-            index.forEach(in: KeyBounds(compare.range)) { _, entry in
+            index.forEach(in: KeyBounds(compare.range), skipsDead: true) { _, entry in
                 do throws(ReadFault) { try check(entry.pointee) } catch { fault = error }
                 return holds && fault == nil
             }

@@ -28,13 +28,13 @@ public struct StoreSnapshot: Sendable {
         _ request: RangeRequest, header: ResponseHeader, reader: any BackendReader, into writer: inout ByteWriter
     ) throws(ServiceError) {
         let start = writer.bytes.count
-        header.at(revision).encodeAsField(into: &writer)
+        var buffer = AnswerBuffer()
+        swap(&buffer.writer, &writer)
+        defer { swap(&buffer.writer, &writer) }
         do throws(ReadFault) {
-            let outcome = try appendRange(request, reader: reader, into: &writer)
-            writer.writeField(3, outcome.more)
-            writer.writeField(4, outcome.count)
+            try write(request, header: header, reader: reader, into: &buffer)
         } catch {
-            writer.bytes.removeSubrange(start...)
+            buffer.writer.bytes.removeSubrange(start...)
             throw error.serviceError
         }
     }
@@ -84,7 +84,7 @@ extension StoreSnapshot {
     func withValue<R>(
         _ change: StoredChange, _ reader: any BackendReader, _ body: (UnsafeRawBufferPointer) -> R
     ) throws(ReadFault) -> R {
-        if let kv = overlay.find(change) { return kv.withUnsafeBytes(body) }
+        if let slot = overlay.find(change) { return slot.withValue(body) }
         var result: R?
         var failure: BackendError?
         withChangeKey(change) { key in

@@ -15,8 +15,8 @@ public struct WatchEncoder {
     public mutating func encode(_ response: WatchResponse, header: ResponseHeader, into writer: inout ByteWriter) {
         var header = header
         header.revision = response.headerRevision
-        guard response.hasOnlyEvents, isSame(response.events), self.header == header else {
-            events = response.hasOnlyEvents ? response.events : []
+        guard response.hasOnlyEvents, isSame(response.listed), self.header == header else {
+            events = response.hasOnlyEvents ? response.listed : []
             self.header = header
             head.removeAll(keepingCapacity: true)
             return response.encode(header: header, into: &writer)

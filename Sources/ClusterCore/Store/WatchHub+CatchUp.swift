@@ -9,10 +9,11 @@ extension WatchHub {
         _ budget: WatchCatchUpBudget, history: some WatchHistorySource, into outputs: inout [WatchOutput]
     ) throws(ServiceError) -> Bool {
         var rest = budget
-        while !readyStreams.isEmpty, rest.passes > 0, rest.revisions > 0, rest.bytes > 0 {
+        try continueLargeResponse(bytes: budget.bytes, history, &outputs)
+        while !readyStreams.isEmpty, roomBytes > 0, rest.passes > 0, rest.revisions > 0, rest.bytes > 0 {
             try serve(&rest, history, &outputs)
         }
-        return !readyStreams.isEmpty
+        return hasCatchUpWork
     }
 
     /// One walk through history.
@@ -21,17 +22,21 @@ extension WatchHub {
     ) throws(ServiceError) {
         // No response takes more: what was read beyond it would be read again for the next one.
         let revisions = min(budget.revisions, limits.revisionsPerResponse)
-        let (group, from) = nextGroup(within: revisions)
-        let through = currentRevision
-        precondition(
-            compactRevision <= from && from <= through,
-            "walk \(from.rawValue)...\(through.rawValue) with compaction at \(compactRevision.rawValue)")
-        let slice = try history.events(
-            in: group.map(\.range), from: from, through: through,
-            limits: WatchHistoryLimits(revisions: revisions, bytes: budget.bytes))
-        precondition(
-            from <= slice.through && slice.through <= through,
-            "history \(from.rawValue)...\(through.rawValue) answered through \(slice.through.rawValue)")
+        var (group, from) = nextGroup(within: revisions)
+        var bounds = WatchHistoryLimits(revisions: revisions, bytes: budget.bytes)
+        bounds.largeRevisionBytes = limits.largeRevisionBytes
+        var (slice, lists) = try walk(for: group, from: from, bounds, history)
+        if slice.through < from, let first = group.first(where: { $0.next == from }) {
+            // The first revision is large. It may be small for this watcher's range alone.
+            if group.count > 1 {
+                group = [first]
+                (slice, lists) = try walk(for: group, from: from, bounds, history)
+            }
+            guard slice.through >= from else {
+                budget.passes = 0
+                return waitForLargeResponse(first)
+            }
+        }
         let reached = distribute(slice, over: group)
 
         budget.passes -= 1
@@ -39,14 +44,13 @@ extension WatchHub {
         budget.revisions -= Int(min(slice.through.rawValue - from.rawValue + 1, Int64(revisions)))
         for event in slice.events { budget.bytes -= event.kv.count }
 
-        var lists = WatchEventLists(events: slice.events)
         var leaderMoved = false
         var touched: [WatchStream] = []
         for (place, watcher) in group.enumerated() {
             if touched.last !== watcher.stream { touched.append(watcher.stream) }
             let isOwed = !watcher.passEvents.isEmpty
             // The group's watchers are in the order of service, so those that find no more room are first next time.
-            if !(isOwed && watcher.stream.isBlocked) && watcher.next <= reached {
+            if !(isOwed && (watcher.stream.isBlocked || roomBytes <= 0)) && watcher.next <= reached {
                 if isOwed {
                     let list = try lists.list(of: watcher.passEvents, withPrevious: watcher.wantsPrevious, hub: self, history)
                     emitEvents(
@@ -70,6 +74,31 @@ extension WatchHub {
             readyStreams.removeFirst()
             readyStreams.append(first)
         }
+    }
+
+    /// Reads the next slice for `group`. It ends before the revision whose previous values make it too large.
+    private func walk(
+        for group: [Watcher], from: Revision, _ bounds: WatchHistoryLimits, _ history: some WatchHistorySource
+    ) throws(ServiceError) -> (WatchHistorySlice, WatchEventLists) {
+        let through = currentRevision
+        precondition(
+            compactRevision <= from && from <= through,
+            "walk \(from.rawValue)...\(through.rawValue) with compaction at \(compactRevision.rawValue)")
+        var slice = try history.events(in: group.map(\.range), from: from, through: through, limits: bounds)
+        precondition(
+            (from <= slice.through || slice.endsAtLargeRevision) && slice.through <= through,
+            "history \(from.rawValue)...\(through.rawValue) answered through \(slice.through.rawValue)")
+        let events = slice.events
+        var lists = WatchEventLists(events: events)
+        let ranges = KeyRangeSet(group.filter(\.wantsPrevious).map(\.range))
+        guard !ranges.isEmpty else { return (slice, lists) }
+        let places = events.indices.lazy.filter { ranges.contains(events[$0].key.bytes) }
+        if let place = try lists.firstBeyondLimit(of: places, hub: self, history) {
+            let revision = events[place].change.main
+            slice.events = Array(events.prefix { $0.change.main < revision })
+            slice.through = Revision(revision.rawValue - 1)
+        }
+        return (slice, lists)
     }
 
     /// The watchers that take part in the next walk, in the order of service, and where it begins. The first in line leads:
@@ -129,7 +158,7 @@ extension WatchHub {
     }
 
     /// After a walk: those that are up to date go live, those that got something go to the end of the line.
-    private func reorder(_ stream: WatchStream) {
+    func reorder(_ stream: WatchStream) {
         var waiting: [Watcher] = []
         var moved: [Watcher] = []
         for watcher in stream.behind {
@@ -144,10 +173,7 @@ extension WatchHub {
             }
         }
         stream.behind = waiting + moved
-        if stream.behind.isEmpty && stream.isQueued {
-            stream.isQueued = false
-            readyStreams.removeAll { $0 === stream }
-        }
+        if stream.behind.isEmpty { dequeue(stream) }
         enqueueIfReady(stream)
     }
 }
@@ -192,8 +218,23 @@ struct WatchEventLists {
             list.bytes += event.encodedFieldSize
             list.events.append(event)
         }
+        hub.roomBytes -= list.bytes
         if wantsPrevious { withPrevious = list } else { plain = list }
         return list
+    }
+
+    /// Reads the previous values of `places` until they are more than a large revision. Returns the place at which
+    /// they are, or nil.
+    mutating func firstBeyondLimit(
+        of places: some Sequence<Int>, hub: WatchHub, _ history: some WatchHistorySource
+    ) throws(ServiceError) -> Int? {
+        var bytes = 0
+        for place in places {
+            if !previous.isEmpty, case .known = previous[place] { continue }
+            bytes += try previousKV(place, hub, history)?.count ?? 0
+            if bytes > hub.limits.largeRevisionBytes { return place }
+        }
+        return nil
     }
 
     private mutating func previousKV(

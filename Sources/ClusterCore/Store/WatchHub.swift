@@ -3,7 +3,7 @@ import Base
 
 /// All watchers of a member: takes what is applied, gives out the responses that the clients get.
 ///
-/// Confined to the replica loop. Every call appends its responses to `outputs`; the outputs of one stream must leave in
+/// One thread at a time uses it. Every call appends its responses to `outputs`; the outputs of one stream must leave in
 /// the order in which they were appended. A watcher is either *live* (in the index; gets events as they are published) or
 /// *behind* (owed history from `next` on; served by `catchUp`). It never gets an event twice, never misses one, and gets
 /// all its events of one revision in one response. (etcd-api.md §5; DESIGN.md)
@@ -17,12 +17,25 @@ public final class WatchHub {
     private var generator: SeededGenerator
 
     /// Looked up, never walked; `streamsInOrder` has the same streams by opening.
-    private var streams: [WatchStreamID: WatchStream] = [:]
+    private(set) var streams: [WatchStreamID: WatchStream] = [:]
     private(set) var streamsInOrder: [WatchStream] = []
     var live = WatchIndex()
     /// Streams with room and with watchers that are behind, in the order of service.
     var readyStreams: [WatchStream] = []
     var behindCount = 0
+    /// The response to a large revision that is being made, and the streams that wait for one.
+    var large: LargeResponse?
+    var parkedStreams: [WatchStream] = []
+    /// The memory that further responses may take. Each takes its part, and the owner sets it anew as they leave.
+    /// Without room, watchers fall behind.
+    package var roomBytes = Int.max
+    /// Whether the response to a large revision may be started. It does not count against `roomBytes`.
+    package var hasRoomForLargeResponse = true {
+        didSet { if hasRoomForLargeResponse, large == nil { unparkStreams() } }
+    }
+    /// The memory of all watchers and reserved ids.
+    package private(set) var watcherBytes = 0
+    private var watchersOfPrevious = 0
     private var openings: UInt64 = 0
     private var creations: UInt64 = 0
     private var nextTick = Instant.distantFuture
@@ -69,9 +82,12 @@ public final class WatchHub {
     /// cancellation and the end of its connection may both report it.
     public func closeStream(_ id: WatchStreamID) {
         guard let stream = streams.removeValue(forKey: id) else { return }
-        for watcher in stream.watchers where !watcher.isBehind { live.remove(watcher) }
+        live.remove(all: stream.watchers.filter { !$0.isBehind })
         behindCount -= stream.behind.count
-        if stream.isQueued { readyStreams.removeAll { $0 === stream } }
+        watcherBytes -= stream.watcherBytes
+        watchersOfPrevious -= stream.watchers.count(where: \.wantsPrevious)
+        dequeue(stream)
+        if stream.isParked { parkedStreams.removeAll { $0 === stream } }
         stream.forgetWatchers()
         let low = streamsInOrder.partitioningIndex { $0.opening >= stream.opening }
         streamsInOrder.remove(at: low)
@@ -86,12 +102,47 @@ public final class WatchHub {
         precondition(
             stream.outstandingResponses >= 0 && stream.outstandingBytes >= 0,
             "stream \(id.rawValue) was credited \(responses) responses, \(bytes) bytes too much")
+        if stream.isRecalled {
+            guard stream.outstandingResponses == 0, stream.outstandingBytes == 0 else { return }
+            stream.isRecalled = false
+            stream.round &+= 1
+        }
         if stream.isBlocked && stream.outstandingResponses <= limits.outstandingResponses / 2
             && stream.outstandingBytes <= limits.outstandingBytes / 2
         {
             stream.isBlocked = false
             enqueueIfReady(stream)
         }
+    }
+
+    /// The connection gives responses back unsent (`WatchOutbox`). Their watchers are owed those events again. The
+    /// stream gets no events until each of its responses was delivered or has come back.
+    package func takeBack(_ returned: ReturnedResponses, on id: WatchStreamID, into outputs: inout [WatchOutput]) {
+        guard let stream = streams[id], !returned.isEmpty else { return }
+        block(stream)
+        stream.isRecalled = true
+        var wereLive: [Watcher] = []
+        for position in returned.positions {
+            // The watcher may have been cancelled meanwhile, and its id given to another.
+            guard case .watcher(let watcher)? = stream.slots[position.id], watcher.sequence == position.watcher else {
+                continue
+            }
+            if watcher.isBehind {
+                watcher.next = min(watcher.next, position.revision)
+            } else {
+                watcher.next = position.revision
+                #if PlantedFaults
+                if planted(.returnedEventsAreLost) { watcher.next = currentRevision }
+                #endif
+                addBehind(watcher)
+                wereLive.append(watcher)
+            }
+        }
+        live.remove(all: wereLive)
+        if returned.positions.contains(where: { $0.revision < compactRevision }) {
+            cancelCompacted(stream.behind.filter { $0.next < compactRevision }, into: &outputs)
+        }
+        delivered(id, responses: returned.responses, bytes: returned.bytes)
     }
 
     // MARK: requests
@@ -109,6 +160,9 @@ public final class WatchHub {
         }
     }
 
+    private static let tooManyWatchers =
+        "etcdserver: too many requests: the watchers of this member have used up their part of its memory budget"
+
     /// Answers at once: created; or created and cancelled with id -1 (refused); or created, then cancelled with the compact
     /// revision when history from the start revision on is gone. The order of the checks is etcd's.
     public func create(
@@ -119,11 +173,15 @@ public final class WatchHub {
             request.startRevision < .zero ? .negativeStartRevision
             : refusal ?? (request.isEmptyRange ? .emptyRange
             : request.watchID != .automatic && stream.slots[request.watchID] != nil ? .duplicateID : nil)
-        if let reason {
+        let bytes = Watcher.bytes(of: request)
+        // A stream with few watchers may use a reserve, so that one client cannot take the room of all.
+        let isSmall = stream.watcherBytes + bytes <= 16 << 10
+        let isWithinLimit = (watcherBytes + bytes) / (isSmall ? 2 : 1) <= limits.watcherBytes
+        if let reason = reason?.rawValue ?? (isWithinLimit ? nil : WatchHub.tooManyWatchers) {
             var response = WatchResponse(headerRevision: currentRevision, watchID: .none)
             response.created = true
             response.canceled = true
-            response.cancelReason = reason.rawValue
+            response.cancelReason = reason
             emit(response, on: stream, into: &outputs)
             return
         }
@@ -134,6 +192,8 @@ public final class WatchHub {
         stream.slots[id] = .watcher(watcher)
         stream.watchers.append(watcher)
         if watcher.notifies { stream.notifyingWatchers += 1 }
+        if watcher.wantsPrevious { watchersOfPrevious += 1 }
+        count(bytes, on: stream)
         var response = WatchResponse(headerRevision: currentRevision, watchID: id)
         response.created = true
         emit(response, on: stream, into: &outputs)
@@ -143,7 +203,7 @@ public final class WatchHub {
             live.insert(watcher)
         } else {
             addBehind(watcher)
-            if watcher.next < compactRevision { cancelCompacted(watcher, into: &outputs) }
+            if watcher.next < compactRevision { cancelCompacted([watcher], into: &outputs) }
         }
     }
 
@@ -151,7 +211,7 @@ public final class WatchHub {
     /// had cancelled.
     public func cancel(_ streamID: WatchStreamID, _ id: WatchID, into outputs: inout [WatchOutput]) {
         guard let stream = streams[streamID], let slot = stream.slots.removeValue(forKey: id) else { return }
-        if case .watcher(let watcher) = slot { remove(watcher) }
+        if case .watcher(let watcher) = slot { remove([watcher]) } else { count(-Watcher.reservedBytes, on: stream) }
         var response = WatchResponse(headerRevision: currentRevision, watchID: id)
         response.canceled = true
         emit(response, on: stream, into: &outputs)
@@ -192,9 +252,11 @@ public final class WatchHub {
         // Nearly all watchers of a key want the same list: made once, shared.
         var plain: WatchResponse?
         var withPrevious: WatchResponse?
+        var late: [Watcher] = []
+        defer { fallBehind(late, at: currentRevision) }
         for watcher in found where watcher.next <= currentRevision && watcher.wants(event.kind) {
-            guard !watcher.stream.isBlocked else {
-                fallBehind(watcher)
+            guard !watcher.stream.isBlocked, roomBytes > 0 else {
+                late.append(watcher)
                 continue
             }
             var response: WatchResponse
@@ -203,11 +265,13 @@ public final class WatchHub {
                     let previous = try previousKV(of: event, history)
                     withPrevious = WatchResponse(
                         headerRevision: currentRevision, watchID: .none, events: [WatchEvent(event, previousKV: previous)])
+                    roomBytes -= withPrevious!.eventBytes
                 }
                 response = withPrevious!
             } else {
                 if plain == nil {
                     plain = WatchResponse(headerRevision: currentRevision, watchID: .none, events: [WatchEvent(event)])
+                    roomBytes -= plain!.eventBytes
                 }
                 response = plain!
             }
@@ -231,10 +295,15 @@ public final class WatchHub {
                 hits.append(Hit(watcher: watcher, event: at))
             }
             found.removeAll(keepingCapacity: true)
+            if hits.count > limits.deliveriesPerPass { return withhold(events) }
         }
         hits.sort { ($0.watcher.sequence, $0.event) < ($1.watcher.sequence, $1.event) }
         var lists = WatchEventLists(events: events)
         var wanted: [Int] = []
+        var late: [Watcher] = []
+        defer { fallBehind(late, at: currentRevision) }
+        let withPrevious = hits.lazy.filter(\.watcher.wantsPrevious).map(\.event)
+        let hasLargePrevious = try lists.firstBeyondLimit(of: withPrevious, hub: self, history) != nil
         var first = 0
         while first < hits.count {
             let watcher = hits[first].watcher
@@ -243,8 +312,8 @@ public final class WatchHub {
                 wanted.append(hits[first].event)
                 first += 1
             }
-            guard !watcher.stream.isBlocked else {
-                fallBehind(watcher)
+            guard !watcher.stream.isBlocked, roomBytes > 0, !(hasLargePrevious && watcher.wantsPrevious) else {
+                late.append(watcher)
                 continue
             }
             let list = try lists.list(of: wanted, withPrevious: watcher.wantsPrevious, hub: self, history)
@@ -254,18 +323,40 @@ public final class WatchHub {
         }
     }
 
+    /// These events of one revision are too many to publish. Their watchers fall behind, and get the whole revision
+    /// from history. Call it before that revision's `publish`, which must follow.
+    package func withhold(_ events: [StoreEvent]) {
+        for event in events where !live.isEmpty {
+            live.collect(event.key, into: &found)
+            guard !found.isEmpty else { continue }
+            // A watcher that filters these events out falls behind, too: it must not be found again for each key.
+            fallBehind(found.filter { $0.next <= event.change.main }, at: event.change.main)
+            found.removeAll(keepingCapacity: true)
+        }
+    }
+
+    package var hasWatchersOfPrevious: Bool { watchersOfPrevious > 0 }
+
+    /// Whether publishing a change of this key reads the value before it.
+    func wantsPrevious(of key: Key) -> Bool {
+        live.collect(key, into: &found)
+        defer { found.removeAll(keepingCapacity: true) }
+        return found.contains(where: \.wantsPrevious)
+    }
+
     /// The store now refuses reads below `revision`: watchers that are owed older events are cancelled.
     public func compacted(_ revision: Revision, into outputs: inout [WatchOutput]) {
         precondition(
             revision >= compactRevision, "compaction went back from \(compactRevision.rawValue) to \(revision.rawValue)")
         compactRevision = revision
+        if let large, large.next.main <= revision { dropLargeResponse() }
         guard behindCount > 0 else { return }
         var lost: [Watcher] = []
         for stream in streamsInOrder {
             for watcher in stream.behind where watcher.next < revision && !planted(.keepsWatchersBelowCompaction) { lost.append(watcher) }
         }
         lost.sort { $0.sequence < $1.sequence }
-        for watcher in lost { cancelCompacted(watcher, into: &outputs) }
+        cancelCompacted(lost, into: &outputs)
     }
 
     /// The store was replaced by a leader's snapshot: the watchers keep their position and catch up from the new history,
@@ -274,13 +365,8 @@ public final class WatchHub {
         precondition(revision >= currentRevision, "store replaced by an older one: \(revision.rawValue) < \(currentRevision.rawValue)")
         let owed = currentRevision.next
         currentRevision = revision
-        for stream in streamsInOrder {
-            for watcher in stream.watchers where !watcher.isBehind && max(watcher.next, owed) <= revision {
-                live.remove(watcher)
-                watcher.next = max(watcher.next, owed)
-                addBehind(watcher)
-            }
-        }
+        let late = streamsInOrder.flatMap { $0.watchers.filter { !$0.isBehind && max($0.next, owed) <= revision } }
+        fallBehind(late, at: owed)
         compacted(max(compactRevision, self.compactRevision), into: &outputs)
     }
 
@@ -319,7 +405,13 @@ public final class WatchHub {
     /// Watchers that are owed history ("slow watchers" in etcd's metrics).
     public var behindWatcherCount: Int { behindCount }
     /// Whether `catchUp` would do something.
-    public var hasCatchUpWork: Bool { !readyStreams.isEmpty }
+    public var hasCatchUpWork: Bool { large != nil || !readyStreams.isEmpty && roomBytes > 0 }
+
+    /// About the steps that a request of this stream, or its end, can take: some walk its watchers or all streams.
+    package func steps(on id: WatchStreamID) -> Int {
+        1 + (streams[id]?.watchers.count ?? 0) / 16 + (streamsInOrder.count + live.count) / 4_096
+            + (readyStreams.count + parkedStreams.count) / 256
+    }
 
     // MARK: leaves
 
@@ -329,11 +421,16 @@ public final class WatchHub {
         if stream.outstandingResponses >= limits.outstandingResponses || stream.outstandingBytes >= limits.outstandingBytes {
             block(stream)
         }
+        var response = response
+        response.round = stream.round
+        roomBytes -= response.unsharedBytes
         outputs.append(WatchOutput(stream: stream.id, response: response))
     }
 
     func emitEvents(_ response: WatchResponse, to watcher: Watcher, into outputs: inout [WatchOutput]) {
         watcher.quietSinceTick = false
+        var response = response
+        response.watcher = watcher.sequence
         if watcher.fragments && response.backlogBytes >= watcher.stream.fragmentBytes {
             for piece in response.fragments(limitBytes: watcher.stream.fragmentBytes) {
                 emit(piece, on: watcher.stream, into: &outputs)
@@ -354,23 +451,29 @@ public final class WatchHub {
     private func block(_ stream: WatchStream) {
         guard !stream.isBlocked else { return }
         stream.isBlocked = true
-        if stream.isQueued {
-            stream.isQueued = false
-            readyStreams.removeAll { $0 === stream }
-        }
+        dequeue(stream)
+    }
+
+    func dequeue(_ stream: WatchStream) {
+        guard stream.isQueued, let at = readyStreams.firstIndex(where: { $0 === stream }) else { return }
+        stream.isQueued = false
+        readyStreams.remove(at: at)
     }
 
     func enqueueIfReady(_ stream: WatchStream) {
-        guard !stream.isBlocked, !stream.isQueued, !stream.behind.isEmpty else { return }
+        guard !stream.isBlocked, !stream.isParked, !stream.isQueued, !stream.behind.isEmpty else { return }
         stream.isQueued = true
         readyStreams.append(stream)
     }
 
-    /// A live watcher meets an event of the current revision that its stream has no room for.
-    private func fallBehind(_ watcher: Watcher) {
-        live.remove(watcher)
-        watcher.next = currentRevision
-        addBehind(watcher)
+    /// Live watchers are owed everything from `revision` on.
+    private func fallBehind(_ watchers: [Watcher], at revision: Revision) {
+        guard !watchers.isEmpty else { return }
+        live.remove(all: watchers)
+        for watcher in watchers {
+            watcher.next = max(watcher.next, revision)
+            addBehind(watcher)
+        }
     }
 
     private func addBehind(_ watcher: Watcher) {
@@ -380,142 +483,64 @@ public final class WatchHub {
         enqueueIfReady(watcher.stream)
     }
 
-    private func cancelCompacted(_ watcher: Watcher, into outputs: inout [WatchOutput]) {
-        let stream = watcher.stream
-        remove(watcher)
-        // etcd keeps the id until the client cancels it.
-        stream.slots[watcher.id] = .reserved
-        var response = WatchResponse(headerRevision: .zero, watchID: watcher.id)
-        response.canceled = true
+    private func cancelCompacted(_ watchers: [Watcher], into outputs: inout [WatchOutput]) {
+        var response = WatchResponse(headerRevision: .zero, watchID: .none)
         response.compactRevision = compactRevision
-        emit(response, on: stream, into: &outputs)
+        end(watchers, with: response, into: &outputs)
     }
 
-    private func remove(_ watcher: Watcher) {
-        let stream = watcher.stream
-        stream.watchers.removeInOrder(watcher)
-        if watcher.notifies { stream.notifyingWatchers -= 1 }
-        if watcher.isBehind {
-            behindCount -= 1
-            stream.behind.removeAll { $0 === watcher }
-            if stream.behind.isEmpty && stream.isQueued {
-                stream.isQueued = false
-                readyStreams.removeAll { $0 === stream }
-            }
-        } else {
-            live.remove(watcher)
+    /// Cancels watchers that their clients did not cancel. etcd keeps their ids until the clients do.
+    func end(_ watchers: [Watcher], with response: WatchResponse, into outputs: inout [WatchOutput]) {
+        remove(watchers)
+        var response = response
+        response.canceled = true
+        for watcher in watchers {
+            watcher.stream.slots[watcher.id] = .reserved
+            count(Watcher.reservedBytes, on: watcher.stream)
+            response.watchID = watcher.id
+            emit(response, on: watcher.stream, into: &outputs)
         }
     }
-}
 
-/// The hub's bounds.
-public struct WatchLimits: Hashable, Sendable {
-    /// Responses of one stream that are emitted and not yet delivered. One event is as many as there are watchers of its key: who has a thousand on a
-    /// stream must not fall behind with each.
-    public var outstandingResponses = 16_384
-    /// Bytes of the same. With one response beyond it, the most that a slow reader costs in memory.
-    public var outstandingBytes = 4 << 20
-    /// Distinct revisions in one response of a catching-up watcher. (etcd watchBatchMaxRevs)
-    public var revisionsPerResponse = 1_000
-    /// Watchers that share one walk through history. (etcd maxWatchersPerSync)
-    public var watchersPerPass = 512
-    /// Deliveries (event x watcher) found in one walk, so that many watchers of everything cannot hold the loop for long.
-    public var deliveriesPerPass = 65_536
-    public init() {}
-}
-
-/// One Watch call.
-final class WatchStream {
-    enum Slot {
-        case watcher(Watcher)
-        /// Cancelled by a compaction; the client has not cancelled the id yet.
-        case reserved
+    /// Takes one pass over each stream that loses several.
+    private func remove(_ watchers: [Watcher]) {
+        live.remove(all: watchers.filter { !$0.isBehind })
+        for watcher in watchers {
+            watcher.isRemoved = true
+            watcher.stream.removedWatchers += 1
+            if watcher.notifies { watcher.stream.notifyingWatchers -= 1 }
+            if watcher.wantsPrevious { watchersOfPrevious -= 1 }
+            if watcher.isBehind { behindCount -= 1 }
+            count(-watcher.bytes, on: watcher.stream)
+        }
+        for watcher in watchers where watcher.stream.removedWatchers > 0 {
+            let stream = watcher.stream
+            if stream.removedWatchers > 1 {
+                stream.watchers.removeAll(where: \.isRemoved)
+            } else {
+                stream.watchers.removeInOrder(watcher)
+            }
+            if stream.removedWatchers > 1 || watcher.isBehind { stream.behind.removeAll(where: \.isRemoved) }
+            stream.removedWatchers = 0
+            if stream.behind.isEmpty { dequeue(stream) }
+        }
     }
 
-    let id: WatchStreamID
-    let opening: UInt64
-    let fragmentBytes: Int
-    let tickPeriod: TimeSpan
-    var nextTick = Instant.distantFuture
-    /// Looked up, never walked.
-    var slots: [WatchID: Slot] = [:]
-    /// By creation.
-    var watchers: [Watcher] = []
-    /// The watchers that are owed history, in the order of service.
-    var behind: [Watcher] = []
-    var notifyingWatchers = 0
-    var outstandingResponses = 0
-    var outstandingBytes = 0
-    /// The backlog was full and has not yet shrunk to half: no events until then. Half, since catching up goes through
-    /// history and is cheaper in few large steps.
-    var isBlocked = false
-    /// Whether the stream is in `WatchHub.readyStreams`.
-    var isQueued = false
-    private var nextID: Int64 = 0
-
-    init(id: WatchStreamID, opening: UInt64, fragmentBytes: Int, tickPeriod: TimeSpan) {
-        self.id = id
-        self.opening = opening
-        self.fragmentBytes = fragmentBytes
-        self.tickPeriod = tickPeriod
-    }
-
-    /// Breaks the cycle between the stream and its watchers.
-    func forgetWatchers() {
-        watchers = []
-        behind = []
-        slots = [:]
-    }
-
-    /// The next id that is not in use, counting up from 0; freed ids are not used again.
-    func drawID() -> WatchID {
-        while slots[WatchID(nextID)] != nil { nextID += 1 }
-        defer { nextID += 1 }
-        return WatchID(nextID)
+    private func count(_ bytes: Int, on stream: WatchStream) {
+        stream.watcherBytes += bytes
+        watcherBytes += bytes
     }
 }
 
-/// One watcher.
-final class Watcher {
-    /// The order of creation in the hub.
-    let sequence: UInt64
-    let stream: WatchStream
-    let id: WatchID
-    let range: KeyRange
-    /// As requested; 0 = from now on.
-    let startRevision: Revision
-    let filters: WatchFilters
-    let wantsPrevious: Bool
-    let fragments: Bool
-    let notifies: Bool
-    /// Behind: the first revision that is still owed. Live: the watcher gets no revision below this one (it starts in the
-    /// future, or it is simply up to date and the number old).
-    var next = Revision.zero
-    var isBehind = false
-    /// No event since the last periodic notice.
-    var quietSinceTick = true
-
-    // Only during a pass of `catchUp`:
-    /// Places of the watcher's events in the slice.
-    var passEvents: [Int] = []
-    var passRevisions = 0
-    var passLast = Revision.zero
-    /// Another revision did not fit into the response.
-    var passIsFull = false
-    /// The watcher's position went forward.
-    var passMoved = false
-
-    init(sequence: UInt64, stream: WatchStream, id: WatchID, request: WatchCreateRequest) {
-        self.sequence = sequence
-        self.stream = stream
-        self.id = id
-        range = request.range
-        startRevision = request.startRevision
-        filters = request.filters
-        wantsPrevious = request.previousKV
-        fragments = request.fragment
-        notifies = request.progressNotify
+extension WatchResponse {
+    /// The memory that this response takes on its way to the socket, without events that streams share.
+    package var unsharedBytes: Int {
+        2 * MemoryLayout<WatchOutput>.stride + (eventBytes < EncodedEvents.sharedFromBytes ? eventBytes : 0)
     }
 
-    func wants(_ kind: StoreEvent.Kind) -> Bool { filters.isEmpty || !filters.contains(kind == .put ? .noPut : .noDelete) }
+    /// Equal for responses that share their list of events, while both live. 0 if `unsharedBytes` has the events.
+    package var sharedList: Int {
+        guard eventBytes >= EncodedEvents.sharedFromBytes, encoded == nil else { return 0 }
+        return listed.withUnsafeBytes { Int(bitPattern: $0.baseAddress) }
+    }
 }

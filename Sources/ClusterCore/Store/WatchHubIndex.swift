@@ -49,6 +49,22 @@ struct WatchIndex {
         }
     }
 
+    /// Removes many watchers with one pass over each list that has some.
+    mutating func remove(all leaving: [Watcher]) {
+        guard leaving.count > 4 else { return leaving.forEach { remove($0) } }
+        for watcher in leaving { watcher.isLeaving = true }
+        for watcher in leaving where watcher.isLeaving {
+            watcher.isLeaving = false
+            switch watcher.range {
+            case .single(let key): count -= exact[key]!.removeLeaving()
+            case .from(let start): count -= nodes[Int(find(start, nil))].watchers.removeLeaving()
+            case .bounded(let start, let end): count -= nodes[Int(find(start, end))].watchers.removeLeaving()
+            }
+            // The last one removes the list if it is empty.
+            remove(watcher)
+        }
+    }
+
     /// Appends every watcher of `key` to `found`, ordered by creation.
     func collect(_ key: Key, into found: inout [Watcher]) {
         let first = found.count
@@ -220,6 +236,13 @@ extension Array where Element == Watcher {
         // Nearly always the newest.
         if let last, last.sequence < sequence { return count }
         return partitioningIndex { $0.sequence >= sequence }
+    }
+
+    /// Returns how many were removed.
+    fileprivate mutating func removeLeaving() -> Int {
+        let before = count
+        removeAll { watcher in exchange(&watcher.isLeaving, with: false) }
+        return before - count
     }
 
     mutating func insertInOrder(_ watcher: Watcher) {

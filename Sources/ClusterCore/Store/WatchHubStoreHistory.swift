@@ -13,9 +13,14 @@ public struct StoreHistory: WatchHistorySource {
     public func events(
         in ranges: [KeyRange], from: Revision, through: Revision, limits: WatchHistoryLimits
     ) throws(ServiceError) -> WatchHistorySlice {
-        let page = try snapshot.history(
-            of: ranges, from: from, through: through, maxRevisions: limits.revisions, maxBytes: limits.bytes, reader: reader)
-        return WatchHistorySlice(events: page.events, through: Revision(page.next.rawValue - 1))
+        let page = try snapshot.history(of: ranges, from: from, through: through, limits: limits, reader: reader)
+        var slice = WatchHistorySlice(events: page.events, through: Revision(page.next.rawValue - 1))
+        slice.endsAtLargeRevision = page.endsAtLargeRevision
+        return slice
+    }
+
+    public func events(in range: KeyRange, from start: ChangeID, bytes: Int) throws(ServiceError) -> WatchRevisionPart {
+        try snapshot.part(of: range, from: start, bytes: bytes, reader: reader)
     }
 
     public func previous(of key: Key, before: Revision) throws(ServiceError) -> [UInt8]? {

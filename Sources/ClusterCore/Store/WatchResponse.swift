@@ -21,13 +21,19 @@ public struct WatchEvent: Hashable, Sendable {
         return size
     }
 
+    /// 0 if `kv` is not a key-value.
+    var revision: Revision { Revision(kv.withUnsafeBytes { KeyValueView($0)?.modRevision } ?? 0) }
+
     /// Size inside a response: tag, length and event.
     @inlinable var encodedFieldSize: Int {
         let size = encodedSize
         return 1 + varintSize(UInt64(size)) + size
     }
 
-    @inlinable func encode(into writer: inout ByteWriter) {
+    /// As field 11 of a response.
+    @inlinable func encodeAsField(into writer: inout ByteWriter) {
+        writer.writeTag(11, .lengthDelimited)
+        writer.writeVarint(UInt64(encodedSize))
         if isDelete { writer.writeField(1, Int64(1)) }
         writer.writeTag(2, .lengthDelimited)
         writer.writeCounted(kv)
@@ -50,9 +56,18 @@ public struct WatchResponse: Hashable, Sendable {
     public var cancelReason = ""
     /// More fragments of this response follow.
     public var fragment = false
-    public let events: [WatchEvent]
+    public var events: [WatchEvent] { encoded?.decoded() ?? listed }
     /// Bytes that the events take on the wire.
     public let eventBytes: Int
+    let listed: [WatchEvent]
+    /// The events of a large revision, in place of `listed`.
+    package let encoded: EncodedEvents?
+    /// The `sequence` of the watcher, if the response has events that the hub can take back. Otherwise 0.
+    var watcher: UInt64 = 0
+    /// The `round` of the stream when the response was made.
+    var round: UInt32 = 0
+
+    package var eventCount: Int { encoded?.count ?? listed.count }
 
     public init(headerRevision: Revision, watchID: WatchID, events: [WatchEvent] = []) {
         self.init(headerRevision: headerRevision, watchID: watchID, events: events, eventBytes: WatchResponse.size(of: events))
@@ -62,8 +77,32 @@ public struct WatchResponse: Hashable, Sendable {
     init(headerRevision: Revision, watchID: WatchID, events: [WatchEvent], eventBytes: Int) {
         self.headerRevision = headerRevision
         self.watchID = watchID
-        self.events = events
+        listed = events
+        encoded = nil
         self.eventBytes = eventBytes
+    }
+
+    init(headerRevision: Revision, watchID: WatchID, encoded: EncodedEvents) {
+        self.headerRevision = headerRevision
+        self.watchID = watchID
+        listed = []
+        self.encoded = encoded
+        eventBytes = encoded.bytes
+    }
+
+    /// Responses are equal when a client cannot tell them apart.
+    public static func == (a: WatchResponse, b: WatchResponse) -> Bool {
+        (a.headerRevision, a.watchID, a.compactRevision) == (b.headerRevision, b.watchID, b.compactRevision)
+            && (a.created, a.canceled, a.fragment, a.cancelReason) == (
+                b.created, b.canceled, b.fragment, b.cancelReason
+            )
+            && a.events == b.events
+    }
+
+    public func hash(into hasher: inout Hasher) {
+        hasher.combine(headerRevision)
+        hasher.combine(watchID)
+        hasher.combine(eventBytes)
     }
 
     static func size(of events: [WatchEvent]) -> Int {
@@ -78,14 +117,23 @@ public struct WatchResponse: Hashable, Sendable {
 
     /// The most that everything except events and reason takes on the wire: header (1 + 1 + 4 x 11), watch_id 11, created,
     /// canceled and fragment 2 each, compact_revision 11, tag and length of the reason 2.
-    static let overheadBytes = 46 + 11 + 6 + 11 + 2
+    package static let overheadBytes = 46 + 11 + 6 + 11 + 2
 
     /// Nothing but events: two responses with the same ones differ in the watcher's number alone.
-    var hasOnlyEvents: Bool { !created && !canceled && !fragment && compactRevision == .zero && cancelReason.isEmpty && !events.isEmpty }
+    var hasOnlyEvents: Bool {
+        !created && !canceled && !fragment && compactRevision == .zero && cancelReason.isEmpty && !listed.isEmpty
+    }
 
     /// Appends the protobuf message. `header.revision` is replaced by the response's own.
     public func encode(header: ResponseHeader, into writer: inout ByteWriter) {
         writer.bytes.reserveCapacity(writer.bytes.count + backlogBytes)
+        encodeHead(header: header, into: &writer)
+        for event in listed { event.encodeAsField(into: &writer) }
+        if let encoded { for part in encoded.parts { writer.write(part) } }
+    }
+
+    /// Appends the fields that come before the events.
+    package func encodeHead(header: ResponseHeader, into writer: inout ByteWriter) {
         writer.writeMessage(1) {
             $0.writeField(1, header.clusterID.rawValue)
             $0.writeField(2, header.memberID.rawValue)
@@ -98,16 +146,12 @@ public struct WatchResponse: Hashable, Sendable {
         writer.writeField(5, compactRevision.rawValue)
         if !cancelReason.isEmpty { writer.writeField(6, Array(cancelReason.utf8)) }
         writer.writeField(7, fragment)
-        for event in events {
-            writer.writeTag(11, .lengthDelimited)
-            writer.writeVarint(UInt64(event.encodedSize))
-            event.encode(into: &writer)
-        }
     }
 
     /// Splits the events, in order, into responses that stay below `limitBytes` where a single event allows it; all but
     /// the last carry `fragment`. A response below the limit, or with one event, stays whole. (etcd sendFragments)
     func fragments(limitBytes: Int) -> [WatchResponse] {
+        let events = listed
         guard events.count >= 2, backlogBytes >= limitBytes else { return [self] }
         var pieces: [WatchResponse] = []
         var first = 0
@@ -122,6 +166,7 @@ public struct WatchResponse: Hashable, Sendable {
             }
             var piece = WatchResponse(headerRevision: headerRevision, watchID: watchID, events: Array(events[first..<next]))
             piece.fragment = next < events.count
+            piece.watcher = watcher
             pieces.append(piece)
             first = next
         }
