@@ -103,7 +103,8 @@ let package = Package(
         core("QuarterdeckGatewayJSON", ["Base", "QuarterdeckWire"]),
         core("Server", [
             "QuarterdeckPlatform", algorithms, "Base", "Raft", "Log", "Store", "QuarterdeckAuth", "QuarterdeckBoltFile", "Replica", "QuarterdeckWire", "QuarterdeckGatewayJSON", "QuarterdeckGRPC", "QuarterdeckCrypto", "QuarterdeckTLS", "PosixDisk", "LMDBBackend", "CQuarterdeckCrypt",
-            .product(name: "Logging", package: "swift-log"),
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "DequeModule", package: "swift-collections"),
             .product(name: "NIOHTTP1", package: "swift-nio"), .product(name: "NIOWebSocket", package: "swift-nio"), .product(name: "NIOTLS", package: "swift-nio"),
         ] + nio),
 

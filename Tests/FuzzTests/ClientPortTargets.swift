@@ -214,7 +214,8 @@ final class ClientPort {
     /// - Parameter tls: its files must have been read.
     init(tls: TLSPort? = nil) {
         loop = TurnLoop(turns)
-        clients = ClientLoop(number: 1, eventLoop: loop, port: member, bounds: ClientBounds(), budget: AnswerBudget(limit: ClientBounds().maxTotalResponseBytes),
+        let budget = MemoryBudget(bounds: ClientBounds(), maxRequestBytes: member.identity.options.maxRequestBytes)
+        clients = ClientLoop(number: 1, eventLoop: loop, port: member, bounds: ClientBounds(), budget: budget,
                              auth: ClientPort.auth, logger: ClientPort.silent)
         clients.siblings = [clients]
         member.attach(clients)
@@ -263,15 +264,15 @@ final class ClientPort {
         let done = DispatchSemaphore(value: 0), both = DispatchSemaphore(value: 0)
         try! PasswordThread.run { done.signal() }
         done.wait()
-        // Two threads: when each is in one of these, neither is in anything else.
-        for _ in 0..<2 {
+        // When each thread is in one of these, none is in anything else.
+        for _ in 0..<LongReads.threads {
             LongReads.run {
                 done.signal()
                 both.wait()
             }
         }
-        for _ in 0..<2 { done.wait() }
-        for _ in 0..<2 { both.signal() }
+        for _ in 0..<LongReads.threads { done.wait() }
+        for _ in 0..<LongReads.threads { both.signal() }
         turn()
     }
 

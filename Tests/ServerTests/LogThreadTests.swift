@@ -8,32 +8,16 @@ import Testing
 @testable import Server
 
 @Suite struct LogThreadTests {
-    @Test func aJobRunsOnTheCallersThreadOnlyWhileTheWorkerIsIdle() async throws {
-        let done = NIOLockedValueBox<[Int]>([]), gate = DispatchSemaphore(value: 0)
-        let worker = WorkerThread<Int>(name: "test") { jobs in
-            if jobs == [2] { gate.wait() }
-            done.withLockedValue { $0 += jobs }
-            return true
-        } end: {
-        }
-        #expect(worker.runHere(1) && done.withLockedValue { $0 } == [1])
-        worker.submit(2)
-        #expect(!worker.runHere(3))
-        gate.signal()
-        try await eventually("an idle worker") { worker.runHere(4) }
-        worker.stop(abandoning: false)
-        #expect(!worker.runHere(5) && done.withLockedValue { $0 } == [1, 2, 4])
-    }
-
-    /// A failed fsync stops the log, whichever thread made it.
-    @Test func nothingRunsAfterAFailureOnTheCallersThread() {
+    /// A failed fsync stops the log.
+    @Test func nothingRunsAfterAFailure() async throws {
         let done = NIOLockedValueBox<[Int]>([])
         let worker = WorkerThread<Int>(name: "test") { jobs in
             done.withLockedValue { $0 += jobs }
             return false
         } end: {
         }
-        #expect(worker.runHere(1) && !worker.runHere(2))
+        worker.submit(1)
+        try await eventually("the first job") { done.withLockedValue { $0 } == [1] }
         worker.submit(3)
         worker.stop(abandoning: false)
         #expect(done.withLockedValue { $0 } == [1])

@@ -67,6 +67,8 @@ public struct Command: Sendable {
     static let originFormat: UInt8 = 2
     /// Of a command without origin, and the start of every other.
     public static let headerSize = 18
+    /// A request up to this size is small. Where memory is short, small requests may use a reserve.
+    package static let smallBytes = 16 << 10
 
     public var kind: Kind
     /// The member that answers the client; `.none` when nobody waits.

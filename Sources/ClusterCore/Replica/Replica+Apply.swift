@@ -20,7 +20,9 @@ extension Replica {
             // A removed member has said its last word: what consensus still wants to say is of its former life.
             case .send where isRemoved: break
             case .send(let message): effects.messages.append(PeerMessage(from: id, to: message.to, body: .raft(message)))
-            case .apply(let entries): apply(entries, at: now, wall: wall, into: &effects)
+            case .apply(let entries):
+                backlog.entries.append(contentsOf: entries)
+                applyBacklog(at: now, into: &effects)
             case .readReady(let read, let index): readReady(read, index: index)
             case .readRefused(let read, _): readRefused(read)
             case .proposalRefused(let payloads, let reason): proposalsRefused(payloads, reason, into: &effects)
@@ -60,48 +62,62 @@ extension Replica {
         effects.notes.append(.raft(note))
     }
 
-    func apply(_ entries: [Entry], at now: Instant, wall: WallTime, into effects: inout ReplicaEffects) {
-        guard !isHalted, let last = entries.last else { return }
-        for entry in entries where entry.index > applied.index {
-            // What the backend already holds is not applied twice; the log may begin before it.
-            precondition(entry.index == applied.index.next, "entry \(entry.index.rawValue) does not follow applied \(applied.index.rawValue)")
-            let startsTerm = entry.term != applied.term
-            applied = LogPosition(index: entry.index, term: entry.term)
-            disk.logBytesSinceCompaction += entry.cost
-            if startsTerm {
-                proposeAgain(before: entry.term)
-                if raft.isLeader && entry.term == raft.term {
-                    leases.promote(now: now, extension: options.raft.electionTimeout, retryAfter: options.requestTimeout)
-                    leaseDuties.nextCheckpoint = now + options.leaseCheckpointInterval
-                }
-            }
-            switch entry.kind {
-            case .empty:
-                stateHash.fold(entry.index.rawValue, entry.term.rawValue, UInt64(entry.kind.rawValue))
-            case .configuration:
-                stateHash.fold(entry.index.rawValue, entry.term.rawValue, UInt64(entry.kind.rawValue), UInt64(entry.payload.count))
-                stateHash.fold(entry.payload)
-                noteUnchecked(at: now)
+    /// The entry is the applied one from here on.
+    func begin(_ entry: Entry, at now: Instant) {
+        precondition(entry.index == applied.index.next,
+                     "entry \(entry.index.rawValue) does not follow applied \(applied.index.rawValue)")
+        let (startsTerm, promotes) = (entry.term != applied.term, promotes(entry))
+        applied = LogPosition(index: entry.index, term: entry.term)
+        disk.logBytesSinceCompaction += entry.cost
+        guard startsTerm else { return }
+        proposeAgain(before: entry.term)
+        var promoted: LeaseTable?
+        if case .promoted(let table)? = backlog.prepared { (promoted, backlog.prepared) = (table, nil) }
+        guard promotes else { return }
+        leases = promoted ?? leases.promoted(at: now, options)
+        leaseDuties.nextCheckpoint = now + options.leaseCheckpointInterval
+    }
+
+    /// Returns the proposal, if it was made here.
+    func beginCommand(_ command: Command.Header, at now: Instant) -> PendingProposal? {
+        counters.proposalsApplied += 1
+        if command.kind != .stateCheck { noteUnchecked(at: now) }
+        return command.proposer == id ? proposals.remove(command.number) : nil
+    }
+
+    /// A refused command is an outcome like any other: the same on every member, told to the client.
+    func refuse(_ waiting: PendingProposal?, _ refusal: ServiceError, at now: Instant,
+                into effects: inout ReplicaEffects) {
+        if let waiting, refusal == .authOldRevision, proposeAgain(waiting, at: now) { return }
+        if let token = waiting?.token { effects.answers.append((token, .failed(refusal))) }
+    }
+
+    /// Applies an entry that is not a `KeyCommand`.
+    func applyOther(_ entry: Entry, at now: Instant, into effects: inout ReplicaEffects) {
+        begin(entry, at: now)
+        defer { backlog.prepared = nil }
+        switch entry.kind {
+        case .empty:
+            stateHash.fold(entry.index.rawValue, entry.term.rawValue, UInt64(entry.kind.rawValue))
+        case .configuration:
+            stateHash.fold(entry.index.rawValue, entry.term.rawValue, UInt64(entry.kind.rawValue),
+                           UInt64(entry.payload.count))
+            stateHash.fold(entry.payload)
+            noteUnchecked(at: now)
+            do throws(DecodingFault) {
+                try applyConfiguration(entry, at: now, into: &effects)
+            } catch { return halt(entry.index, "\(error)", into: &effects) }
+        case .command:
+            // Returned, not thrown: a typed throw through this closure crashes the 6.3 compiler.
+            let fault: DecodingFault? = entry.payload.withUnsafeBytes { raw in
                 do throws(DecodingFault) {
-                    try applyConfiguration(entry, at: now, into: &effects)
-                } catch { return halt(entry.index, "\(error)", into: &effects) }
-            case .command:
-                counters.proposalsApplied += 1
-                // Returned, not thrown: a typed throw through this closure crashes the 6.3 compiler.
-                let fault: DecodingFault? = entry.payload.withUnsafeBytes { raw in
-                    do throws(DecodingFault) {
-                        try applyCommand(raw, of: entry, at: now, into: &effects)
-                        return nil
-                    } catch { return error }
-                }
-                if let fault { return halt(entry.index, "\(fault)", into: &effects) }
+                    try applyCommand(raw, of: entry, at: now, into: &effects)
+                    return nil
+                } catch { return error }
             }
-            if let fault = store.fault { return halt(entry.index, fault.description, into: &effects) }
-            checks.comparison.record(entry.index, stateHash)
+            if let fault { return halt(entry.index, "\(fault)", into: &effects) }
         }
-        counters.proposalsCommitted = UInt64(raft.commit.rawValue)
-        markDirty(at: now)
-        raft.handle(.applied(last.index), at: now, wall: wall, into: &raftEffects)
+        checks.comparison.record(entry.index, stateHash)
     }
 
     func halt(_ index: LogIndex, _ reason: String, into effects: inout ReplicaEffects) {
@@ -109,36 +125,30 @@ extension Replica {
         effects.notes.append(.cannotApply(index, reason))
     }
 
-    /// A refused command is an outcome like any other: the same on every member, told to the client.
     private func applyCommand(_ raw: UnsafeRawBufferPointer, of entry: Entry, at now: Instant,
                               into effects: inout ReplicaEffects) throws(DecodingFault) {
         let command = try Command.decodeHeader(raw)
         var body = ByteReader(raw, offset: command.size, count: raw.count - command.size)
-        let waiting = command.proposer == id ? proposals.pending.removeValue(forKey: command.number) : nil
-        stateHash.fold(entry.index.rawValue, entry.term.rawValue, UInt64(entry.kind.rawValue) | UInt64(command.kind.rawValue) << 8, command.number)
-        if command.kind != .stateCheck { noteUnchecked(at: now) }
-        if let token = waiting?.token { proposals.numberOfToken.removeValue(forKey: token) }
+        let waiting = beginCommand(command, at: now)
+        stateHash.fold(command, of: entry)
         let response: [UInt8]
         do {
             try authorise(command, body)
             switch command.kind {
-            case .put: response = try put(&body, wantsAnswer: waiting?.token != nil, at: now)
-            case .deleteRange: response = try deleteRange(&body)
-            case .txn: response = try txn(&body, at: now)
+            case .put, .deleteRange, .txn, .leaseRevoke, .leaseExpire:
+                preconditionFailure("\(command.kind) is a key command")
             case .compaction:
                 if let bytes = try compact(&body, token: waiting?.token, into: &effects) { response = bytes } else { return }
             case .leaseGrant: response = try leaseGrant(&body, at: now)
-            case .leaseRevoke: response = try leaseRevoke(&body, into: &effects)
             case .leaseCheckpoint:
                 try applyLeaseCheckpoint(&body, entryTerm: entry.term, into: &effects)
                 response = []
-            case .leaseExpire: response = try leaseExpire(&body, entryTerm: entry.term, into: &effects)
             case .alarm: response = try changeAlarm(&body, into: &effects)
             case .memberAttributes: response = try setAttributes(&body, into: &effects)
             case .downgrade: response = try changeDowngrade(&body)
             case .authEnable, .authDisable, .authenticate, .userAdd, .userDelete, .userChangePassword, .userGrantRole, .userRevokeRole,
                  .roleAdd, .roleDelete, .roleGrantPermission, .roleRevokePermission:
-                response = try changeAuth(command.kind, &body, at: now, into: &effects)
+                response = try changeAuth(command.kind, &body, of: entry, at: now, into: &effects)
             case .stateCheck:
                 try applyStateCheck(&body, by: command.proposer, at: now)
                 return
@@ -147,13 +157,10 @@ extension Replica {
             switch error {
             case .refused(let refusal):
                 stateHash.fold(Array(refusal.message.utf8))
-                if let waiting, refusal == .authOldRevision, proposeAgain(waiting, at: now) { return }
-                if let token = waiting?.token { effects.answers.append((token, .failed(refusal))) }
-                return
+                return refuse(waiting, refusal, at: now, into: &effects)
             case .undecodable(let fault): throw fault
             }
         }
-        publishEvents(into: &effects)
         if let token = waiting?.token { effects.answers.append((token, .encoded(response))) }
     }
 
@@ -169,50 +176,7 @@ extension Replica {
         do { return try body() } catch { throw .refused(error) }
     }
 
-    // MARK: Keys
-
-    private func put(_ body: inout ByteReader, wantsAnswer: Bool, at now: Instant) throws(ApplyFailure) -> [UInt8] {
-        let request: PutRequest
-        do { request = try PutRequest.decode(&body) } catch { throw .undecodable(error) }
-        try checkAlarms(needsSpace: true)
-        let result: PutResult
-        do {
-            result = try store.put(request, reader: reader, leaseExists: { leases.contains($0) })
-        } catch { throw .refused(error) }
-        judgeSpace(after: request.quotaCost, at: now)
-        guard wantsAnswer else { return [] }
-        var writer = ByteWriter(capacity: 40 + (result.previous?.count ?? 0))
-        result.encode(header: header(), into: &writer)
-        return writer.bytes
-    }
-
-    /// For the planted divergence: seldom enough that it hides for a while.
-    private var entryIsRare: Bool { applied.index.rawValue % 16 == 0 }
-
-    private func deleteRange(_ body: inout ByteReader) throws(ApplyFailure) -> [UInt8] {
-        let request: DeleteRangeRequest
-        do { request = try DeleteRangeRequest.decode(&body) } catch { throw .undecodable(error) }
-        try checkAlarms(needsSpace: false)
-        if planted(.differsByMember), id.rawValue & 2 != 0, entryIsRare { return [] }
-        let result = try refusing { () throws(ServiceError) in try store.deleteRange(request, reader: reader) }
-        var writer = ByteWriter(capacity: 40)
-        result.encode(header: header(), into: &writer)
-        return writer.bytes
-    }
-
-    private func txn(_ body: inout ByteReader, at now: Instant) throws(ApplyFailure) -> [UInt8] {
-        let request: TxnRequest
-        do { request = try TxnRequest.decode(&body) } catch { throw .undecodable(error) }
-        let cost = request.quotaCost
-        try checkAlarms(needsSpace: cost > 0)
-        let result = try refusing { () throws(ServiceError) in
-            try store.txn(request, reader: reader, leaseExists: { leases.contains($0) })
-        }
-        judgeSpace(after: cost, at: now)
-        var writer = ByteWriter(capacity: 128)
-        result.encode(header: header(), into: &writer)
-        return writer.bytes
-    }
+    // MARK: Compaction
 
     /// Nil when the answer waits until the history is gone from this member's disk (`physical`).
     private func compact(_ body: inout ByteReader, token: RequestToken?, into effects: inout ReplicaEffects) throws(ApplyFailure) -> [UInt8]? {
@@ -227,26 +191,6 @@ extension Replica {
         guard request.physical, let token else { return answer }
         disk.compactions.append((token, answer))
         return nil
-    }
-
-    /// Tells watchers and the lease table what the last command changed.
-    private func publishEvents(into effects: inout ReplicaEffects) {
-        let events = store.takeEvents()
-        guard let revision = events.first?.change.main else { return }
-        counters.events += UInt64(events.count)
-        for event in events { stateHash.fold(event) }
-        leases.follow(events)
-        do {
-            try hub.publish(revision, events, history: history, into: &effects.watch)
-        } catch {
-            halt(applied.index, "history cannot be read: \(error)", into: &effects)
-        }
-    }
-
-    private func checkAlarms(needsSpace: Bool) throws(ApplyFailure) {
-        guard !alarms.isEmpty else { return }
-        if hasAlarm(Alarm.corrupt) { throw .refused(.corrupt) }
-        if needsSpace && hasAlarm(Alarm.noSpace) { throw .refused(.noSpace) }
     }
 
     func hasAlarm(_ kind: UInt32) -> Bool { alarms.contains { $0.kind == kind } }
@@ -272,7 +216,8 @@ extension Replica {
                 }
             }
         } catch { throw .undecodable(error) }
-        try checkAlarms(needsSpace: true)
+        if hasAlarm(Alarm.corrupt) { throw .refused(.corrupt) }
+        if hasAlarm(Alarm.noSpace) { throw .refused(.noSpace) }
         guard lease != .none else { throw .refused(.leaseNotFound) }
         guard !leases.contains(lease) else { throw .refused(.leaseExist) }
         // The proposer has raised the time to its minimum; raising it here by an own setting could differ between members.
@@ -289,43 +234,6 @@ extension Replica {
         return writer.bytes
     }
 
-    private func leaseRevoke(_ body: inout ByteReader, into effects: inout ReplicaEffects) throws(ApplyFailure) -> [UInt8] {
-        var lease = LeaseID.none
-        do {
-            while let (field, type) = try body.readTag() {
-                switch (field, type) {
-                case (1, .varint): lease = LeaseID(Int64(bitPattern: try body.readVarint()))
-                default: try body.skip(type)
-                }
-            }
-        } catch { throw .undecodable(error) }
-        if hasAlarm(Alarm.corrupt) { throw .refused(.corrupt) }
-        guard leases.contains(lease) else { throw .refused(.leaseNotFound) }
-        _ = endLease(lease, into: &effects)
-        counters.leasesRevoked += 1
-        return headerOnly()
-    }
-
-    private func leaseExpire(_ body: inout ByteReader, entryTerm: Term, into effects: inout ReplicaEffects) throws(ApplyFailure) -> [UInt8] {
-        let expiry: LeaseExpiry
-        do { expiry = try LeaseExpiry.decode(&body) } catch { throw .undecodable(error) }
-        guard expiry.term == entryTerm || planted(.expiresLeasesOfOtherTerms), leases.contains(expiry.lease) else { return [] }
-        let keys = endLease(expiry.lease, into: &effects)
-        counters.leasesRevoked += 1
-        if raft.isLeader { counters.leasesExpired += 1 }
-        effects.notes.append(.leaseExpired(expiry.lease, keys: keys))
-        return []
-    }
-
-    private func endLease(_ lease: LeaseID, into effects: inout ReplicaEffects) -> Int {
-        let keys = (try? leases.revoke(lease)) ?? []
-        if !keys.isEmpty { store.deleteKeys(planted(.leavesAKeyOfAnEndedLease) ? Array(keys.dropLast()) : keys) }
-        stateHash.fold(UInt64(bitPattern: lease.rawValue), UInt64(keys.count))
-        LeaseRecord.addRemoval(of: lease, to: &disk.smallChanges)
-        leaseEnded(lease, into: &effects)
-        return keys.count
-    }
-
     /// Expiries proposed at once, so that a storm of them does not crowd out clients. (etcd: 500 a scan)
     static let maxExpiriesPerTurn = 500
 
@@ -339,12 +247,19 @@ extension Replica {
     }
 
     /// When leases are to be looked at next; nil while that is under way and on a member that does not lead.
-    var leaseExpiryDeadline: Instant? { raft.isLeader && leases.isPrimary && !leaseDuties.isConfirmingExpiries ? leaseDuties.nextExpiry : nil }
+    var leaseExpiryDeadline: Instant? {
+        guard raft.isLeader, leases.isPrimary, !leaseDuties.isConfirmingExpiries,
+            let next = leaseDuties.nextExpiry else {
+            return nil
+        }
+        return next < leaseDuties.grace.until ? min(next + leaseDuties.grace.span, leaseDuties.grace.until) : next
+    }
 
     /// Expired leases end through the log, at the same revision on every member. `due`: when the question was asked that has just confirmed the leader.
     func proposeExpiredLeases(dueBy due: Instant, at now: Instant) {
         leaseDuties.isConfirmingExpiries = false
         guard raft.isLeader, leases.isPrimary else { return }
+        let due = now < leaseDuties.grace.until ? min(due, now + leaseDuties.grace.span * -1) : due
         for expired in leases.takeExpired(now: due, max: Replica.maxExpiriesPerTurn) {
             enqueue(.leaseExpire, LeaseExpiry(lease: expired.id, term: raft.term).encoded(), nil, at: now)
             leadership.mustAskAgain = true

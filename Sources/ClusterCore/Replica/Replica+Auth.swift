@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckAuth
+import Raft
 import Store
 
 // Who asks, and whether they may. Requests are recognised when they arrive, writes are judged when they are applied (the caller travels in
@@ -55,14 +56,8 @@ extension Replica {
         case .read, .localRead, .durableRead, .propose, .leaseGrant, .alarm: break
         // The member's own wish.
         case .compactHistory: break
-        case .leaseKeepAlive(let lease):
-            if let refusal = refusal(ofRenewing: lease, by: caller) { throw refusal }
-        // The keys are checked as they are told.
-        case .leaseTimeToLive: try auth.requireUser(caller)
-        case .leases:
-            guard !auth.isRoot(caller) else { return }
-            try auth.requireUser(caller)
-            for lease in leases.ids { for key in leases.keys(of: lease) { try auth.requireRead(.single(key), by: caller) } }
+        // The keys of the leases are checked when they are read.
+        case .leaseKeepAlive, .leaseTimeToLive, .leases: try auth.requireUser(caller)
         case .members, .status: try auth.requireUser(caller)
         case .moveLeader, .changeMembership: try auth.requireRoot(caller)
         case .permission(let requirement): try auth.require(requirement, of: caller)
@@ -79,25 +74,12 @@ extension Replica {
         if planted(.permitsWhatWasUnderWay), let caller, caller.revision < auth.revision { return }
         var body = body
         switch command.kind {
-        case .put:
-            let request = try decoding { () throws(DecodingFault) in try PutRequest.decode(&body) }
-            try refusing { () throws(ServiceError) in try auth.requirePermission(for: request, by: caller, keysOfLease: leases.keys) }
-        case .deleteRange:
-            let request = try decoding { () throws(DecodingFault) in try DeleteRangeRequest.decode(&body) }
-            try refusing { () throws(ServiceError) in try auth.requirePermission(for: request, by: caller) }
-        case .txn:
-            let request = try decoding { () throws(DecodingFault) in try TxnRequest.decode(&body) }
-            try refusing { () throws(ServiceError) in try auth.requirePermission(for: request, by: caller, keysOfLease: leases.keys) }
+        case .put, .deleteRange, .txn, .leaseRevoke, .leaseExpire:
+            preconditionFailure("`Keyspace` judges \(command.kind)")
         case .leaseGrant:
             try refusing { () throws(ServiceError) in try auth.requireUser(caller) }
-        case .leaseRevoke:
-            let lease = LeaseID(Int64(bitPattern: try decoding { () throws(DecodingFault) in try firstNumber(&body) }))
-            try refusing { () throws(ServiceError) in
-                try auth.requireUser(caller)
-                try auth.requireWrite(ofAll: leases.keys(of: lease), by: caller)
-            }
         case .alarm:
-            let action = try decoding { () throws(DecodingFault) in try firstNumber(&body) }
+            let action = try decoding { () throws(DecodingFault) in try body.readNumber(ofField: 1) }
             let requirement: CallerRequirement = action == UInt64(AlarmAction.get.rawValue) ? .user : .root
             try refusing { () throws(ServiceError) in try auth.require(requirement, of: caller) }
         // The password was compared; who logs in is nobody yet.
@@ -106,21 +88,13 @@ extension Replica {
              .roleDelete, .roleGrantPermission, .roleRevokePermission:
             try refusing { () throws(ServiceError) in try auth.requireRoot(caller) }
         // Members alone send these.
-        case .leaseExpire, .leaseCheckpoint, .memberAttributes, .stateCheck: throw .refused(.permissionDenied)
+        case .leaseCheckpoint, .memberAttributes, .stateCheck: throw .refused(.permissionDenied)
         }
-    }
-
-    /// Field 1 of a message, when it is a number.
-    private func firstNumber(_ body: inout ByteReader) throws(DecodingFault) -> UInt64 {
-        var number: UInt64 = 0
-        while let (field, type) = try body.readTag() {
-            if field == 1, type == .varint { number = try body.readVarint() } else { try body.skip(type) }
-        }
-        return number
     }
 
     /// Applies a change of users, roles, permissions or the switch, and lets this member's tokens follow.
-    func changeAuth(_ kind: Command.Kind, _ body: inout ByteReader, at now: Instant, into effects: inout ReplicaEffects) throws(ApplyFailure) -> [UInt8] {
+    func changeAuth(_ kind: Command.Kind, _ body: inout ByteReader, of entry: Entry, at now: Instant,
+                    into effects: inout ReplicaEffects) throws(ApplyFailure) -> [UInt8] {
         var writes: [AuthWrite] = []
         var token: [UInt8]?
         switch kind {
@@ -147,13 +121,19 @@ extension Replica {
             let user = UserName(fields.first)
             try refusing { () throws(ServiceError) in try auth.changePassword(of: user, to: fields.third, into: &writes) }
             tokens.invalidate(user)
-        case .roleGrantPermission:
-            let grant = try decoding { () throws(DecodingFault) in try PermissionGrant.decode(&body) }
-            try refusing { () throws(ServiceError) in try auth.grantPermission(grant.permission, to: grant.role, into: &writes) }
+        case .userDelete:
+            let user = UserName(try decoding { () throws(DecodingFault) in try NameFields.decode(&body) }.first)
+            try refusing { () throws(ServiceError) in try auth.deleteUser(user, into: &writes) }
+            if !planted(.keepsTokensOfDeletedUsers) { tokens.invalidate(user) }
         default:
-            let fields = try decoding { () throws(DecodingFault) in try NameFields.decode(&body) }
-            try refusing { () throws(ServiceError) in try changeNames(kind, fields, &writes) }
-            if kind == .userDelete, !planted(.keepsTokensOfDeletedUsers) { tokens.invalidate(UserName(fields.first)) }
+            // A job has made it, unless the entry starts a term, whose job was the promotion.
+            let change = if case .accounts(let change)? = backlog.prepared {
+                change
+            } else {
+                AccountChange(entry, on: auth)
+            }
+            if let failure = change.failure { throw failure }
+            (auth, writes) = (change.auth, change.writes)
         }
         for write in writes {
             switch write {
@@ -173,20 +153,6 @@ extension Replica {
         header().encodeAsField(into: &writer)
         writer.writeField(2, token)
         return writer.bytes
-    }
-
-    /// The changes whose message is a few names.
-    private func changeNames(_ kind: Command.Kind, _ fields: NameFields, _ writes: inout [AuthWrite]) throws(ServiceError) {
-        switch kind {
-        case .userDelete: try auth.deleteUser(UserName(fields.first), into: &writes)
-        case .userGrantRole: try auth.grantRole(RoleName(fields.second), to: UserName(fields.first), into: &writes)
-        case .userRevokeRole: try auth.revokeRole(RoleName(fields.second), from: UserName(fields.first), into: &writes)
-        case .roleAdd: try auth.addRole(RoleName(fields.first), into: &writes)
-        case .roleDelete: try auth.deleteRole(RoleName(fields.first), into: &writes)
-        case .roleRevokePermission:
-            try auth.revokePermission(key: fields.second, rangeEnd: fields.third, from: RoleName(fields.first), into: &writes)
-        default: preconditionFailure("\(kind) is no change of names")
-        }
     }
 
     // MARK: Reads
@@ -212,31 +178,6 @@ extension Replica {
         return found
     }
 
-    // MARK: Leases
-
-    /// Whoever keeps a lease alive keeps its keys alive.
-    func refusal(ofRenewing lease: LeaseID, by caller: Caller?) -> ServiceError? {
-        guard auth.isEnabled else { return nil }
-        do throws(ServiceError) {
-            try auth.requireUser(caller)
-            try auth.requireWrite(ofAll: leases.keys(of: lease), by: caller)
-            return nil
-        } catch { return error }
-    }
-
-    /// Tells a client what the leader knows of a lease; its keys only if the client may read them all.
-    func answerLeaseState(_ token: RequestToken, _ caller: Caller?, _ lease: LeaseID, _ remaining: Int64, _ granted: Int64, _ keys: [[UInt8]],
-                          into effects: inout ReplicaEffects) {
-        do throws(ServiceError) {
-            if !keys.isEmpty, !auth.isRoot(caller) {
-                for key in keys { try auth.requireRead(.single(Key(key)), by: caller) }
-            }
-            effects.answers.append((token, .leaseState(lease, remainingSeconds: remaining, grantedSeconds: granted, keys: keys)))
-        } catch {
-            effects.answers.append((token, .failed(error)))
-        }
-    }
-
     // MARK: Watches
 
     struct WatchCaller {
@@ -247,15 +188,18 @@ extension Replica {
 
     func takeWatchRequest(_ request: WatchRequest, on stream: WatchStreamID, hasWaited: Bool = false, at now: Instant,
                           into effects: inout ReplicaEffects) {
-        guard auth.isEnabled else { return hub.handle(request, on: stream, into: &effects.watch) }
+        guard auth.isEnabled else { return tellHub(.request(request, refusal: nil), on: stream, into: &effects) }
         if callers.ofStreams[stream]?.waiting != nil {
-            callers.ofStreams[stream]!.waiting!.append(request)
+            if admitWaiting(request, on: stream, into: &effects) { callers.ofStreams[stream]!.waiting!.append(request) }
             return
         }
-        guard case .create(let create) = request else { return hub.handle(request, on: stream, into: &effects.watch) }
+        guard case .create(let create) = request else {
+            return tellHub(.request(request, refusal: nil), on: stream, into: &effects)
+        }
         var refusal: WatchRefusal?
         switch recognise(callers.ofStreams[stream]?.credential ?? .none, at: now) {
         case .waits where !hasWaited:
+            guard admitWaiting(request, on: stream, into: &effects) else { return }
             callers.ofStreams[stream]!.waiting = [request]
             reads.questions.append(.stream(stream))
             return
@@ -263,7 +207,7 @@ extension Replica {
         case .caller(let caller):
             do throws(ServiceError) { try auth.requireRead(create.range, by: caller) } catch { refusal = WatchRefusal(error) }
         }
-        hub.handle(request, on: stream, refusal: refusal, into: &effects.watch)
+        tellHub(.request(request, refusal: refusal), on: stream, into: &effects)
     }
 
     /// What waited on a stream is taken in its order.
@@ -271,6 +215,7 @@ extension Replica {
         // A stream that is closed meanwhile is gone from here.
         guard let requests = callers.ofStreams[stream]?.waiting else { return }
         callers.ofStreams[stream]!.waiting = nil
+        watches.waitingBytes -= requests.reduce(0) { $0 + $1.heldBytes }
         for request in requests { takeWatchRequest(request, on: stream, hasWaited: true, at: now, into: &effects) }
     }
 }

@@ -3,34 +3,8 @@ import QuarterdeckAuth
 import Raft
 import Store
 
-// What goes on besides requests: the backend's commits, the log's compaction, watchers, the wait for a leader.
+// What goes on besides requests: the backend's commits, the log's compaction, the wait for a leader.
 extension Replica {
-    // MARK: Watches
-
-    func takeWatch(_ control: WatchControl, on stream: WatchStreamID, at now: Instant, into effects: inout ReplicaEffects) {
-        switch control {
-        case .open(let requiresLeader, let credential):
-            // Without a stream its requests find nothing, so that no event comes before the refusal.
-            if requiresLeader, leadership.isAbsent { return effects.leaderlessStreams.append(stream) }
-            if credential != .none { callers.ofStreams[stream] = WatchCaller(credential: credential) }
-            hub.openStream(stream, fragmentBytes: options.maxRequestBytes + (512 << 10), at: now)
-            if requiresLeader { leadership.streams.append(stream) }
-        case .requireLeader:
-            if leadership.isAbsent { return effects.leaderlessStreams.append(stream) }
-            leadership.streams.append(stream)
-        case .request(let request):
-            takeWatchRequest(request, on: stream, at: now, into: &effects)
-        case .delivered(let responses, let bytes):
-            hub.delivered(stream, responses: responses, bytes: bytes)
-        case .close:
-            hub.closeStream(stream)
-            leadership.streams.removeAll { $0 == stream }
-            if !callers.ofStreams.isEmpty { callers.ofStreams.removeValue(forKey: stream) }
-        }
-    }
-
-    var history: StoreHistory { StoreHistory(store.snapshot(), reader: reader) }
-
     // MARK: Leader watch
 
     /// How long no leader may be known before streams that need one end and calls that need one are refused. (etcd: three looks, one election timeout
@@ -41,12 +15,9 @@ extension Replica {
         leadership.absentSince = raft.leader == .none ? leadership.absentSince ?? now : nil
         leadership.isAbsent = leadership.absentSince.map { now - $0 >= patienceWithoutLeader } ?? false
         if leadership.isAbsent, !leadership.streams.isEmpty {
-            effects.leaderlessStreams.append(contentsOf: leadership.streams)
-            for stream in leadership.streams {
-                hub.closeStream(stream)
-                callers.ofStreams.removeValue(forKey: stream)
-            }
-            leadership.streams = []
+            let streams = leadership.streams.sorted { $0.value < $1.value }.map(\.key)
+            effects.leaderlessStreams += streams
+            for stream in streams { closeWatchStream(stream, into: &effects) }
         }
         guard now >= leadership.nextCheck else { return }
         leadership.nextCheck = now + options.raft.electionTimeout
@@ -58,12 +29,13 @@ extension Replica {
 
     /// Starts a commit of the backend when one is due, and compacts the log behind what is durable there.
     func maintain(at now: Instant, into effects: inout ReplicaEffects) {
-        hub.tick(now, into: &effects.watch)
+        keyspace?.hub.tick(now, into: &effects.watch)
         tokens.expire(at: now)
         leaseDuties.nextExpiry = leases.nextExpiry()
         serveDurableReads(at: now, into: &effects)
         if disk.commitInFlight == nil, let backendCommitDue,
-           backendCommitDue <= now || store.pendingBytes >= options.backendCommitBytes || !reads.durable.isEmpty {
+           backendCommitDue <= now || store.pendingBytes >= options.backendCommitBytes || isStoreBehind
+               || !reads.durable.isEmpty {
             startBackendCommit(into: &effects)
         }
         let entries = disk.written.rawValue - min(disk.written.rawValue, disk.compactedThrough.rawValue)
@@ -77,9 +49,19 @@ extension Replica {
         }
     }
 
-    /// When what changed is to be written at the latest; nil when there is nothing to write.
+    /// A leader whose store does not take its changes any more would stop all writes. It hands over to a follower.
+    /// The wait is long, because a follower's disk may be just as slow.
+    func leaveStuckStore(at now: Instant, wall: WallTime) {
+        guard let since = backlog.blockedSince, now - since > options.requestTimeout * 2, now >= leadership.nextCheck,
+              raft.isLeader, let heir = raft.bestHeir(at: now) else { return }
+        raft.handle(.transferLeadership(to: heir), at: now, wall: wall, into: &raftEffects)
+    }
+
+    /// When what changed is to be written at the latest; nil when there is nothing to write, or a job has the store.
     var backendCommitDue: Instant? {
-        disk.dirtySince.map { $0 + (store.hasReadyDeletions ? min(options.compactionCommitInterval, options.backendCommitInterval) : options.backendCommitInterval) }
+        guard keyspace != nil, let since = disk.dirtySince else { return nil }
+        guard store.hasReadyDeletions else { return since + options.backendCommitInterval }
+        return since + min(options.compactionCommitInterval, options.backendCommitInterval)
     }
 
     private func serveDurableReads(at now: Instant, into effects: inout ReplicaEffects) {
@@ -89,11 +71,13 @@ extension Replica {
         reads.durable.removeAll { $0.applied <= disk.written }
         let callers = takeCallers(of: &tokens, at: now, into: &effects)
         guard !tokens.isEmpty else { return }
-        effects.grants.append(ReadGrant(tokens: tokens, callers: callers, auth: auth, snapshot: store.snapshot(), backend: backend, term: raft.term))
+        effects.grants.append(ReadGrant(tokens: tokens, callers: callers, auth: auth, snapshot: snapshot,
+            backend: backend, term: raft.term))
     }
 
     /// Everything applied so far and the index it reflects, in one batch: never one without the other.
     private func startBackendCommit(into effects: inout ReplicaEffects) {
+        disk.bytesInFlight = unwrittenBytes
         var batch = disk.smallChanges
         disk.smallChanges = BackendBatch()
         let storeToken = store.takeBatch(into: &batch)
@@ -114,11 +98,11 @@ extension Replica {
     func backendCommitted(_ token: BackendCommitToken, _ size: BackendSize, at now: Instant, wall: WallTime, into effects: inout ReplicaEffects) {
         // A commit to a backend that a snapshot has replaced since tells nothing about the new one.
         guard let inFlight = disk.commitInFlight, inFlight.token == token else { return }
-        disk.commitInFlight = nil
+        guard keyspace != nil else { return jobs.committed = (token, size) }
+        (disk.commitInFlight, disk.bytesInFlight) = (nil, 0)
         sizeChanged(to: size)
         disk.written = inFlight.applied
         if let storeToken = inFlight.storeToken { store.batchCommitted(storeToken) }
-        refreshReader()
         if store.hasPendingChanges || !disk.smallChanges.isEmpty || applied.index > disk.written { markDirty(at: now) }
         if !disk.compactions.isEmpty, store.finishedCompactRevision >= store.compactRevision {
             for (compaction, answer) in disk.compactions { effects.answers.append((compaction, .encoded(answer))) }
@@ -128,7 +112,7 @@ extension Replica {
 
     /// Writes what is left, for a clean stop. Call when no commit is in flight; nil when there is nothing to write.
     public func finalCommit() -> BackendCommit? {
-        precondition(disk.commitInFlight == nil, "a commit is in flight")
+        precondition(isAtRest, "a commit or a job is in flight")
         guard !isHalted, applied.index > disk.written || store.hasPendingChanges || !disk.smallChanges.isEmpty else { return nil }
         var effects = ReplicaEffects()
         startBackendCommit(into: &effects)
@@ -147,11 +131,12 @@ extension Replica {
     public func install(_ snapshot: SnapshotMetadata, from peer: MemberID, state: ReplicaState, backend: any Backend,
                         reader: any BackendReader, at now: Instant, wall: WallTime, into effects: inout ReplicaEffects) {
         precondition(wants(snapshot), "a snapshot that is behind the commit index must not be installed")
-        self.backend = backend
-        self.reader = reader
-        state.store.counters = store.counters
-        store = state.store
-        leases = state.leases
+        guard let keyspace else { preconditionFailure("a snapshot must not be installed during a job") }
+        let old = (self.backend, leases, backlog)
+        (self.backend, leases, backlog) = (backend, state.leases, Backlog())
+        let oldKeys = keyspace.replace(store: state.store, leaseKeys: leases.takeKeys(), reader: reader,
+                                       into: &effects.watch)
+        if options.usesJobs { effects.discarded.append(Discarded((old, oldKeys))) }
         membership = state.membership
         if state.membership.member(id) != nil { contacts = [] }
         alarms = state.alarms
@@ -169,7 +154,7 @@ extension Replica {
         disk.compactedThrough = snapshot.position.index
         disk.logBytesSinceCompaction = 0
         sizeChanged(to: backend.size)
-        disk.commitInFlight = nil
+        (disk.commitInFlight, disk.bytesInFlight) = (nil, 0)
         disk.smallChanges = BackendBatch()
         disk.dirtySince = nil
         if !contacts.isEmpty {
@@ -177,7 +162,6 @@ extension Replica {
             disk.smallChanges.put(.meta, ReplicaState.contactsKey, Member.encodeList(contacts))
             markDirty(at: now)
         }
-        hub.storeReplaced(revision: store.revision, compactRevision: store.compactRevision, into: &effects.watch)
         // Commands that the snapshot contains are applied without this member having seen them: their outcome is unknown here.
         for number in proposals.pending.keys.sorted() where proposals.pending[number]!.term != .zero { fail(number, .timeout, into: &effects) }
         changes.pending.removeAll { change in

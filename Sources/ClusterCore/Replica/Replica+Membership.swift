@@ -306,6 +306,10 @@ extension Replica {
         leadership.questions = [:]
         for move in leadership.moves { effects.answers.append((move.token, .failed(.stopped))) }
         leadership.moves = []
+        for token in jobs.waiting.compactMap(\.token) + leaseDuties.listers.map(\.token) {
+            effects.answers.append((token, .failed(.stopped)))
+        }
+        (jobs.waiting, leaseDuties.listers) = ([], [])
     }
 
     /// Messages of a member that was removed count for nothing, and it is told. The leader that has just removed itself is heard out: it hands

@@ -37,13 +37,16 @@ extension Replica {
             body.writeField(1, revision.rawValue)
             enqueue(.compaction, body.bytes, token, from: .member, at: now)
         case .leaseKeepAlive(let lease):
-            ask(LeaderQuestion(token: token, caller: caller, lease: lease, wantsKeys: nil, askedLeader: .none, deadline: now + options.requestTimeout),
-                into: &effects)
+            let deadline = now + options.requestTimeout
+            ifMayRenew(lease, token, by: caller, at: now, into: &effects) { replica, _, effects in
+                replica.ask(LeaderQuestion(token: token, caller: caller, lease: lease, wantsKeys: nil,
+                    askedLeader: .none, deadline: deadline), into: &effects)
+            }
         case .leaseTimeToLive(let lease, let wantsKeys):
             ask(LeaderQuestion(token: token, caller: caller, lease: lease, wantsKeys: wantsKeys, askedLeader: .none,
                                deadline: now + options.requestTimeout), into: &effects)
         case .leases:
-            effects.answers.append((token, .leases(leases.idsInListOrder)))
+            listLeases(for: token, by: caller, at: now, into: &effects)
         case .members(let linearizable):
             if linearizable {
                 reads.questions.append(.members(token))
@@ -61,6 +64,9 @@ extension Replica {
             leadership.moves.append(LeadershipMove(token: token, target: target, deadline: now + options.requestTimeout))
             raft.handle(.transferLeadership(to: target), at: now, wall: .unknown, into: &raftEffects)
         case .alarm(let action, let member, let kind):
+            if action == .activate, alarms.count >= Replica.maxAlarms {
+                return effects.answers.append((token, .failed(.requestTooManyRequests)))
+            }
             var body = ByteWriter(capacity: 24)
             body.writeField(1, UInt64(action.rawValue))
             body.writeField(2, member.rawValue)
@@ -69,18 +75,25 @@ extension Replica {
         }
     }
 
+    /// A client may raise an alarm for any number as a member. Every status carries them all.
+    private static let maxAlarms = 1_024
+
     private func takeProposal(_ kind: Command.Kind, _ body: [UInt8], cost: Int, _ token: RequestToken, by caller: Caller?,
                               _ credential: Credential, at now: Instant, into effects: inout ReplicaEffects) {
         if body.count + Command.headerSize + (caller.map { $0.user.bytes.count + 10 } ?? 0) > options.maxRequestBytes {
             return effects.answers.append((token, .failed(.requestTooLarge)))
         }
-        guard proposals.pending.count < options.maxPendingProposals else { return effects.answers.append((token, .failed(.requestTooManyRequests))) }
+        let maxBytes = body.count <= Command.smallBytes ? options.maxPendingBytes / 2 * 3 : options.maxPendingBytes
+        guard proposals.pending.count < options.maxPendingProposals, proposals.pendingBytes < maxBytes else {
+            return effects.answers.append((token, .failed(.requestTooManyRequests)))
+        }
         if cost > 0 {
             if !hasSpace(for: cost) {
                 raiseNoSpace(at: now)
                 return effects.answers.append((token, .failed(.noSpace)))
             }
-            if store.pendingBytes > options.maxUnwrittenBytes || proposals.unproposedBytes > options.maxWaitingBytes {
+            let isBlocked = backlog.blockedSince.map { now - $0 > options.raft.electionTimeout } ?? false
+            if isBlocked || proposals.unproposedBytes > options.maxWaitingBytes {
                 return effects.answers.append((token, .failed(.requestTooManyRequests)))
             }
         }
@@ -94,15 +107,9 @@ extension Replica {
         proposals.nextNumber += 1
         let payload = Command(kind: kind, proposer: id, number: number, origin: origin, body: body).encoded()
         let deadline = now + options.requestTimeout
-        enqueue(number, PendingProposal(token: token, payload: payload, term: .zero, startedAt: now, deadline: deadline, credential: credential))
+        proposals.add(number, PendingProposal(token: token, payload: payload, term: .zero, startedAt: now,
+            deadline: deadline, credential: credential))
         proposals.deadlines.append((deadline, number))
-    }
-
-    private func enqueue(_ number: UInt64, _ pending: PendingProposal) {
-        proposals.pending[number] = pending
-        if let token = pending.token { proposals.numberOfToken[token] = number }
-        proposals.unproposed.append(number)
-        proposals.unproposedBytes += pending.payload.count
     }
 
     /// A command was refused everywhere, without effect, only because the auth revision moved while it was on its way: its sender is
@@ -121,7 +128,7 @@ extension Replica {
         var pending = refused
         pending.payload = Command(kind: command.kind, proposer: id, number: number, origin: .user(caller), body: command.body).encoded()
         pending.term = .zero
-        enqueue(number, pending)
+        proposals.add(number, pending)
         // Deadlines are in order of arrival, so the old number stands in line for the new one.
         if let at = proposals.deadlines.firstIndex(where: { $0.deadline >= refused.deadline }) {
             proposals.deadlines.insert((refused.deadline, number), at: at)
@@ -141,7 +148,11 @@ extension Replica {
         payloads.reserveCapacity(proposals.unproposed.count)
         let term = raft.term
         for number in proposals.unproposed {
-            guard proposals.pending[number] != nil else { continue }
+            guard let isAbandoned = proposals.pending[number]?.isAbandoned else { continue }
+            guard !isAbandoned else {
+                _ = proposals.remove(number)
+                continue
+            }
             proposals.pending[number]!.term = term
             payloads.append(proposals.pending[number]!.payload)
         }
@@ -167,8 +178,7 @@ extension Replica {
     }
 
     func fail(_ number: UInt64, _ error: ServiceError, into effects: inout ReplicaEffects) {
-        guard let pending = proposals.pending.removeValue(forKey: number), let token = pending.token else { return }
-        proposals.numberOfToken.removeValue(forKey: token)
+        guard let token = proposals.remove(number)?.token else { return }
         counters.proposalsFailed += 1
         effects.answers.append((token, .failed(error)))
     }
@@ -230,6 +240,7 @@ extension Replica {
         var at = 0
         while at < reads.batches.count {
             guard let index = reads.batches[at].index, index <= applied.index || planted(.servesReadsBeforeApply) else {
+                if !backlog.entries.isEmpty { renewEarly(inBatchAt: at, at: now, into: &effects) }
                 at += 1
                 continue
             }
@@ -239,7 +250,30 @@ extension Replica {
         }
         let callers = takeCallers(of: &tokens, at: now, into: &effects)
         if !tokens.isEmpty {
-            effects.grants.append(ReadGrant(tokens: tokens, callers: callers, auth: auth, snapshot: store.snapshot(), backend: backend, term: raft.term))
+            effects.grants.append(ReadGrant(tokens: tokens, callers: callers, auth: auth, snapshot: snapshot,
+                backend: backend, term: raft.term))
+        }
+    }
+
+    /// Answers the renewals of a confirmed batch that need not wait for the backlog.
+    private func renewEarly(inBatchAt at: Int, at now: Instant, into effects: inout ReplicaEffects) {
+        guard let index = reads.batches[at].index, !reads.batches[at].hasTriedRenewals,
+            let last = backlog.entries.last, index <= last.index else {
+            return
+        }
+        reads.batches[at].hasTriedRenewals = true
+        for question in exchange(&reads.batches[at].questions, with: []) {
+            var isEarly = false
+            if case .renew(let lease, let asker) = question {
+                // The rights of other users depend on the lease's keys, which any write may change.
+                let needsKeys = if case .client(_, let caller) = asker { !auth.isRoot(caller) } else { false }
+                isEarly = !needsKeys && mayRenewEarly(lease, readIndex: index)
+            }
+            if isEarly {
+                answer(question, at: now, into: &effects)
+            } else {
+                reads.batches[at].questions.append(question)
+            }
         }
     }
 
@@ -255,37 +289,40 @@ extension Replica {
         case .expiries(let due):
             proposeExpiredLeases(dueBy: due, at: now)
         case .renew(let lease, let asker):
-            if case .client(let token, let caller) = asker, let refusal = refusal(ofRenewing: lease, by: caller) {
-                return effects.answers.append((token, .failed(refusal)))
+            guard case .client(let token, let caller) = asker else {
+                return renew(lease, for: asker, at: now, into: &effects)
             }
-            guard raft.isLeader, leases.isPrimary else { return askAgain(asker, lease, wantsKeys: nil, at: now, into: &effects) }
-            switch leases.renew(lease, now: now) {
-            case .renewed(let ttl, let clearsCheckpoint) where clearsCheckpoint || leaseDuties.checkpointed.contains(lease):
-                takeCheckpointBack(lease, ttlSeconds: ttl, asker, at: now)
-            case .renewed(let ttl, _):
-                counters.leasesRenewed += 1
-                answerRenewal(lease, ttlSeconds: ttl, asker, into: &effects)
-            case .unknown: answerRenewal(lease, ttlSeconds: 0, asker, into: &effects)
-            // Its end is on the way; the answer is the outcome.
-            case .revoking: leaseDuties.renewalsBehindRevoke.append((lease, asker))
-            case .notPrimary: askAgain(asker, lease, wantsKeys: nil, at: now, into: &effects)
+            ifMayRenew(lease, token, by: caller, at: now, into: &effects) {
+                $0.renew(lease, for: asker, at: $1, into: &$2)
             }
         case .leaseState(let lease, let wantsKeys, let asker):
             guard raft.isLeader, leases.isPrimary else { return askAgain(asker, lease, wantsKeys: wantsKeys, at: now, into: &effects) }
-            var remaining: Int64 = -1
-            var granted: Int64 = 0
-            var keys: [[UInt8]] = []
+            var state = LeaseState(lease: lease)
             if let left = leases.remaining(lease, now: now), let record = leases.record(of: lease) {
-                remaining = left.nanoseconds / 1_000_000_000
-                granted = record.grantedTTLSeconds
-                if wantsKeys { keys = leases.keys(of: lease).map(\.bytes) }
+                state.remainingSeconds = left.nanoseconds / 1_000_000_000
+                state.grantedSeconds = record.grantedTTLSeconds
             }
-            switch asker {
-            case .client(let token, let caller):
-                answerLeaseState(token, caller, lease, remaining, granted, keys, into: &effects)
-            case .peer(let peer, let number):
-                send(.leaseState(number: number, remainingSeconds: remaining, grantedSeconds: granted, keys: keys), to: peer, into: &effects)
-            }
+            answerLeaseState(state, wantsKeys: wantsKeys, to: asker, at: now, into: &effects)
+        case .leaseKeys(let state, let token, let caller):
+            let state = leases.contains(state.lease) ? state : LeaseState(lease: state.lease)
+            answerLeaseState(state, wantsKeys: true, to: .client(token, caller), at: now, into: &effects)
+        }
+    }
+
+    private func renew(_ lease: LeaseID, for asker: Asker, at now: Instant, into effects: inout ReplicaEffects) {
+        guard raft.isLeader, leases.isPrimary else {
+            return askAgain(asker, lease, wantsKeys: nil, at: now, into: &effects)
+        }
+        switch leases.renew(lease, now: now) {
+        case .renewed(let ttl, let clearsCheckpoint) where clearsCheckpoint || leaseDuties.checkpointed.contains(lease):
+            takeCheckpointBack(lease, ttlSeconds: ttl, asker, at: now)
+        case .renewed(let ttl, _):
+            counters.leasesRenewed += 1
+            answerRenewal(lease, ttlSeconds: ttl, asker, into: &effects)
+        case .unknown: answerRenewal(lease, ttlSeconds: 0, asker, into: &effects)
+        // Its end is on the way; the answer is the outcome.
+        case .revoking: leaseDuties.renewalsBehindRevoke.append((lease, asker))
+        case .notPrimary: askAgain(asker, lease, wantsKeys: nil, at: now, into: &effects)
         }
     }
 
@@ -341,13 +378,16 @@ extension Replica {
         proposals.nextNumber += 1
         (question.askedLeader, question.askedTerm, question.isOld) = (raft.leader, raft.term, false)
         leadership.questions[number] = question
+        leadership.questionsDue = min(leadership.questionsDue, question.deadline)
         send(question, number, into: &effects)
     }
 
     private func send(_ question: LeaderQuestion, _ number: UInt64, into effects: inout ReplicaEffects) {
         guard raft.leader != .none else { return }
-        if let wantsKeys = question.wantsKeys {
-            send(.leaseTimeToLive(number: number, lease: question.lease, wantsKeys: wantsKeys), to: raft.leader, into: &effects)
+        if question.wantsKeys != nil {
+            // This member has the keys, too. There may be millions, and they must not travel with the heartbeats.
+            send(.leaseTimeToLive(number: number, lease: question.lease, wantsKeys: false), to: raft.leader,
+                 into: &effects)
         } else {
             send(.leaseRenew(number: number, lease: question.lease), to: raft.leader, into: &effects)
         }
@@ -400,9 +440,14 @@ extension Replica {
         case .leaseRenewed(let number, let ttl):
             guard let question = leadership.questions.removeValue(forKey: number) else { return }  // answered twice, or given up
             effects.answers.append((question.token, .leaseRenewed(question.lease, ttlSeconds: ttl)))
-        case .leaseState(let number, let remaining, let granted, let keys):
+        case .leaseState(let number, let remaining, let granted, _):
             guard let question = leadership.questions.removeValue(forKey: number) else { return }
-            answerLeaseState(question.token, question.caller, question.lease, remaining, granted, keys, into: &effects)
+            let state = LeaseState(lease: question.lease, remainingSeconds: remaining, grantedSeconds: granted)
+            guard question.wantsKeys != true || remaining < 0 else {
+                return reads.questions.append(.leaseKeys(state, question.token, question.caller))
+            }
+            answerLeaseState(state, wantsKeys: false, to: .client(question.token, question.caller), at: now,
+                             into: &effects)
         case .stateHash(let index, let hash):
             checks.comparison.take(hash, at: index, from: message.from)
         case .notLeader(let number):
@@ -438,12 +483,13 @@ extension Replica {
             }
             for question in first.questions { giveUp(question, at: now, into: &effects) }
         }
-        if !leadership.questions.isEmpty {
+        if leadership.questionsDue <= now {
             let late = leadership.questions.filter { $0.value.deadline <= now }.sorted { $0.key < $1.key }
             for (number, question) in late {
                 leadership.questions.removeValue(forKey: number)
                 effects.answers.append((question.token, .failed(raft.leader == .none ? .noLeader : .timeout)))
             }
+            leadership.questionsDue = leadership.questions.values.lazy.map(\.deadline).min() ?? .distantFuture
         }
         if !leadership.moves.isEmpty {
             leadership.moves.removeAll { move in
@@ -464,6 +510,7 @@ extension Replica {
         case .stream(let stream):
             resumeWatches(on: stream, at: now, into: &effects)
         case .expiries: leaseDuties.isConfirmingExpiries = false
+        case .leaseKeys(_, let token, _): effects.answers.append((token, .failed(.timeout)))
         case .members(let token), .renew(_, .client(let token, _)), .leaseState(_, _, .client(let token, _)), .request(let token, _, _):
             effects.answers.append((token, .failed(.timeout)))
         case .renew(_, .peer(let peer, let number)), .leaseState(_, _, .peer(let peer, let number)):

@@ -15,9 +15,26 @@ extension Replica {
         /// Numbers of commands that no leader has been given yet, oldest first.
         var unproposed: [UInt64] = []
         var unproposedBytes = 0
+        /// About the memory of `pending`.
+        private(set) var pendingBytes = 0
         var nextNumber: UInt64
         /// Tokens of proposals, so that a cancelled client's entry is forgotten.
         var numberOfToken: [RequestToken: UInt64] = [:]
+
+        mutating func add(_ number: UInt64, _ proposal: PendingProposal) {
+            pending[number] = proposal
+            pendingBytes += proposal.heldBytes
+            if let token = proposal.token { numberOfToken[token] = number }
+            unproposed.append(number)
+            unproposedBytes += proposal.payload.count
+        }
+
+        mutating func remove(_ number: UInt64) -> PendingProposal? {
+            guard let proposal = pending.removeValue(forKey: number) else { return nil }
+            pendingBytes -= proposal.heldBytes
+            if let token = proposal.token { numberOfToken.removeValue(forKey: token) }
+            return proposal
+        }
     }
 
     /// What requests that wait say of their sender; nothing for those that say nothing. Looked up only.
@@ -52,11 +69,19 @@ extension Replica {
         var nextCheck: Instant
         /// Commands or reads given to an earlier leader wait to be given to the present one.
         var mustAskAgain = false
-        /// That need a leader.
-        var streams: [WatchStreamID] = []
+        /// The streams that need a leader, each with its place in the order of opening. Sorted before any walk.
+        var streams: [WatchStreamID: Int] = [:]
+        var openedStreams = 0
         /// That only a leader can answer and that wait for one, or for the leader's answer.
         var questions: [UInt64: LeaderQuestion] = [:]
+        /// No question's deadline is earlier.
+        var questionsDue = Instant.distantFuture
         var moves: [LeadershipMove] = []
+
+        mutating func add(_ stream: WatchStreamID) {
+            openedStreams += 1
+            streams[stream] = openedStreams
+        }
     }
 
     /// What a leader does for leases.
@@ -74,6 +99,12 @@ extension Replica {
         /// Leases that this round of checkpoints has still to look at, the next one last.
         var toCheckpoint: [LeaseID] = []
         var nextCheckpoint: Instant = .zero
+        /// Until then, a lease ends only when it has been due for `span`.
+        var grace: (span: TimeSpan, until: Instant) = (.zero, .zero)
+        /// The requests that wait for the list of all leases.
+        var listers: [(token: RequestToken, caller: Caller?)] = []
+        /// The steps that requests for the keys of leases have taken in this turn.
+        var steps = 0
     }
 
     /// Requests to change the membership.
@@ -94,6 +125,8 @@ extension Replica {
         var written: LogIndex
         var size: BackendSize
         var commitInFlight: (token: BackendCommitToken, storeToken: BatchToken?, applied: LogIndex)?
+        /// The keys and values that it writes.
+        var bytesInFlight = 0
         var nextToken: UInt64 = 1
         var dirtySince: Instant?
         /// Changes of the small tables that the next backend commit carries.
@@ -137,6 +170,10 @@ extension Replica {
         var deadline: Instant
         /// Lets the command be proposed again when the auth revision has moved under it.
         var credential = Credential.none
+        /// Its client has given up, so it is not proposed again.
+        var isAbandoned = false
+
+        var heldBytes: Int { 512 + payload.count }
     }
 
     struct ReadBatch {
@@ -148,6 +185,8 @@ extension Replica {
         var index: LogIndex?
         /// Refused for want of a leader: asked again when there is one.
         var waitsForLeader = false
+        /// Its renewals were offered to `mayRenewEarly`.
+        var hasTriedRenewals = false
     }
 
     /// What a read round answers besides plain reads.
@@ -155,6 +194,8 @@ extension Replica {
         case members(RequestToken)
         case renew(LeaseID, Asker)
         case leaseState(LeaseID, wantsKeys: Bool, Asker)
+        /// The leader has told the time of a lease, and this member adds the keys.
+        case leaseKeys(LeaseState, RequestToken, Caller?)
         /// A request whose token this member may not have heard of yet.
         case request(RequestToken, Request, Credential)
         /// A stream whose watchers wait for the same.
@@ -164,6 +205,7 @@ extension Replica {
         var clientToken: RequestToken? {
             switch self {
             case .members(let token), .renew(_, .client(let token, _)), .leaseState(_, _, .client(let token, _)), .request(let token, _, _): token
+            case .leaseKeys(_, let token, _): token
             case .renew(_, .peer), .leaseState(_, _, .peer), .stream, .expiries: nil
             }
         }
@@ -172,6 +214,8 @@ extension Replica {
     enum Asker {
         case client(RequestToken, Caller?)
         case peer(MemberID, number: UInt64)
+
+        var token: RequestToken? { if case .client(let token, _) = self { token } else { nil } }
     }
 
     struct LeaderQuestion {

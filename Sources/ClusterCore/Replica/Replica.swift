@@ -15,11 +15,13 @@ public final class Replica {
     public let options: ReplicaOptions
 
     var raft: RaftCore
-    var store: KeyValueStore
-    /// Reads the latest commit of `backend`; refreshed once a batch of applies.
-    var reader: any BackendReader
+    /// nil while a job has it.
+    var keyspace: Keyspace?
+    /// Only while no job runs.
+    var store: KeyValueStore { keyspace!.store }
+    var hub: WatchHub { keyspace!.hub }
     var backend: any Backend
-    var hub: WatchHub
+    /// Without their keys, which `keyspace` has.
     var leases: LeaseTable
     var membership: Membership
     var alarms: [Alarm]
@@ -37,6 +39,11 @@ public final class Replica {
     /// Of the state at `applied`: equal on every member that has applied as much.
     public internal(set) var stateHash: StateHash
 
+    var backlog = Backlog()
+    var jobs = Jobs()
+    var watches = Watches()
+    /// The end of the log when this process started.
+    private let lastAtStart: LogPosition
     var proposals: Proposals
     var callers = Callers()
     var reads = Reads()
@@ -67,14 +74,13 @@ public final class Replica {
         self.cluster = cluster
         self.options = options
         self.backend = backend
-        self.reader = reader
         self.generator = generator.split("replica")
         var restart = restart
         if restart.start == .zero, restart.entries.isEmpty, !state.membership.members.isEmpty {
             restart.foundingContext = MembershipEntry(change: .found(state.membership.members)).encoded()
         }
         raft = RaftCore(id: id, options: options.raft, restart: restart, generator: generator.split("raft"), now: now)
-        store = state.store
+        lastAtStart = restart.entries.last.map { LogPosition(index: $0.index, term: $0.term) } ?? restart.start
         leases = state.leases
         membership = state.membership
         contacts = state.contacts
@@ -89,8 +95,13 @@ public final class Replica {
         checks = StateChecks(comparison: StateComparison(at: state.applied.index, state.stateHash))
         disk = DiskState(
             written: state.applied.index, size: backend.size, logBytesSinceCompaction: restart.entries.reduce(0) { $0 + $1.cost }, compactedThrough: restart.start.index)
-        hub = WatchHub(currentRevision: store.revision, compactRevision: store.compactRevision, limits: options.watchLimits, progressInterval: options.effectiveWatchProgressInterval,
-                       generator: generator.split("watch"))
+        let hub = WatchHub(
+            currentRevision: state.store.revision, compactRevision: state.store.compactRevision,
+            limits: options.watchLimits, progressInterval: options.effectiveWatchProgressInterval,
+            generator: generator.split("watch"))
+        keyspace = Keyspace(
+            store: state.store, leaseKeys: leases.takeKeys(), reader: reader, hub: hub,
+            maxListedEvents: options.watchLimits.eventsPerRevision)
         proposals = Proposals(nextNumber: UInt64(incarnation) << 32 | 1)
         leadership = Leadership(nextCheck: now + options.raft.electionTimeout)
         sizeChanged(to: disk.size)
@@ -99,7 +110,20 @@ public final class Replica {
     public var isLeader: Bool { raft.isLeader }
     public var leader: MemberID { raft.leader }
     public var term: Term { raft.term }
-    public var revision: Revision { store.revision }
+    public var revision: Revision { jobs.running?.figures.revision ?? store.revision }
+
+    /// The member has restarted, and may have shown a newer state before. Its owner should answer no read from it yet.
+    ///
+    /// The commit index is not durable. But the member applies only entries that its log has durably, so all that it
+    /// has shown is in the log that it started with. It is back when it has applied that log, or an entry of a later
+    /// term: an entry of an earlier term cannot be committed after that one.
+    public var mayBeBehindItself: Bool {
+        #if PlantedFaults
+        if planted(.servesOldStateAfterRestart) { return false }
+        #endif
+        return applied.index < lastAtStart.index && applied.term <= lastAtStart.term
+    }
+
     /// As the table of members says: one that is to vote and still catches up serves clients like any other.
     public var isLearner: Bool { (membership.member(id) ?? contacts.first { $0.id == id })?.isLearner ?? false }
     public var memberList: Membership { membership }
@@ -123,7 +147,10 @@ public final class Replica {
             }
         case .cancel(let token):
             if !callers.ofRequests.isEmpty { callers.ofRequests.removeValue(forKey: token) }
-            if let number = proposals.numberOfToken.removeValue(forKey: token) { proposals.pending[number]?.token = nil }
+            if let number = proposals.numberOfToken.removeValue(forKey: token) {
+                proposals.pending[number]?.token = nil
+                proposals.pending[number]?.isAbandoned = true
+            }
             changes.pending.removeAll { $0.token == token }
         case .watch(let stream, let control):
             takeWatch(control, on: stream, at: now, into: &effects)
@@ -156,10 +183,14 @@ public final class Replica {
     /// Turns everything that gathered into effects. Call once after each batch of events.
     public func flush(at now: Instant, wall: WallTime, into effects: inout ReplicaEffects) {
         guard !isHalted else { return }
+        defer { (backlog.steps, watches.steps, leaseDuties.steps) = (0, 0, 0) }
         if isRemoved {
             refuseEverything(into: &effects)
             return maintain(at: now, into: &effects)
         }
+        if !backlog.entries.isEmpty { applyBacklog(at: now, into: &effects) }
+        guard !isHalted else { return }
+        leaveStuckStore(at: now, wall: wall)
         expireRequests(at: now, into: &effects)
         publishOwnAttributes(at: now)
         confirmExpiries(at: now)
@@ -209,44 +240,63 @@ public final class Replica {
         if let backendCommitDue, disk.commitInFlight == nil { deadline = min(deadline, backendCommitDue) }
         deadline = min(deadline, leadership.nextCheck)
         if let since = leadership.absentSince, !leadership.isAbsent { deadline = min(deadline, since + patienceWithoutLeader) }
-        deadline = min(deadline, hub.nextDeadline)
+        if let keyspace { deadline = min(deadline, keyspace.hub.nextDeadline) }
         return deadline
     }
 
-    /// True when there is work that should not wait for a timer: catching up watchers, removing compacted history.
-    public var hasBackgroundWork: Bool { !isHalted && (hub.hasCatchUpWork || store.hasCompactionWork) }
+    /// True when there is work that should not wait for a timer: entries that a turn left over, watchers that catch up,
+    /// compacted history to remove.
+    public var hasBackgroundWork: Bool {
+        !isHalted && !isRemoved && keyspace != nil && (store.hasCompactionWork || hasJobToStart || canApplyMore)
+    }
 
-    /// Does a bounded slice of background work. Call between batches while `hasBackgroundWork`.
+    /// Does a bounded slice of background work, or starts a job. Call after `flush` while `hasBackgroundWork`.
     public func work(at now: Instant, into effects: inout ReplicaEffects) {
-        guard !isHalted else { return }
+        guard !isHalted, keyspace != nil else { return }
         if store.hasCompactionWork {
             store.compactStep(maxKeys: Replica.compactionStepKeys)
             markDirty(at: now)
         }
-        if hub.hasCatchUpWork {
-            refreshReader()
-            do {
-                _ = try hub.catchUp(WatchCatchUpBudget(), history: history, into: &effects.watch)
-            } catch {
-                halt(applied.index, "history cannot be read: \(error)", into: &effects)
-            }
+        if !options.usesJobs {
+            if hub.hasCatchUpWork { startCatchUpJob(at: now, into: &effects) }
+            applyBacklog(at: now, into: &effects)
         }
         maintain(at: now, into: &effects)
+        if options.usesJobs { startNextJob(at: now, into: &effects) }
     }
 
     /// Keys looked at in one step of compaction: about 100 us, so that the loop answers in between.
     static let compactionStepKeys = 1000
 
     public func status(includingPeers: Bool = true) -> ReplicaStatus {
-        (counters.puts, counters.deletes, counters.txns) = (store.counters.puts, store.counters.deletes, store.counters.transactions)
-        return ReplicaStatus(raft: raft.status(includingPeers: includingPeers), applied: applied.index, revision: store.revision,
-                      compactRevision: store.compactRevision.rawValue, size: disk.size, leases: leases.count, watchers: hub.watcherCount, alarms: alarms,
-                      isLearner: isLearner, membership: membership, counters: counters, store: storeFigures,
-                      pendingRequests: pendingRequests, isAuthEnabled: auth.isEnabled, authRevision: auth.revision, isLeaderless: leadership.isAbsent)
+        let keys = jobs.running?.figures ?? keyspace!.figures
+        let writes = keys.store.counters
+        (counters.puts, counters.deletes, counters.txns) = (writes.puts, writes.deletes, writes.transactions)
+        var status = ReplicaStatus(
+            raft: raft.status(includingPeers: includingPeers), applied: applied.index, revision: keys.revision,
+            compactRevision: keys.compactRevision.rawValue, size: expectedSize, leases: leases.count,
+            watchers: keys.watchers, alarms: alarms, isLearner: isLearner, membership: membership, counters: counters,
+            store: keys.store, pendingRequests: pendingRequests, isAuthEnabled: auth.isEnabled,
+            authRevision: auth.revision, isLeaderless: leadership.isAbsent)
+        status.mayBeBehindItself = mayBeBehindItself
+        return status
     }
 
-    private var storeFigures: StoreFigures {
-        StoreFigures(counters: store.counters, keys: store.keyCount, watchStreams: hub.streamCount, watchersBehind: hub.behindWatcherCount)
+    /// The size of the backend with the changes that are on their way to it: etcd's size grows with each write.
+    private var expectedSize: BackendSize {
+        let used = disk.size.usedBytes + Int64(unwrittenBytes + disk.bytesInFlight)
+        return BackendSize(allocatedBytes: max(disk.size.allocatedBytes, used), usedBytes: used)
+    }
+
+    package var memory: ReplicaMemory {
+        if let hub = keyspace?.hub {
+            (watches.watcherBytes, watches.largeResponseBytes) = (hub.watcherBytes, hub.largeResponseBytes)
+        }
+        var memory = ReplicaMemory()
+        memory.unwritten = unwrittenBytes + disk.bytesInFlight
+        memory.watchers = watches.watcherBytes + watches.waitingBytes
+        memory.largeWatchResponse = watches.largeResponseBytes
+        return memory
     }
 
     private var pendingRequests: Int { proposals.pending.count + changes.pending.count + leadership.questions.count + reads.batches.reduce(0) { $0 + $1.tokens.count + $1.questions.count } }
@@ -257,11 +307,7 @@ public final class Replica {
     }
 
     func header(revision: Revision? = nil) -> ResponseHeader {
-        ResponseHeader(clusterID: cluster, memberID: id, revision: revision ?? store.revision, raftTerm: raft.term)
-    }
-
-    func refreshReader() {
-        do { try reader.refresh() } catch { preconditionFailure("the backend cannot be read: \(error)") }
+        ResponseHeader(clusterID: cluster, memberID: id, revision: revision ?? self.revision, raftTerm: raft.term)
     }
 
     func markDirty(at now: Instant) {

@@ -114,6 +114,18 @@ public struct ReplicaStatus: Sendable {
     public var authRevision: UInt64 = 1
     /// No leader is known for three election timeouts: calls with `hasleader` are refused.
     public var isLeaderless = false
+    /// See `Replica.mayBeBehindItself`.
+    package var mayBeBehindItself = false
+}
+
+/// The memory that a member's own queues take, in bytes.
+package struct ReplicaMemory: Hashable, Sendable {
+    /// Applied changes that the backend does not have yet.
+    package var unwritten = 0
+    /// Watchers, and watch requests that wait.
+    package var watchers = 0
+    package var largeWatchResponse = 0
+    package init() {}
 }
 
 /// How far a member's log has come.
@@ -242,6 +254,12 @@ public struct ReplicaEffects: Sendable {
     /// Stream the store's state to these peers.
     public var snapshots: [MemberID] = []
     public var notes: [ReplicaNote] = []
+    // Only with `ReplicaOptions.usesJobs`:
+    package var job: ApplyJob?
+    package var unreadAnswers: [UnreadAnswer] = []
+    package var discarded: [Discarded] = []
+    /// Watch streams that end with "too many requests": their requests come faster than the member takes them.
+    package var overloadedStreams: [WatchStreamID] = []
     public init() {}
 
     public mutating func removeAll() {
@@ -255,6 +273,10 @@ public struct ReplicaEffects: Sendable {
         compactLog = nil
         snapshots.clear()
         notes.clear()
+        job = nil
+        unreadAnswers.clear()
+        discarded.clear()
+        overloadedStreams.clear()
     }
 }
 
@@ -299,13 +321,22 @@ public struct ReplicaOptions: Sendable {
     public var compactionCommitInterval: TimeSpan = .milliseconds(40)
     /// A batch this large is written at once. Until it is durable, memory holds it about three times.
     public var backendCommitBytes = 1 << 20
-    /// Applied but not yet in the backend; more refuses writes with "too many requests" until the disk has caught up.
+    /// Applied changes that wait for the next commit of the backend. Beyond it the member applies nothing. After an
+    /// election timeout of that, it refuses writes with "too many requests".
     public var maxUnwrittenBytes = 256 << 20
     /// Writes that wait for a leader to appear, in bytes; more is refused.
     public var maxWaitingBytes = 64 << 20
     /// Clients' commands that wait for their commit; more are refused with "too many requests". Bytes alone would let small ones pile up, since each
     /// costs some hundred beyond its own. (etcd refuses when applying is 5,000 entries behind committing; here both are one step.)
     public var maxPendingProposals = 200_000
+    /// The memory of the same commands.
+    /// Small ones may take half as much again, so that large ones cannot shut them out.
+    package var maxPendingBytes = 512 << 20
+    /// The owner runs `ReplicaEffects.job` and reads `unreadAnswers`. Otherwise the member does both on its loop.
+    package var usesJobs = false
+    /// The work of a turn on the loop, for entries, watch requests and lease requests each.
+    /// A step is one key, and takes up to a microsecond.
+    package var stepsPerTurn = 4_096
     /// Log entries held in memory since the last compaction, in bytes; more compacts the log early.
     public var maxLogBytes = 64 << 20
     /// Refuses changes after which the voters that are started and connected would be no quorum.

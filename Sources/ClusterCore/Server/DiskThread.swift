@@ -1,17 +1,11 @@
 import Base
 import Log
-import NIOConcurrencyHelpers
 import Raft
 import Replica
 
 /// Writes the log off the loop: everything that waits becomes one write and one sync. (group commit)
 final class DiskThread: Sendable {
     private let worker: WorkerThread<LogJob>
-    private let wasQuick = NIOLockedValueBox(false)
-
-    /// Waking two threads costs a small part of a write that takes longer than this.
-    private static let quickWrite = TimeSpan.milliseconds(1)
-    private static let smallEntryBytes = 16 << 10
 
     /// `log` belongs to the thread from here on. `failed` is called once, after which nothing is written any more: whether
     /// earlier bytes reached the disk is unknown then, so the node must stop. (docs/reliability.md §1)
@@ -20,13 +14,12 @@ final class DiskThread: Sendable {
     init(name: String, log: WriteAheadLog, clock: any NodeClock, metrics: NodeMetrics, persisted: @escaping @Sendable (PersistTicket) -> Void,
          released: @escaping @Sendable ([String]) -> Void, failed: @escaping @Sendable (LogError) -> Void) {
         let log = UncheckedBox(log)
-        worker = WorkerThread(name: name) { [wasQuick] jobs in
+        worker = WorkerThread(name: name) { jobs in
             let start = metrics.stages.now()
             do throws(LogError) {
                 let began = clock.now()
                 if let last = try log.value.write(jobs) {
                     let took = clock.now() - began
-                    wasQuick.withLockedValue { $0 = took < DiskThread.quickWrite }
                     metrics.walFsync.record(nanoseconds: took.nanoseconds)
                     metrics.walWriteBytes.add(UInt64(log.value.statistics.lastSyncBytes), ordering: .relaxed)
                     metrics.stages.record(.logWrite, since: start)
@@ -45,11 +38,6 @@ final class DiskThread: Sendable {
     }
 
     func submit(_ job: LogJob) { worker.submit(job) }
-
-    /// Writes on the caller's thread if the batch is one small entry, nothing else waits, and the write before was quick. Returns false otherwise.
-    func writeHere(_ batch: PersistBatch) -> Bool {
-        batch.entries.count == 1 && batch.entries[0].cost <= DiskThread.smallEntryBytes && wasQuick.withLockedValue { $0 } && worker.runHere(.persist(batch))
-    }
 
     func stop(abandoning: Bool) { worker.stop(abandoning: abandoning) }
 }

@@ -29,8 +29,8 @@ public struct NodeEnvironment: Sendable {
     /// News of the member, on its loop; must return at once.
     public var observe: (@Sendable (ReplicaNote, WallTime) -> Void)?
 
-    /// The only member of a cluster writes a single entry to the log on its own loop. A disk that hangs then blocks the loop, so no other node may share it.
-    package var writesSingleEntriesOnLoop = false
+    /// Carries the connections of `listenMetricsURLs`, so that `/livez` never waits behind a read from the disk.
+    package var metricsGroup: (any EventLoopGroup)?
     /// A founder of a new cluster opens its client ports when it has a leader and is listed as started, as etcd does, or after an election timeout. `Node.start` waits for that.
     package var awaitsFirstLeader = false
 
@@ -100,6 +100,11 @@ public final class Node: @unchecked Sendable {
         var options = configuration.options
         options.name = configuration.name
         options.clientURLs = configuration.advertiseClientURLs.map(\.description)
+        options.usesJobs = true
+        let budget = MemoryBudget(
+            bytes: configuration.memoryBudgetBytes > 0 ? configuration.memoryBudgetBytes : MemoryBudget.automaticBytes,
+            bounds: configuration.clientBounds, maxRequestBytes: options.maxRequestBytes)
+        budget.limit(&options)
         let locks = try lock(leavingNoTrace: false)
         let failed = NIOLockedValueBox<(@Sendable (String) -> Void)?>(nil)
         let fail: @Sendable (String) -> Void = { reason in failed.withLockedValue { $0 }?(reason) }
@@ -154,7 +159,8 @@ public final class Node: @unchecked Sendable {
             id: own, cluster: cluster, options: options, state: state, restart: opened.value.restart, backend: backend,
             reader: try backend.makeReader(), incarnation: incarnation, generator: generator.split("\(own)"),
             now: clock.now()))
-        let driver = ReplicaDriver(identity: identity, replica: replica.value, backend: backend, loop: loop, clock: clock, metrics: metrics,
+        let driver = ReplicaDriver(identity: identity, replica: replica.value, backend: backend, loop: loop,
+                                   clock: clock, metrics: metrics, budget: budget,
                                    snapshotDesk: SnapshotDesk(directory: dataDirectory + "/member", disk: environment.disk, logger: logger), logger: logger,
                                    life: generator.next() | 1)
         let backendThread = BackendThread(name: "\(configuration.name)-store", clock: clock, metrics: metrics,
@@ -187,7 +193,6 @@ public final class Node: @unchecked Sendable {
             driver.post(.snapshotSent(to: peer, succeeded: succeeded))
         }
         driver.slowApply = configuration.slowApply
-        driver.writesSingleEntriesItself = environment.writesSingleEntriesOnLoop
         let voters = opened.value.restart.latestConfiguration.voters
         let isFounding = opened.value.restart.hardState.term == .zero && role.contacts == nil && voters.count > 1
         if isFounding, configuration.advancesFirstElection { driver.firstElection = FirstElection(own: own, voters: voters, heartbeat: options.raft.heartbeatInterval) }
@@ -215,10 +220,14 @@ public final class Node: @unchecked Sendable {
             for (served, surface) in surfaces {
                 // Calls are made at the ports before; a port of metrics tells of all.
                 let counting = surface == .all ? [] : listeners
+                let group = surface == .metrics
+                    ? environment.metricsGroup ?? environment.clientGroup : environment.clientGroup
                 for (url, tls) in served {
                     listeners.append(try await ClientListener.start(
-                        at: ports.port(at: url), port: driver, group: environment.clientGroup, tls: tls, bounds: configuration.clientBounds,
-                        auth: auth, surface: surface, access: configuration.http, counting: counting, logger: logger))
+                        at: ports.port(at: url), port: driver, group: group, tls: tls,
+                        bounds: configuration.clientBounds,
+                        budget: budget, auth: auth, surface: surface, access: configuration.http, counting: counting,
+                        logger: logger))
                 }
             }
         }
@@ -230,6 +239,7 @@ public final class Node: @unchecked Sendable {
             for listener in listeners { try? await listener.abort().get() }
             try? await loop.flatSubmit { peers.close(abruptly: true) }.get()
             environment.interruptDisk()
+            driver.applyThread.stop()
             diskThread.stop(abandoning: true)
             backendThread.stop(abandoning: true)
             ports.removeFiles()
@@ -347,6 +357,7 @@ public final class Node: @unchecked Sendable {
         if let commit { backendThread.submit(.commit(commit, driver.backend)) }
         await offLoop {
             self.driver.snapshotDesk?.stop()
+            self.driver.applyThread.stop()
             self.diskThread.stop(abandoning: false)
             self.backendThread.stop(abandoning: false)
         }
@@ -372,6 +383,7 @@ public final class Node: @unchecked Sendable {
         try? await loop.flatSubmit { self.peers.close(abruptly: true) }.get()
         await offLoop {
             self.driver.snapshotDesk?.stop()
+            self.driver.applyThread.stop()
             self.diskThread.stop(abandoning: true)
             self.backendThread.stop(abandoning: true)
         }
@@ -426,12 +438,12 @@ public final class Node: @unchecked Sendable {
         return (try? await promise.futureResult.get()) ?? false
     }
 
-    /// nil: a commit is in flight that does not end.
+    /// nil: a commit or a job is in flight that does not end.
     private func withIdleBackend<T: Sendable>(_ body: @escaping @Sendable (ReplicaDriver) -> T?) -> EventLoopFuture<T?> {
         let promise = loop.makePromise(of: T?.self)
         loop.execute {
             let timeout = self.loop.scheduleTask(in: .nanoseconds(Node.diskPatience.nanoseconds)) { promise.succeed(nil) }
-            self.driver.whenNoCommitIsInFlight {
+            self.driver.whenAtRest {
                 timeout.cancel()
                 promise.succeed(body($0))
             }
@@ -496,7 +508,7 @@ public final class Node: @unchecked Sendable {
         backendThread.submit(.run {
             let loaded = loadSnapshot(received, stores: stores, logger: logger)
             driver.loop.execute {
-                driver.whenNoCommitIsInFlight { driver in
+                driver.whenAtRest { driver in
                     guard let (state, reader) = loaded?.value, driver.wants(received.metadata) else {
                         received.discard()
                         return answer.value(false)

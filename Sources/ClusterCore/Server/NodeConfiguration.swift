@@ -107,6 +107,8 @@ public struct NodeConfiguration: Sendable {
     public var slowApply = TimeSpan.milliseconds(100)
     /// False: the store does not wait for the device. The log's part of it is the environment's disk.
     public var syncsStore = true
+    /// The memory of the node's queues and buffers. 0: a third of what the process may use, 6.4 GiB at most.
+    public var memoryBudgetBytes = 0
     /// What clients may do to the node.
     public var clientBounds = ClientBounds()
     /// Timing, bounds and quota; name and client URLs are filled in by the node.

@@ -10,11 +10,16 @@ import Store
 /// Runs one member's machine on its event loop: collects events, carries out effects, keeps the one timer.
 ///
 /// Everything but the mailbox and what is under a lock is confined to `loop`, hence @unchecked Sendable.
-final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
+final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     let identity: NodeIdentity
     let metrics: NodeMetrics
     let snapshotDesk: SnapshotDesk?
     let loop: any EventLoop
+    let applyThread: ApplyThread
+    private var memory: MemberMemory
+    private var pace = TurnPace()
+    /// The client loops were told that the member is not behind itself.
+    private var isBack: Bool
     private let clock: any NodeClock
     private let logger: Logger
     private let replica: Replica
@@ -29,6 +34,8 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
     private struct Mailbox {
         var events: [ReplicaEvent] = []
         var arrivals: [RequestArrival] = []
+        var returned: [(stream: WatchStreamID, responses: ReturnedResponses)] = []
+        var hasJobRun = false
         var isTurnDue = false
     }
     private let mailbox = NIOLockedValueBox(Mailbox())
@@ -47,13 +54,12 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
     var backend: any Backend
     var sendToPeers: (([PeerMessage]) -> Void)!
     var sendSnapshot: ((MemberID) -> Void)!
-    /// A turn that applies something may take so long.
+    /// A turn or a job that applies something may take so long.
     var slowApply = TimeSpan.milliseconds(100)
-    /// See `NodeEnvironment.writesSingleEntriesOnLoop`.
-    var writesSingleEntriesItself = false
     /// nil: this member has seen an election, or is not to hasten the first one.
     var firstElection: FirstElection?
     private var lastSlowApplyTold: Instant?
+    private var jobBegan = Instant.zero
     private var heartbeats = HeartbeatMeter()
     /// Called on the loop for each note, with the time at which it happened.
     var observe: ((ReplicaNote, WallTime) -> Void)?
@@ -68,13 +74,13 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
     private var nextLocalRequest: UInt64 = 1
     /// No client loop has this number.
     private static let localLoop: UInt8 = 255
-    /// Waits for the backend commit in flight, then runs once on the loop.
-    private var whenBackendIdle: [(ReplicaDriver) -> Void] = []
+    /// Waits for the backend commit and the job in flight, then runs once on the loop.
+    private var waitingForRest: [(ReplicaDriver) -> Void] = []
     /// Asked after each turn until they say true.
     private var waitingForTurn: [(ReplicaDriver) -> Bool] = []
 
     init(identity: NodeIdentity, replica: Replica, backend: any Backend, loop: any EventLoop, clock: any NodeClock, metrics: NodeMetrics,
-         snapshotDesk: SnapshotDesk?, logger: Logger, life: UInt64) {
+         budget: MemoryBudget, snapshotDesk: SnapshotDesk?, logger: Logger, life: UInt64) {
         self.identity = identity
         self.snapshotDesk = snapshotDesk
         self.replica = replica
@@ -84,6 +90,11 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
         self.metrics = metrics
         self.logger = logger
         publisher = ObserverPublisher(life: life, membership: replica.memberList)
+        applyThread = ApplyThread(name: "\(identity.name)-apply")
+        memory = MemberMemory(budget)
+        isBack = !replica.mayBeBehindItself
+        // Client loops start before the first turn, and must know.
+        if !isBack { publishedStatus.withLockedValue { $0 = replica.status() } }
     }
 
     // MARK: Any thread
@@ -91,22 +102,25 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
     var published: ReplicaStatus? { publishedStatus.withLockedValue { $0 } }
 
     func post(_ events: [ReplicaEvent], _ arrival: RequestArrival? = nil) {
-        let wakes = mailbox.withLockedValue { box in
+        fillMailbox { box in
             box.events.append(contentsOf: events)
             if let arrival { box.arrivals.append(arrival) }
-            defer { box.isTurnDue = true }
-            return !box.isTurnDue
         }
-        if wakes { loop.execute { self.turn() } }
     }
 
-    func post(_ event: ReplicaEvent) {
+    func post(_ event: ReplicaEvent) { fillMailbox { $0.events.append(event) } }
+
+    func takeBack(_ returned: [(stream: WatchStreamID, responses: ReturnedResponses)]) {
+        fillMailbox { $0.returned += returned }
+    }
+
+    @inline(__always)
+    private func fillMailbox(_ fill: (inout Mailbox) -> Void) {
         let wakes = mailbox.withLockedValue { box in
-            box.events.append(event)
-            defer { box.isTurnDue = true }
-            return !box.isTurnDue
+            fill(&box)
+            return !exchange(&box.isTurnDue, with: true)
         }
-        if wakes { loop.execute { self.turn() } }
+        if wakes { loop.execute { self.pacedTurn() } }
     }
 
     func attach(_ port: any ClientLoopPort) {
@@ -116,6 +130,7 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
                 driver.deliveries.append(ReplicaDelivery())
             }
             driver.ports[Int(port.number)] = port
+            if driver.isBack { driver.tellIsBack(port) }
         }
     }
 
@@ -171,14 +186,23 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
         turn()
     }
 
+    private func pacedTurn() {
+        guard pace.mustLookAtSockets(at: SystemClock().now()) else { return turn() }
+        loop.scheduleTask(in: TurnPace.pause) { self.turn() }
+    }
+
     /// One batch: everything that waits goes in, everything that came of it goes out.
     private func turn() {
+        var returned: [(stream: WatchStreamID, responses: ReturnedResponses)] = []
+        var hasJobRun = false
         let (events, arrivals) = mailbox.withLockedValue { box in
             box.isTurnDue = false
             if isPaused || isStopped { return ([ReplicaEvent](), [RequestArrival]()) }
             let batch = (box.events, box.arrivals)
             box.events = spareEvents
             if !box.arrivals.isEmpty { box.arrivals.removeAll(keepingCapacity: true) }
+            swap(&returned, &box.returned)
+            swap(&hasJobRun, &box.hasJobRun)
             return batch
         }
         guard !isPaused, !isStopped else { return }
@@ -188,12 +212,16 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
         if let start { meterArrivals(arrivals, events, at: start) }
         let appliedBefore = replica.progress.applied
         let began = SystemClock().now()
+        if hasJobRun { replica.finishJob(at: now, wall: wall, into: &effects) }
+        memory.giveRoom(to: replica, after: effects.watch)
+        for (stream, responses) in returned { replica.takeBack(responses, on: stream, into: &effects) }
         for event in events { replica.handle(event, at: now, wall: wall, into: &effects) }
         if replica.nextDeadline <= now { replica.handle(.timer, at: now, wall: wall, into: &effects) }
         replica.flush(at: now, wall: wall, into: &effects)
-        noteSlowApply(since: began, from: appliedBefore)
+        noteSlowApply(since: hasJobRun ? jobBegan : began, from: appliedBefore)
         var isBusy = false
-        if replica.hasBackgroundWork {
+        // Jobs may follow each other without a gap, and then the member would never be at rest.
+        if replica.hasBackgroundWork, waitingForRest.isEmpty || replica.isCommittingBackend {
             replica.work(at: now, into: &effects)
             isBusy = replica.hasBackgroundWork
         }
@@ -202,17 +230,18 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
         spareEvents.removeAll(keepingCapacity: true)
         if let start { meter.sends(effects.messages, at: start) }
         carryOut(at: now, wall: wall)
+        memory.count(replica)
         if let start { meter.handled(replica.progress, from: start, to: SystemClock().now(), into: metrics.stages) }
         tellObservers(at: now)
         publish(at: now)
         arm(now: now)
-        if !whenBackendIdle.isEmpty && !replica.isCommittingBackend {
-            let waiting = whenBackendIdle
-            whenBackendIdle = []
-            for body in waiting { body(self) }
+        if !waitingForRest.isEmpty && replica.isAtRest {
+            for body in exchange(&waitingForRest, with: []) { body(self) }
+            isBusy = true
         }
         if !waitingForTurn.isEmpty { waitingForTurn.removeAll { $0(self) } }
         if isBusy { scheduleTurn() }
+        pace.turnEnded(at: SystemClock().now())
     }
 
     /// The machine has no clock, and what else is in a turn is little: its time stands for that of applying.
@@ -238,23 +267,17 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
         ])
     }
 
-    private func scheduleTurn() {
-        let wakes = mailbox.withLockedValue { box in
-            defer { box.isTurnDue = true }
-            return !box.isTurnDue
-        }
-        if wakes { loop.execute { self.turn() } }
-    }
-
-    /// No other member waits for this one's heartbeats or votes, and no client for an answer of this turn.
-    private var mayBlockForWrite: Bool {
-        writesSingleEntriesItself && effects.answers.isEmpty && effects.grants.isEmpty && effects.watch.isEmpty && effects.messages.isEmpty && replica.appliedConfiguration.isAlone
-    }
+    private func scheduleTurn() { fillMailbox { _ in } }
 
     private func carryOut(at now: Instant, wall: WallTime) {
         // Before anything leaves: what a peer does about a message comes after what this member says of sending it.
         let stamp = effects.notes.isEmpty ? 0 : clock.wallMicroseconds()
-        for batch in effects.persist where !(mayBlockForWrite && diskThread.writeHere(batch)) { diskThread.submit(.persist(batch)) }
+        for batch in effects.persist { diskThread.submit(.persist(batch)) }
+        if let job = effects.job {
+            jobBegan = SystemClock().now()
+            applyThread.run(job) { self.fillMailbox { $0.hasJobRun = true } }
+        }
+        for discarded in effects.discarded { applyThread.free(discarded) }
         // Without new entries the messages mostly carry the commit index, and the answer to a write should not wait for that.
         let answersFirst = effects.persist.isEmpty && effects.notes.isEmpty && !effects.answers.isEmpty
         if !answersFirst { sendMessages(at: now) }
@@ -267,6 +290,11 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
             publish(at: now)
         }
         deliver()
+        if !isBack, !replica.mayBeBehindItself {
+            (isBack, publishesAtOnce) = (true, true)
+            publish(at: now)
+            for case let port? in ports { tellIsBack(port) }
+        }
         if answersFirst { sendMessages(at: now) }
         for note in effects.notes {
             take(note, at: now, wall: wall, wallMicroseconds: stamp)
@@ -337,7 +365,16 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
 
     /// One hop per client loop and turn.
     private func deliver() {
-        guard !(effects.answers.isEmpty && effects.grants.isEmpty && effects.watch.isEmpty && effects.leaderlessStreams.isEmpty) else { return }
+        guard !(effects.answers.isEmpty && effects.grants.isEmpty && effects.watch.isEmpty
+            && effects.leaderlessStreams.isEmpty
+                && effects.unreadAnswers.isEmpty && effects.overloadedStreams.isEmpty) else { return }
+        for unread in effects.unreadAnswers where deliveries.indices.contains(Int(unread.token.loop)) {
+            deliveries[Int(unread.token.loop)].unreadAnswers.append(unread)
+        }
+        for stream in effects.overloadedStreams where deliveries.indices.contains(Int(stream.loop)) {
+            deliveries[Int(stream.loop)].overloadedStreams.append(stream)
+        }
+        memory.reserveLargeResponses(effects.watch)
         for (token, answer) in effects.answers where token.loop == ReplicaDriver.localLoop {
             localRequests.removeValue(forKey: token.slot)?.succeed(answer)
         }
@@ -369,14 +406,22 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
         for number in deliveries.indices where !deliveries[number].isEmpty {
             var delivery = exchange(&deliveries[number], with: ReplicaDelivery())
             delivery.revision = replica.revision
+            delivery.reservation = memory.reserve(delivery.watch)
             guard let port = ports[number] else { continue }
             port.eventLoop.execute { [delivery] in port.deliver(delivery) }
         }
     }
 
+    private func tellIsBack(_ port: any ClientLoopPort) {
+        var delivery = ReplicaDelivery()
+        (delivery.isMemberBack, delivery.revision) = (true, replica.revision)
+        port.eventLoop.execute { [delivery] in port.deliver(delivery) }
+    }
+
     /// Keeps one timer. It is only set anew when the machine wants to be woken earlier, so a busy loop sets none.
     private func arm(now: Instant) {
         var deadline = min(replica.nextDeadline, publisher.deadline)
+        if memory.keepsWatchersWaiting { deadline = min(deadline, now + ReplicaDriver.publishInterval) }
         if isPublishDue { deadline = min(deadline, lastPublished + ReplicaDriver.publishInterval) }
         guard deadline < timerDeadline || timer == nil, deadline < .distantFuture else { return }
         timer?.cancel()
@@ -501,7 +546,7 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
         fail = { _ in }
         removed = {}
         peersChanged = { _ in }
-        whenBackendIdle = []
+        waitingForRest = []
         waitingForTurn = []
         effects = ReplicaEffects()
         diskThread = nil
@@ -515,11 +560,11 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
     /// The members as this one knows them: the table, or what it was told when it joined.
     var knownMembers: [Member] { replica.knownMembers }
     var peers: [Member] { replica.peers }
-    func takeFinalCommit() -> BackendCommit? { replica.isCommittingBackend ? nil : replica.finalCommit() }
+    func takeFinalCommit() -> BackendCommit? { replica.isAtRest ? replica.finalCommit() : nil }
 
-    func whenNoCommitIsInFlight(_ body: @escaping (ReplicaDriver) -> Void) {
+    func whenAtRest(_ body: @escaping (ReplicaDriver) -> Void) {
         loop.preconditionInEventLoop()
-        if replica.isCommittingBackend { whenBackendIdle.append(body) } else { body(self) }
+        if replica.isAtRest { body(self) } else { waitingForRest.append(body) }
     }
 
     /// Asks `isDone` now and after each turn until it is true.
@@ -530,7 +575,7 @@ final class ReplicaDriver: ReplicaPort, @unchecked Sendable {
 
     func wants(_ snapshot: SnapshotMetadata) -> Bool { replica.wants(snapshot) }
 
-    /// On the loop, with no commit in flight.
+    /// On the loop, at rest.
     func install(_ snapshot: SnapshotMetadata, from peer: MemberID, state: ReplicaState, backend: any Backend,
                  reader: any BackendReader) {
         self.backend = backend

@@ -10,12 +10,22 @@ public struct ReplicaDelivery: Sendable {
     public var watch: [WatchOutput] = []
     /// Watch streams to end with "etcdserver: no leader".
     public var leaderlessStreams: [WatchStreamID] = []
+    /// Watch streams to end with "etcdserver: too many requests".
+    var overloadedStreams: [WatchStreamID] = []
+    var unreadAnswers: [UnreadAnswer] = []
+    /// Counts `watch` in the memory budget until the loop has taken it.
+    var reservation: MemoryBudget.Reservation?
+    /// The member is back at the state that it showed before its restart.
+    var isMemberBack = false
     /// News for the loop's Observe streams.
     var observed: ObserverNews?
     /// Of the member when it answered: for headers of answers that come without them.
     public var revision = Revision.zero
     public init() {}
-    public var isEmpty: Bool { answers.isEmpty && grants.isEmpty && watch.isEmpty && leaderlessStreams.isEmpty && observed == nil }
+    public var isEmpty: Bool {
+        answers.isEmpty && grants.isEmpty && watch.isEmpty && leaderlessStreams.isEmpty && observed == nil
+            && overloadedStreams.isEmpty && unreadAnswers.isEmpty && !isMemberBack
+    }
 }
 
 /// One event loop's end of the line between client connections and the member. The upper 8 bits of every token and stream id
@@ -36,6 +46,7 @@ extension RequestToken {
 extension WatchStreamID {
     public init(loop: UInt8, slot: UInt64) { self.init(UInt64(loop) << 56 | slot & 0x00ff_ffff_ffff_ffff) }
     public var loop: UInt8 { UInt8(rawValue >> 56) }
+    var slot: UInt64 { rawValue & 0x00ff_ffff_ffff_ffff }
 }
 
 /// The member as client connections see it. Thread-safe.
@@ -58,6 +69,11 @@ public protocol ReplicaPort: AnyObject, Sendable {
 
 extension ReplicaPort {
     public var snapshotDesk: SnapshotDesk? { nil }
+}
+
+/// A member that takes watch responses back, and sends them again later.
+protocol WatchReturnPort: ReplicaPort {
+    func takeBack(_ returned: [(stream: WatchStreamID, responses: ReturnedResponses)])
 }
 
 /// Requests of a batch, and when the first of them came in.

@@ -27,19 +27,16 @@ final class WorkerThread<Job: Sendable>: @unchecked Sendable {
     private var isStopping = false
     private var dropsWaiting = false
     private var hasEnded = false
-    /// A batch is being worked on, by the thread or by the caller of `runHere`.
-    private var isWorking = false
-    /// nil after the end, so that the files that it holds are closed.
-    private var work: (@Sendable ([Job]) -> Bool)?
 
     /// `work` runs on the thread with every job that waits, in order. Returning false ends the thread.
-    init(name: String, work: @escaping @Sendable ([Job]) -> Bool, end: @escaping @Sendable () -> Void) {
-        self.work = work
-        startThread(name: name, stackBytes: 1 << 20) { [self] in
+    init(
+        name: String, stackBytes: Int = 1 << 20, work: @escaping @Sendable ([Job]) -> Bool,
+        end: @escaping @Sendable () -> Void
+    ) {
+        startThread(name: name, stackBytes: stackBytes) { [self] in
             run(work)
             end()
             condition.lock()
-            self.work = nil
             hasEnded = true
             condition.broadcast()
             condition.unlock()
@@ -48,17 +45,14 @@ final class WorkerThread<Job: Sendable>: @unchecked Sendable {
 
     private func run(_ work: ([Job]) -> Bool) {
         var batch: [Job] = []
-        var hasWorked = false
         while true {
             condition.lock()
-            if hasWorked { isWorking = false }
-            while isWorking || (jobs.isEmpty && !isStopping) { condition.wait() }
+            while jobs.isEmpty && !isStopping { condition.wait() }
             if dropsWaiting || (jobs.isEmpty && isStopping) {
                 condition.unlock()
                 return
             }
             swap(&batch, &jobs)
-            (isWorking, hasWorked) = (true, true)
             condition.unlock()
             guard work(batch) else { return }
             batch.removeAll(keepingCapacity: true)
@@ -72,24 +66,6 @@ final class WorkerThread<Job: Sendable>: @unchecked Sendable {
         condition.unlock()
         // After the unlock: the thread would otherwise wake, find the lock taken, and sleep again.
         if wasEmpty { condition.broadcast() }
-    }
-
-    /// Does the job on the caller's thread, which saves waking two threads. Returns false, and does nothing, unless the worker is idle.
-    func runHere(_ job: Job) -> Bool {
-        condition.lock()
-        guard jobs.isEmpty, !isWorking, !isStopping, let work else {
-            condition.unlock()
-            return false
-        }
-        isWorking = true
-        condition.unlock()
-        let continues = work([job])
-        condition.withLock {
-            isWorking = false
-            if !continues { (isStopping, dropsWaiting) = (true, true) }
-            if isStopping || !jobs.isEmpty { condition.broadcast() }
-        }
-        return true
     }
 
     /// Ends the thread after what waits is done, or without doing it (`abandoning`); blocks until it has ended.

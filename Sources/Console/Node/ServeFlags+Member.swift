@@ -15,6 +15,9 @@ extension ServeFlags {
         ServeFlag("listen-peer-urls", .urls, "http://localhost:2380", "URLs to listen on for peers."),
         ServeFlag("listen-client-urls", .urls, "http://localhost:2379", "URLs to listen on for clients, over gRPC and HTTP."),
         ServeFlag("quota-backend-bytes", Int.min...Int.max, to: \.options.quotaBytes, "Size at which the NOSPACE alarm goes off; 0 for 2 GiB, below 0 for never."),
+        ServeFlag(
+            "memory-budget-bytes", 0...Int.max, to: \.memoryBudgetBytes,
+            "Memory for queues and buffers; 0 for a third of what the process may use."),
         ServeFlag("max-txn-ops", 1...1_000_000, to: \.options.maxTxnOps, "Operations in a transaction."),
         ServeFlag("max-request-bytes", 1...512 << 20, to: \.options.maxRequestBytes, "Bytes of a client's request."),
         ServeFlag("experimental-max-learners", 0...1_000, to: \.options.maxLearners, also: ["max-learners"], "Learners at a time."),

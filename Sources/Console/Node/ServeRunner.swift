@@ -42,8 +42,11 @@ enum ServeRunner {
             var environment = NodeEnvironment(clientGroup: clientGroup, replicaGroup: replicaGroup, logger: logger)
             environment.disk = disk
             console?.faults.govern(&environment)
-            // A playground shows the first election, and a node whose disk is stuck.
-            (environment.awaitsFirstLeader, environment.writesSingleEntriesOnLoop) = (console == nil, console == nil)
+            // A playground shows the first election.
+            environment.awaitsFirstLeader = console == nil
+            if !configuration.listenMetricsURLs.isEmpty {
+                environment.metricsGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+            }
             // A member is of use once it has heard of a leader: etcd's moment, too.
             let isReady = NIOLockedValueBox(false)
             environment.observe = { note, _ in

@@ -12,13 +12,14 @@ public struct ClientBounds: Sendable {
     /// once half of it has left, so that many large ranges do not pile up. Reading from the socket goes on: HTTP/2 needs the
     /// client's window updates to make room.
     public var maxBufferedResponseBytes = 64 << 20
-    /// The same over all connections of a listener; about eight listings of everything. Above it reads of ranges wait until half is free.
+    /// The same over all connections of the node, unless its memory budget allows less. Above it large answers wait.
     public var maxTotalResponseBytes = 512 << 20
     /// Time after which a read that waits for that is refused.
     public var maxWaitForRoom: TimeSpan = .seconds(60)
     /// Request messages that have arrived in part, per connection. A client beyond it is not one of etcd's: it is cut off.
     public var maxPartialRequestBytes = 64 << 20
-    /// The same over all connections of a listener. Above it the one that brings more is cut off, if it holds `fairPartialRequestBytes`.
+    /// The same over all connections of the node, unless its memory budget allows less. Above it, a connection that
+    /// brings more is cut off if it holds `fairPartialRequestBytes`. Above twice as much, any is.
     public var maxTotalPartialRequestBytes = 512 << 20
     public var fairPartialRequestBytes = 2 << 20
     /// Time in which a request must arrive once it has begun, and, while answers have no room, in which a client must take some. Coarse.
@@ -26,6 +27,9 @@ public struct ClientBounds: Sendable {
     /// Bytes that wait for one client from which on it may be holding up others, and what it must take in a quarter of that time.
     public var stuckAnswerBytes = 1 << 20
     public var leastTakenBytes = 64 << 10
+    /// While answers have no room, a stream that takes no byte for this long is reset. While watch events have no room,
+    /// a quarter of it is enough: every watcher waits, and the stream's client loses nothing.
+    public var stalledTimeout: TimeSpan = .seconds(5)
     /// Time that a connection has to take the rest when it is closed.
     public var farewellTimeout: TimeSpan = .seconds(30)
     public var keepAlive = KeepAliveOptions()

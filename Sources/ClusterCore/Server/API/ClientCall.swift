@@ -22,6 +22,10 @@ struct ClientCall {
     var deadline: NIODeadline = .distantFuture
     /// When a read that waits for room for its answer is refused; `.distantFuture`: it does not.
     var roomDeadline: NIODeadline = .distantFuture
+    /// It may be answered from a state older than the member has shown.
+    var acceptsOldState = false
+    /// Its request, as the memory budget counts it.
+    var heldBytes = 0
     var connection: GRPCConnection?
     var work: Work = .free
 
@@ -35,6 +39,8 @@ struct ClientCall {
         /// A granted snapshot is read.
         case range(RangeRequest)
         case readTxn(TxnRequest)
+        /// A write that compares ranges. It is proposed after a look at their size.
+        case weighedTxn(TxnRequest, body: [UInt8])
         case rangeStream(RangeStream)
         /// Long reads, made on a thread of their own.
         case hash
@@ -53,6 +59,21 @@ struct ClientCall {
         case lockElection(LockElectionCall)
         /// What is done once the member has said that the caller may.
         case admission(Admission)
+
+        var holdsTransaction: Bool {
+            switch self {
+            case .readTxn, .weighedTxn: true
+            default: false
+            }
+        }
+
+        /// `ClientLoop.askAgain` can repeat its read.
+        var canBeAskedAgain: Bool {
+            switch self {
+            case .range, .readTxn, .weighedTxn, .rangeStream, .hash, .hashKV, .snapshot, .lockElection: true
+            default: false
+            }
+        }
     }
 
     /// What the member has no part in beyond permitting it.
@@ -67,47 +88,6 @@ struct ClientCall {
         /// Answers with the header alone.
         case header
     }
-}
-
-/// A Watch stream as its connection sees it: what was handed to HTTP/2 and has not left yet.
-final class WatchCall {
-    let id: WatchStreamID
-    /// Bytes on the wire and bytes in the member's books, of responses that have not left, in order.
-    private var waiting: [(wire: Int, backlog: Int, events: Int)] = []
-    private var head = 0
-    private var wireBytes = 0
-    /// Listed in the connection's streams to settle.
-    var isTouched = false
-
-    init(id: WatchStreamID) { self.id = id }
-
-    func sent(wire: Int, backlog: Int, events: Int) {
-        waiting.append((wire, backlog, events))
-        wireBytes += wire
-    }
-
-    /// What has left, when `buffered` bytes of the stream are still there.
-    func settle(buffered: Int) -> (responses: Int, bytes: Int) {
-        var responses = 0
-        var bytes = 0
-        while head < waiting.count, wireBytes - waiting[head].wire >= buffered {
-            wireBytes -= waiting[head].wire
-            bytes += waiting[head].backlog
-            responses += 1
-            head += 1
-        }
-        if head == waiting.count {
-            waiting.removeAll(keepingCapacity: waiting.capacity <= 256)
-            head = 0
-        } else if head > 512 {
-            waiting.removeFirst(head)
-            head = 0
-        }
-        return (responses, bytes)
-    }
-
-    var hasWaiting: Bool { head < waiting.count }
-    var waitingEvents: Int { waiting[head...].reduce(0) { $0 + $1.events } }
 }
 
 /// An Observe stream: what is to be told and has not been handed to HTTP/2, since the client does not keep up. Bounded: old events are

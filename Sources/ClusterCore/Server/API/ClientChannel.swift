@@ -24,6 +24,8 @@ final class ClientChannel: @unchecked Sendable {
     var gatewaySocket: GatewaySocket?
     /// Looks in a row that found answers waiting for it, with no room for others. (`ClientLoop.look`)
     var stuckLooks: UInt8 = 0
+    /// Looks in a row at which its socket had taken nothing. (`ClientLoop.resetStalled`)
+    var stalledLooks = 0
 
     init(channel: any Channel) { self.channel = channel }
 

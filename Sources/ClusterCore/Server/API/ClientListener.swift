@@ -41,8 +41,9 @@ public final class ClientListener: Sendable {
     public static func start(port: any ReplicaPort, group: any EventLoopGroup, host: String, tcpPort: Int, tls: TLSPort? = nil, sharesPort: Bool = false,
                              bounds: ClientBounds = ClientBounds(), auth: AuthDesk = AuthDesk(), surface: ClientSurface = .all, access: HTTPAccess = HTTPAccess(),
                              counting: [ClientListener] = [], logger: Logger) async throws -> ClientListener {
-        try await start(port: port, group: group, tls: tls, bounds: bounds, auth: auth, surface: surface, access: access, counting: counting,
-                        logger: logger) { bootstrap in
+        let budget = MemoryBudget(bounds: bounds, maxRequestBytes: port.identity.options.maxRequestBytes)
+        return try await start(port: port, group: group, tls: tls, bounds: bounds, budget: budget, auth: auth,
+                               surface: surface, access: access, counting: counting, logger: logger) { bootstrap in
             // Go's listeners take IPv4 for "localhost", and so does everything that is told to connect there.
             try await bootstrap.noticingLostHosts()
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -52,26 +53,27 @@ public final class ClientListener: Sendable {
     }
 
     /// Serves at an address that the node has taken already.
-    static func start(at claimed: ClaimedPort, port: any ReplicaPort, group: any EventLoopGroup, tls: TLSPort?, bounds: ClientBounds, auth: AuthDesk,
+    static func start(at claimed: ClaimedPort, port: any ReplicaPort, group: any EventLoopGroup, tls: TLSPort?,
+                      bounds: ClientBounds, budget: MemoryBudget, auth: AuthDesk,
                       surface: ClientSurface, access: HTTPAccess, counting: [ClientListener], logger: Logger) async throws -> ClientListener {
-        try await start(port: port, group: group, tls: tls, bounds: bounds, auth: auth, surface: surface, access: access, counting: counting,
-                        logger: logger) { bootstrap in
+        try await start(port: port, group: group, tls: tls, bounds: bounds, budget: budget, auth: auth,
+                        surface: surface, access: access, counting: counting, logger: logger) { bootstrap in
             try await claimed.listen(claimed.url.isSocketFile ? bootstrap : bootstrap.noticingLostHosts(), backlog: backlog)
         }
     }
 
     private static let backlog: Int32 = 1_024
 
-    private static func start(port: any ReplicaPort, group: any EventLoopGroup, tls: TLSPort?, bounds: ClientBounds, auth: AuthDesk,
+    private static func start(port: any ReplicaPort, group: any EventLoopGroup, tls: TLSPort?, bounds: ClientBounds,
+                              budget: MemoryBudget, auth: AuthDesk,
                               surface: ClientSurface, access: HTTPAccess, counting: [ClientListener], logger: Logger,
                               bind: (ServerBootstrap) async throws -> any Channel) async throws -> ClientListener {
         var eventLoops: [any EventLoop] = []
         for eventLoop in group.makeIterator() { eventLoops.append(eventLoop) }
         let numbers = LoopNumbers.take(eventLoops.count, of: port)
-        let budget = AnswerBudget(limit: bounds.maxTotalResponseBytes)
-        let partialRequests = PartialRequests(limit: bounds.maxTotalPartialRequestBytes)
         let loops = zip(eventLoops, numbers.numbers).map {
-            ClientLoop(number: $1, eventLoop: $0, port: port, bounds: bounds, budget: budget, partialRequests: partialRequests, auth: auth, logger: logger)
+            ClientLoop(number: $1, eventLoop: $0, port: port, bounds: bounds, budget: budget, auth: auth,
+                       logger: logger)
         }
         let connections = ConnectionCount(limit: bounds.maxConnections)
         let rejections = RejectionLog(logger)

@@ -114,7 +114,9 @@ extension ClientLoop {
             let answer = try grant.auth.answer(query, for: caller)
             var header = header
             header.revision = grant.snapshot.revision
-            respond(place) { ResponseMessage.auth(header, answer, into: &$0) }
+            var writer = ByteWriter(capacity: 128)
+            ResponseMessage.auth(header, answer, into: &writer)
+            respond(place, about: writer.bytes.count) { $0 = writer }
         } catch {
             fail(place, error)
         }

@@ -14,6 +14,7 @@ extension ClientLoop {
         while let connection = connections.touched.popLast() {
             if connection.needsFlush { connection.flush() }
         }
+        watches.unflushedBytes = 0
     }
 
     /// Serves a new connection, whatever it turns out to speak; behind `acceptor`, once its handshake is over.
@@ -70,6 +71,7 @@ extension ClientLoop {
         life.held = []
         for delivery in waiting { deliver(delivery) }
         for channel in connections.channels.values { channel.resume() }
+        lookForRoom()
         if deadlines.earliest != .distantFuture { watchDeadline(deadlines.earliest) }
     }
 
@@ -118,6 +120,9 @@ extension ClientLoop {
             }
         }
         reads.current = nil
+        reads.long?.cancel()
+        (reads.turns, watches, outgoing.held) = ([], Watches(), [])
+        memory.timer.take()?.cancel()
         for link in connections.spareLinks { link.end() }
         connections.spareLinks = []
         // Those that ended with what `drain` told them still wait for a flush that nothing brings about any more; they know this loop.

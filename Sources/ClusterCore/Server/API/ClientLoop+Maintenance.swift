@@ -49,11 +49,11 @@ extension ClientLoop {
         let isReading = record.grpc?.takesAnswers() ?? record.http?.takesAnswers() ?? record.gatewaySocket?.isWritable ?? true
         // Whoever stands still may do so while there is room for all.
         record.stuckLooks = isReading || !isShortOfRoom ? 0 : record.stuckLooks + 1
-        return record.stuckLooks >= Maintenance.stuckLooks ? "it does not read its answers, and there is no more room for those of others" : nil
+        return record.stuckLooks >= Maintenance.stuckLooks ? ClientLoop.stalledReason : nil
     }
 
     /// As if it had never been there: what is buffered for it is nobody's any more.
-    private func close(_ record: ClientChannel, because reason: String) {
+    func close(_ record: ClientChannel, because reason: String) {
         logger.info("client connection closed", metadata: ["remote": "\(record.channel.remoteAddress.map(\.description) ?? "")", "reason": "\(reason)"])
         record.close(abruptly: true)
     }

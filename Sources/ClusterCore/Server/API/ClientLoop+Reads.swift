@@ -5,7 +5,7 @@ import QuarterdeckGRPC
 import Replica
 import Store
 
-// Reads on the snapshots that the member grants, and the room for their answers.
+// Reads on the snapshots that the member grants.
 extension ClientLoop {
     func reader(for backend: any Backend) throws(BackendError) -> any BackendReader {
         if let current = reads.current, current.backend === backend { return current.reader }
@@ -16,6 +16,11 @@ extension ClientLoop {
     }
 
     func evaluate(_ grant: ReadGrant) {
+        // `/livez` needs only the grant. The backend's first page may be on a disk that hangs.
+        guard surface != .metrics else {
+            for token in grant.tokens { if let place = find(token.slot) { answerProbe(place) } }
+            return
+        }
         let reader: any BackendReader
         do throws(BackendError) {
             reader = try self.reader(for: grant.backend)
@@ -31,45 +36,38 @@ extension ClientLoop {
         let header = ResponseHeader(clusterID: identity.cluster, memberID: identity.member, raftTerm: grant.term)
         for token in grant.tokens {
             guard let place = find(token.slot) else { continue }
-            if let connection = calls[place].connection, connection.isClogged {
+            if let connection = calls[place].connection, connection.isClogged, calls[place].work.canBeAskedAgain {
                 // It does not read what it has: its reads are asked again once there is room.
                 connection.putOff(token)
                 continue
             }
             let caller = grant.callers[token]
+            func read(_ kind: PendingRead.Kind, _ permit: () throws(ServiceError) -> Void) {
+                do throws(ServiceError) { try permit() } catch { return fail(place, error) }
+                answer(
+                    PendingRead(
+                        token: token, kind: kind, snapshot: grant.snapshot, backend: grant.backend, header: header),
+                    place, reader)
+            }
             switch calls[place].work {
-            case .range(let request) where budget.isFull(forOneKey: request.rangeEnd.isEmpty): waitForRoom(token, place)
-            case .readTxn where budget.isFull(forOneKey: false), .rangeStream where budget.isFull(forOneKey: false): waitForRoom(token, place)
-            case .range(let request): read(place, token, request, grant, caller, header, reader)
-            case .readTxn(let request):
-                do throws(ServiceError) {
-                    // Nothing is put, so no lease is concerned.
-                    try grant.auth.requirePermission(for: request, by: caller, keysOfLease: { _ in [] })
-                    let result = try grant.snapshot.readOnlyTxn(request, reader: reader)
-                    counters.read(request.compare.count + result.responses.count)
-                    respond(place) { result.encode(header: header, into: &$0) }
-                } catch {
-                    fail(place, error)
+            case .range(let request):
+                read(.range(request)) { () throws(ServiceError) in
+                    try grant.auth.requirePermission(for: request, by: caller)
                 }
+            case .readTxn(let request):
+                // Nothing is put, so no lease is concerned.
+                read(.txn(request)) { () throws(ServiceError) in
+                    try grant.auth.requirePermission(for: request, by: caller, keysOfLease: { _ in [] })
+                }
+            case .weighedTxn(let request, let body): weigh(request, body, place, grant, caller)
+            case .rangeStream where budget.isFull(.answers): waitForRoom(token, place)
             case .rangeStream(let call):
                 calls[place].roomDeadline = .distantFuture
                 send(call, place, grant, caller, header, reader)
-            case .probe(let probe):
-                close(place)
-                counters.read()
-                do throws(ServiceError) {
-                    _ = try grant.snapshot.range(RangeRequest(key: [0], limit: 1, keysOnly: true), reader: reader)
-                    probe.finish(nil)
-                } catch {
-                    probe.finish(error)
-                }
-            case .hash, .hashKV:
-                do throws(ServiceError) {
-                    try grant.auth.requireRoot(caller)
-                    hash(place, token, grant, header)
-                } catch {
-                    fail(place, error)
-                }
+            case .probe: answerProbe(place)
+            case .hash: read(.hash(through: nil)) { () throws(ServiceError) in try grant.auth.requireRoot(caller) }
+            case .hashKV(let revision):
+                read(.hash(through: revision)) { () throws(ServiceError) in try grant.auth.requireRoot(caller) }
             case .authQuery(let query): answer(query, place, grant, caller, header)
             case .login(let call): compare(call, place, grant)
             case .snapshot(let call):
@@ -86,120 +84,37 @@ extension ClientLoop {
         }
     }
 
-    @inline(__always)
-    private func read(
-        _ place: Int, _ token: RequestToken, _ request: RangeRequest, _ grant: ReadGrant, _ caller: Caller?, _ header: ResponseHeader,
-        _ reader: any BackendReader
-    ) {
-        var writer = ByteWriter()
-        swap(&writer, &reads.scratch)
+    private func answerProbe(_ place: Int) {
+        guard case .probe(let probe) = calls[place].work else {
+            preconditionFailure("\(calls[place].method) is no probe")
+        }
+        close(place)
+        counters.read()
+        probe.finish(nil)
+    }
+
+    /// Every member evaluates the compares of a write, and no later write is applied meanwhile.
+    /// These take about a second.
+    private static let maxCompareSteps = 128 << 20
+
+    /// Proposes a transaction that compares ranges, unless they are too large.
+    private func weigh(_ request: TxnRequest, _ body: [UInt8], _ place: Int, _ grant: ReadGrant, _ caller: Caller?) {
+        let steps = grant.snapshot.compareSteps(of: request)
+        guard steps > ClientLoop.maxCompareSteps else {
+            setWork(place, .answered)
+            return ask(place, .propose(.txn, body: body, cost: request.quotaCost))
+        }
         do throws(ServiceError) {
-            try grant.auth.requirePermission(for: request, by: caller)
-            counters.read()
-            let rest = try grant.snapshot.rangeEncoded(request, header: header, maxBytes: LongRange.partBytes, reader: reader, into: &writer)
-            if let rest {
-                begin(LongRange(token, grant, writer.bytes, rest))
-            } else {
-                respond(place, writer.bytes)
-            }
+            try grant.auth.requirePermission(for: request, by: caller, keysOfLease: { _ in [] })
         } catch {
-            fail(place, error)
+            return fail(place, error)
         }
-        if writer.bytes.capacity <= 64 << 10 {
-            writer.bytes.removeAll(keepingCapacity: true)
-            swap(&writer, &reads.scratch)
-        } else {
-            // A large answer is kept by its stream, not copied: the next one gets memory of its own.
-            reads.scratch = ByteWriter(capacity: 4_096)
-        }
-    }
-
-    /// A hash reads the whole store, so it runs on a thread for long reads.
-    private func hash(_ place: Int, _ token: RequestToken, _ grant: ReadGrant, _ header: ResponseHeader) {
-        let work = calls[place].work
-        let snapshot = grant.snapshot
-        let backend = grant.backend
-        let wanted: Revision? = if case .hashKV(let revision) = work { revision } else { nil }
-        setWork(place, .answered)
-        LongReads.run { [self] in
-            let began = NIODeadline.now()
-            defer { (wanted == nil ? port.metrics.hash : port.metrics.hashByRevision).record(nanoseconds: (.now() - began).nanoseconds) }
-            var writer = ByteWriter(capacity: 64)
-            var failure: ServiceError?
-            do {
-                let reader = try backend.makeReader()
-                try reader.refresh()
-                defer { reader.release() }
-                if let wanted {
-                    ResponseMessage.hashKV(header, try snapshot.hashKV(revision: wanted, reader: reader), into: &writer)
-                } else {
-                    var header = header
-                    header.revision = snapshot.revision
-                    ResponseMessage.hash(header, try snapshot.hashOfEverything(reader: reader), into: &writer)
-                }
-            } catch let error as ServiceError {
-                failure = error
-            } catch let error as BackendError {
-                failure = ServiceError(.internal, "etcdserver: \(error.description)")
-            } catch {
-                preconditionFailure("untyped \(error)")
-            }
-            let bytes = writer.bytes
-            let outcome = failure
-            eventLoop.execute { [self] in
-                guard let place = find(token.slot) else { return }
-                if let outcome { fail(place, outcome) } else { respond(place, bytes) }
-                flushTouched()
-            }
-        }
-    }
-
-    // MARK: Room for answers
-
-    func answersChanged(by bytes: Int) {
-        reads.unpublishedBytes += bytes
-        guard reads.unpublishedBytes.magnitude >= AnswerBudget.step else { return }
-        budget.add(reads.unpublishedBytes)
-        reads.unpublishedBytes = 0
-    }
-
-    /// Reads of ranges may be waiting.
-    var isShortOfRoom: Bool { !budget.hasRoom }
-
-    private func waitForRoom(_ token: RequestToken, _ place: Int) {
-        if calls[place].roomDeadline == .distantFuture { calls[place].roomDeadline = .now() + .nanoseconds(bounds.maxWaitForRoom.nanoseconds) }
-        waitForTurn(token)
-    }
-
-    /// Until there is room, and no large answer is being made.
-    func waitForTurn(_ token: RequestToken) {
-        reads.withoutRoom.append(token)
-        scheduleLookForRoom()
-    }
-
-    func lookForRoom() {
-        if budget.hasRoom, reads.long == nil { askAgain(reads.withoutRoom.next(ReadsWithoutRoom.batch)) }
-    }
-
-    private func scheduleLookForRoom() {
-        guard !reads.withoutRoom.isTimed, !reads.withoutRoom.isEmpty, !life.isClosed else { return }
-        reads.withoutRoom.isTimed = true
-        eventLoop.scheduleTask(in: ReadsWithoutRoom.interval) { [self] in
-            reads.withoutRoom.isTimed = false
-            lookForRoom()
-            let now = NIODeadline.now(), isShort = isShortOfRoom, end = now + .nanoseconds(bounds.maxWaitForRoom.nanoseconds)
-            let expired = reads.withoutRoom.remove { token in
-                guard let place = find(token.slot) else { return true }
-                // It waited for its turn, and by then the room is full of answers that idle clients do not read.
-                if isShort, calls[place].roomDeadline == .distantFuture { calls[place].roomDeadline = end }
-                return calls[place].roomDeadline <= now
-            }
-            for token in expired {
-                if let place = find(token.slot) { fail(place, .requestTooManyRequests) }
-            }
-            flushTouched()
-            scheduleLookForRoom()
-        }
+        let facts = "they take \(steps) steps, and a transaction that writes may take \(ClientLoop.maxCompareSteps)"
+        fail(
+            place,
+            ServiceError(
+                .resourceExhausted,
+                "etcdserver: the compares cover too many keys: \(facts); compare fewer or smaller ranges"))
     }
 
     /// Reads that were put off because their connection was clogged.
@@ -210,7 +125,7 @@ extension ClientLoop {
             case .range(let request): ask(place, request.serializable ? .localRead : .read)
             case .readTxn(let request): ask(place, request.isSerializable ? .localRead : .read)
             case .rangeStream(let call): ask(place, call)
-            case .hashKV: ask(place, .localRead)
+            case .hashKV, .weighedTxn: ask(place, .localRead)
             case .hash, .snapshot: ask(place, .durableRead)
             case .lockElection: ask(place, .read)
             default: break

@@ -1,4 +1,5 @@
 import Base
+import DequeModule
 import NIOCore
 import QuarterdeckGRPC
 import Replica
@@ -9,6 +10,9 @@ extension ClientLoop {
     /// Events that go to the member in one batch a turn.
     struct Outgoing {
         var events: [ReplicaEvent] = []
+        var returned: [(stream: WatchStreamID, responses: ReturnedResponses)] = []
+        /// They wait until the member is back at the state that it has shown.
+        var held: [ReplicaEvent] = []
         var isScheduled = false
         /// For the queue stage: requests among them, and when the first came; nil while nobody observes.
         var requests = 0
@@ -22,6 +26,8 @@ extension ClientLoop {
         /// False once none was known for three election timeouts.
         var hasLeader = false
         var isLearner = false
+        /// See `Replica.mayBeBehindItself`.
+        var mayBeBehindItself = false
         var readAt = NIODeadline.uptimeNanoseconds(0)
         /// Age of the published status beyond which it is read again; a read takes a lock and copies.
         static let maxAge: TimeAmount = .milliseconds(5)
@@ -33,9 +39,24 @@ extension ClientLoop {
         var current: (backend: any Backend, reader: any BackendReader)?
         var scratch = ByteWriter(capacity: 4_096)
         var withoutRoom = ReadsWithoutRoom()
-        var long: LongRange?
-        /// Of answers, not yet said to the budget.
-        var unpublishedBytes = 0
+        /// The long answer that is being made, and the reads that are next.
+        var long: LongAnswer?
+        var turns = Deque<Turn>()
+        /// What the answers of this delivery have taken so far.
+        var steps = 0
+        var bytes = 0
+    }
+
+    struct Watches {
+        var encoder = WatchEncoder()
+        var shared = SharedEvents()
+        /// The streams that may have responses in their outbox. Those without are dropped at `sweepAt` streams.
+        var waiting: [(connection: GRPCConnection, call: WatchCall)] = []
+        var sweepAt = 64
+        /// The shared messages that streams have not sent completely.
+        var pinned = 0
+        /// The bytes that were encoded since the connections were flushed.
+        var unflushedBytes = 0
     }
 
     struct Deadlines {

@@ -18,8 +18,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     let port: any ReplicaPort
     let identity: NodeIdentity
     let bounds: ClientBounds
-    let budget: AnswerBudget
-    let partialRequests: PartialRequests
+    let budget: MemoryBudget
     let auth: AuthDesk
     let logger: Logger
     /// What the port serves.
@@ -33,6 +32,8 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     var outgoing = Outgoing()
     var member = MemberView()
     var reads = Reads()
+    var watches = Watches()
+    var memory: Memory
     var deadlines = Deadlines()
     var connections: Connections
     var life = Life()
@@ -45,14 +46,15 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     var batchTime: NIODeadline?
     var time: NIODeadline { batchTime ?? .now() }
 
-    init(number: UInt8, eventLoop: any EventLoop, port: any ReplicaPort, bounds: ClientBounds, budget: AnswerBudget,
-         partialRequests: PartialRequests = PartialRequests(limit: .max), auth: AuthDesk, logger: Logger) {
+    init(number: UInt8, eventLoop: any EventLoop, port: any ReplicaPort, bounds: ClientBounds, budget: MemoryBudget,
+         auth: AuthDesk, logger: Logger) {
         self.number = number
         self.eventLoop = eventLoop
         self.port = port
         self.bounds = bounds
         self.budget = budget
-        self.partialRequests = partialRequests
+        memory = Memory(budget)
+        member.mayBeBehindItself = port.published?.mayBeBehindItself ?? false
         connections = Connections(maintenance: Maintenance(bounds))
         self.auth = auth
         self.logger = logger
@@ -67,11 +69,25 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         let call = ClientCall(stream: stream, method: method, requiresLeader: requiresLeader, credential: credential, began: time, deadline: deadline, connection: connection,
                               work: work)
         guard let place = calls.insert(call) else { return nil }
+        count(place, 1)
         if deadline < deadlines.earliest { watchDeadline(deadline) }
         return place
     }
 
-    func close(_ place: Int) { calls.remove(place) }
+    func close(_ place: Int) {
+        count(place, -1)
+        calls.remove(place)
+    }
+
+    /// Adds a call to the memory budget, or takes it out.
+    @inline(__always)
+    private func count(_ place: Int, _ sign: Int) {
+        var isStream = calls[place].method == .watch || calls[place].method == .leaseKeepAlive
+        if isStream, case .renewal = calls[place].work { isStream = false }
+        if isStream { memory.streams.add(sign * ClientLoop.bytesPerStream) }
+        memory.requests.add(sign * (calls[place].heldBytes + (isStream ? 0 : ClientLoop.bytesPerCall)))
+    }
+
     @inline(__always)
     func token(_ place: Int) -> RequestToken { RequestToken(loop: number, slot: calls.slot(place)) }
     func streamID(_ place: Int) -> WatchStreamID { WatchStreamID(loop: number, slot: calls.slot(place)) }
@@ -91,6 +107,16 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
 
     func post(_ event: ReplicaEvent) {
         outgoing.events.append(event)
+        scheduleOutgoing()
+    }
+
+    func giveBack(_ responses: ReturnedResponses, on stream: WatchStreamID) {
+        guard !responses.isEmpty else { return }
+        outgoing.returned.append((stream, responses))
+        scheduleOutgoing()
+    }
+
+    private func scheduleOutgoing() {
         guard !outgoing.isScheduled else { return }
         outgoing.isScheduled = true
         outgoing.since = port.metrics.stages.now()
@@ -99,12 +125,27 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     }
 
     func ask(_ place: Int, _ request: Request) {
+        let event = ReplicaEvent.request(token(place), request, requiresLeader: calls[place].requiresLeader,
+                                         from: calls[place].credential)
+        if member.mayBeBehindItself, showsOldState(request, place) {
+            refreshStatus()
+            guard calls[place].requiresLeader, !member.hasLeader else { return hold(event) }
+            // Not from here: the caller may not expect its call to end.
+            let token = token(place)
+            return eventLoop.execute { [self] in
+                if let place = find(token.slot) { fail(place, .noLeader) }
+                flushTouched()
+            }
+        }
         outgoing.requests += 1
-        post(.request(token(place), request, requiresLeader: calls[place].requiresLeader, from: calls[place].credential))
+        post(event)
     }
 
     func flushOutgoing() {
         outgoing.isScheduled = false
+        if !outgoing.returned.isEmpty, !life.isPaused {
+            (port as? any WatchReturnPort)?.takeBack(exchange(&outgoing.returned, with: []))
+        }
         guard !outgoing.events.isEmpty, !life.isPaused else { return }
         guard !life.isClosed else {
             outgoing.events = []
@@ -154,22 +195,33 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         for (token, answer) in delivery.answers {
             if let place = find(token.slot) { take(answer, place) }
         }
+        if delivery.isMemberBack { memberIsBack() }
+        (reads.steps, reads.bytes) = (0, 0)
+        if !delivery.unreadAnswers.isEmpty { evaluate(delivery.unreadAnswers) }
         for grant in delivery.grants { evaluate(grant) }
-        var encoder = WatchEncoder()
         for output in delivery.watch {
-            guard let place = find(output.stream.rawValue & 0x00ff_ffff_ffff_ffff) else { continue }
+            guard let place = find(output.stream.slot) else { continue }
             switch calls[place].work {
-            case .watch(let watch): calls[place].connection?.send(output.response, by: &encoder, on: calls[place].stream, of: watch)
+            case .watch(let watch): calls[place].connection?.take(output.response, for: watch)
             case .lockElection(let call): watched(output.response, call, place)
             default: continue
             }
+            // Each of ten thousand connections may have room, and their copies must not all be in memory at once.
+            if watches.unflushedBytes >= 4 * bounds.writeChunkBytes { flushTouched() }
         }
-        for stream in delivery.leaderlessStreams {
-            guard let place = find(stream.rawValue & 0x00ff_ffff_ffff_ffff) else { continue }
-            fail(place, .noLeader)
+        for stream in delivery.leaderlessStreams { if let place = find(stream.slot) { fail(place, .noLeader) } }
+        for stream in delivery.overloadedStreams {
+            if let place = find(stream.slot) { fail(place, .requestTooManyRequests) }
         }
         if let news = delivery.observed { tell(news) }
         flushTouched()
+        if !delivery.watch.isEmpty {
+            delivery.reservation?.resize(to: 0)
+            watches.encoder = WatchEncoder()
+            if !watches.waiting.isEmpty { watchForStalls() }
+            takeEventsBackIfShort()
+            flushTouched()
+        }
         if traffic.sent > 0 {
             port.metrics.clientSentBytes.add(traffic.sent, ordering: .relaxed)
             traffic.sent = 0
@@ -179,26 +231,18 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
 
     private func take(_ answer: Answer, _ place: Int) {
         switch answer {
-        case .encoded(let bytes):
-            switch calls[place].work {
-            case .lockElection(let call): return answered(bytes, call, place)
-            case .answeredWith(let more): return respond(place, bytes + more)
-            default: return respond(place, bytes)
-            }
-        case .failed(let error):
-            if case .lockElection(let call) = calls[place].work { return refused(error, call, place) }
-            if case .login(let call) = calls[place].work, error == .authOldRevision, call.mayTryAgain() { return ask(place, .read) }
-            return fail(place, error)
+        case .encoded(let bytes): return answered(bytes, place)
+        case .failed(let error): return failed(error, place)
         case .permitted:
             if case .admission(let admission) = calls[place].work { return go(on: admission, place) }
         case .leaseRenewed(_, let ttl):
             if case .renewal(let call, let index) = calls[place].work { return renewed(place, call, index, .success(ttl)) }
         case .leaseState(let lease, let remaining, let granted, let keys):
-            return respond(place) {
+            return respond(place, about: keys.reduce(0) { $0 + $1.count + 4 }) {
                 ResponseMessage.leaseTimeToLive(self.header(), lease: lease, remaining: remaining, granted: granted, keys: keys, into: &$0)
             }
         case .leases(let leases):
-            return respond(place) { ResponseMessage.leases(self.header(), leases, into: &$0) }
+            return respond(place, about: leases.count * 13) { ResponseMessage.leases(self.header(), leases, into: &$0) }
         case .members(let members):
             return respond(place) {
                 var header = self.header()
@@ -223,18 +267,38 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         preconditionFailure("the member answered \(calls[place].method) with \(answer)")
     }
 
+    /// The response to what the call asked last.
+    @inline(__always)
+    func answered(_ bytes: [UInt8], _ place: Int) {
+        switch calls[place].work {
+        case .lockElection(let call): answered(bytes, call, place)
+        case .answeredWith(let more): respond(place, bytes + more)
+        default: respond(place, bytes)
+        }
+    }
+
+    func failed(_ error: ServiceError, _ place: Int) {
+        if case .lockElection(let call) = calls[place].work { return refused(error, call, place) }
+        if case .login(let call) = calls[place].work, error == .authOldRevision, call.mayTryAgain() {
+            return ask(place, .read)
+        }
+        fail(place, error)
+    }
+
     // MARK: Ends of calls
 
     /// Answers a call with one message and OK.
     func respond(_ place: Int, _ bytes: [UInt8]) { respond(place, count: bytes.count) { $0.respond($1, bytes) } }
 
-    func respond(_ place: Int, parts: [[UInt8]], count: Int) { respond(place, count: count) { $0.respond($1, parts: parts, count: count) } }
+    func respond(_ place: Int, parts: [[UInt8]], count: Int) {
+        respond(place, count: count) { $0.respond($1, parts: parts) }
+    }
 
     @inline(__always)
     private func respond(_ place: Int, count: Int, _ send: (GRPCConnection, StreamID) -> Void) {
         guard let connection = calls[place].connection else { return close(place) }
         guard count <= bounds.maxResponseBytes else {
-            return fail(place, ServiceError(.resourceExhausted, "grpc: trying to send message larger than max (\(count) vs. \(bounds.maxResponseBytes))"))
+            return fail(place, .tooLarge(count, max: bounds.maxResponseBytes))
         }
         let stream = calls[place].stream
         send(connection, stream)
@@ -258,9 +322,8 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         case .probe(let probe):
             close(place)
             return probe.finish(error)
-        case .free, .answered, .answeredWith, .range, .readTxn, .rangeStream, .hash, .hashKV, .snapshot, .watch, .keepAlive, .healthWatch, .observe,
-             .authQuery, .login, .admission,
-             .lockElection: break
+        case .free, .answered, .answeredWith, .range, .readTxn, .weighedTxn, .rangeStream, .hash, .hashKV, .snapshot,
+            .watch, .keepAlive, .healthWatch, .observe, .authQuery, .login, .admission, .lockElection: break
         }
         let stream = calls[place].stream
         let connection = calls[place].connection
@@ -272,8 +335,11 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     func drop(_ place: Int, _ code: StatusCode) {
         // What nobody called is not counted either.
         if calls[place].connection != nil { countEnd(place, code) }
+        if reads.long?.read.token == token(place) { reads.long?.cancel() }
         switch calls[place].work {
-        case .watch: post(.watch(streamID(place), .close))
+        case .watch(let call):
+            calls[place].connection?.close(call)
+            post(.watch(streamID(place), .close))
         case .keepAlive(let call):
             for index in call.head..<call.entries.count {
                 guard let token = call.entries[index].running else { continue }
@@ -289,8 +355,8 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
             if observers.isEmpty { port.setObserving(self, false) }
         case .snapshot(let call): call.end()
         case .lockElection(let call): closeWatch(of: call, place)
-        case .free, .answered, .answeredWith, .range, .readTxn, .rangeStream, .hash, .hashKV, .renewal, .healthWatch, .probe, .authQuery, .login,
-             .admission: break
+        case .free, .answered, .answeredWith, .range, .readTxn, .weighedTxn, .rangeStream, .hash, .hashKV, .renewal,
+            .healthWatch, .probe, .authQuery, .login, .admission: break
         }
         calls[place].connection?.table.remove(calls[place].stream)
         close(place)

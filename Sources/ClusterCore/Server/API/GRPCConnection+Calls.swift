@@ -15,8 +15,12 @@ extension GRPCConnection {
         loop.counters.count(head.clientAPIVersion, of: method)
         received(request.count)
         if isOver(head) { return refuse(stream, method, .service(ClientLoop.timeIsUp)) }
+        guard loop.admits(.requests, bytes: request.count, calls: table.count) else {
+            return refuse(stream, method, .service(.requestTooManyRequests))
+        }
         do throws(CallFault) {
             try handle(method, stream, head, request)
+            if let place = table.find(stream) { loop.charge(place, requestBytes: request.count + head.token.count) }
         } catch {
             refuse(stream, method, error)
         }
@@ -28,6 +32,9 @@ extension GRPCConnection {
         loop.counters.count(head.clientAPIVersion, of: method)
         if loop.member.isLearner { return refuse(stream, method, .service(.notSupportedForLearner)) }
         if isOver(head) { return refuse(stream, method, .service(ClientLoop.timeIsUp)) }
+        guard loop.admits(.watchers, bytes: 0, calls: table.count) else {
+            return refuse(stream, method, .service(.requestTooManyRequests))
+        }
         let deadline = deadline(head)
         switch method {
         case .watch:
@@ -37,7 +44,9 @@ extension GRPCConnection {
                 return refuse(stream, method, .service(.requestTooManyRequests))
             }
             let id = loop.streamID(place)
-            loop.setWork(place, .watch(WatchCall(id: id)))
+            loop.setWork(place, .watch(WatchCall(id: id, stream: stream)))
+            loop.calls[place].acceptsOldState = head.acceptsOldState
+            session.setCountedApart(stream, true)
             table.insert(stream, place)
             loop.post(.watch(id, .open(requiresLeader: head.requiresLeader, from: credential)))
         case .leaseKeepAlive:
@@ -61,10 +70,17 @@ extension GRPCConnection {
         do throws(DecodingFault) {
             switch loop.work(place) {
             case .watch(let call):
-                loop.post(.watch(call.id, .request(try WatchRequest.decode(&reader))))
+                // Each request gets a response that cannot go back to the member.
+                if call.outbox.count > GRPCConnection.fewWaiting, loop.budget.isFull(.watchEvents) {
+                    return reset(stream)
+                }
+                loop.post(try WatchRequest.decode(&reader), on: call, place)
             case .keepAlive(let call):
                 let lease = LeaseID(Int64(bitPattern: try NumberFields.decode(message).first))
-                guard call.waiting < loop.bounds.maxWaitingKeepAlives else { return loop.fail(place, .requestTooManyRequests) }
+                let limit = loop.budget.isFull(.requests) ? GRPCConnection.fewWaiting : .max
+                guard call.waiting < min(limit, loop.bounds.maxWaitingKeepAlives) else {
+                    return loop.fail(place, .requestTooManyRequests)
+                }
                 call.entries.append(KeepAliveCall.Entry(lease: lease))
                 advance(call, on: stream)
             default: break
@@ -73,6 +89,9 @@ extension GRPCConnection {
             loop.fail(place, CallFault.undecodable(error).streamError)
         }
     }
+
+    /// What may wait on one stream while the memory budget is full.
+    private static let fewWaiting = 1_024
 
     func session(_ session: GRPCServerSession, halfClosed stream: StreamID) {
         // A watch goes on. (§5.1)
@@ -115,6 +134,11 @@ extension GRPCConnection {
             if request.isReadOnly {
                 // Without operations too: local, no quorum. (§4.4)
                 try ask(method, stream, head, request.isSerializable ? .localRead : .read, .readTxn(request))
+            } else if request.copiedValues > loop.identity.options.maxTxnOps {
+                // Nested transactions could copy the whole store, in the memory of every member.
+                throw .service(.tooManyOps)
+            } else if request.comparesRanges {
+                try ask(method, stream, head, .localRead, .weighedTxn(request, body: [UInt8](raw)))
             } else {
                 try ask(method, stream, head, .propose(.txn, body: [UInt8](raw), cost: cost))
             }
@@ -257,6 +281,7 @@ extension GRPCConnection {
             throw .service(.requestTooManyRequests)
         }
         table.insert(stream, place)
+        if head.acceptsOldState { loop.calls[place].acceptsOldState = true }
         loop.ask(place, request)
     }
 

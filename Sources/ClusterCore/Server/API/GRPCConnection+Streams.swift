@@ -21,7 +21,12 @@ extension GRPCConnection {
             }
         }
         call.trim()
-        while call.next < call.entries.count, call.running < loop.bounds.maxRunningKeepAlives {
+        // The answers of a client that does not read would pile up for ever.
+        if loop.budget.isFull(.answers), session.bufferedBytes(stream) > loop.bounds.stuckAnswerBytes {
+            return reset(stream)
+        }
+        let maxRunning = loop.budget.isFull(.requests) ? 1 : loop.bounds.maxRunningKeepAlives
+        while call.next < call.entries.count, call.running < maxRunning {
             guard let place = loop.open(self, stream, .leaseKeepAlive, .renewal(call, place: call.base + call.next),
                                         requiresLeader: loop.requiresLeader(parent), credential: loop.credential(parent)) else {
                 return loop.fail(parent, .requestTooManyRequests)
@@ -47,7 +52,7 @@ extension GRPCConnection {
         }
         guard let message = call.next(of: loop.identity.member) else { return }
         session.sendMessage(stream, message)
-        queued(message.count + 5)
+        countAnswers()
         loop.counters.send(.observeMember)
         loop.touch(self)
     }
@@ -57,7 +62,7 @@ extension GRPCConnection {
     /// A message of a stream that looks itself after how much waits.
     func send(_ message: [UInt8], on stream: StreamID) {
         session.sendMessage(stream, message)
-        queued(message.count + 5)
+        countAnswers()
         loop.touch(self)
     }
 }

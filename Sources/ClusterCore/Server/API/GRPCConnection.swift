@@ -19,6 +19,20 @@ enum ByteOutlet {
         }
     }
 
+    /// The bytes that the kernel has not taken yet.
+    var unsentBytes: Int {
+        guard case .socket(let context) = self else { return 0 }
+        return (try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
+    }
+
+    /// Calls `body` when the kernel has taken all that was written before, or the connection has ended.
+    func whenSent(_ body: @escaping () -> Void) {
+        guard case .socket(let context) = self else { return }
+        let promise = context.eventLoop.makePromise(of: Void.self)
+        promise.futureResult.assumeIsolated().whenComplete { _ in body() }
+        context.writeAndFlush(NIOAny(ByteBuffer()), promise: promise)
+    }
+
     func write(_ bytes: ByteBuffer) {
         switch self {
         case .socket(let context): context.writeAndFlush(NIOAny(bytes), promise: nil)
@@ -66,17 +80,21 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
     private var isReceiving = false
     private var isClosing = false
 
-    /// About the bytes of answers that have not left: never too low for long, corrected when it matters.
-    private var queuedBytes = 0 { didSet { loop.answersChanged(by: queuedBytes - oldValue) } }
+    /// The memory of answers that have not left, as the loop's meter has it.
+    private var countedBytes = 0
+    /// The bytes that wait for the socket, at most. It is exact after each `socketStepBytes`.
+    private var socketBytes = 0
+    private var isWaitingForSocket = false
+    private var socketBytesAtLook = 0
+    private static let socketStepBytes = 32 << 10
     /// The client does not read; its reads are put off.
     private(set) var isClogged = false
     private var postponed: [RequestToken] = []
 
-    /// Bytes received that belong to no complete request yet, estimated from above; and what `PartialRequests` knows of them.
+    /// Bytes received that belong to no complete request yet, estimated from above; and the budget's figure for them.
     private var partialBytes = 0
     private var publishedPartialBytes = 0
-    /// Watch streams with responses that may have left.
-    private var watchesToSettle: [(stream: StreamID, call: WatchCall)] = []
+    var watches = Watches()
 
     /// Closes a connection that sends no settings.
     var greetingTimer: Scheduled<Void>?
@@ -143,7 +161,10 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
             closeAfterWrites()
         }
         if greetingTimer != nil, session.hasSettings { endGreeting() }
-        if (partialBytes - publishedPartialBytes).magnitude >= PartialRequests.step || partialBytes > loop.bounds.maxPartialRequestBytes { checkPartialRequests() }
+        if (partialBytes - publishedPartialBytes).magnitude >= MemoryBudget.Meter.stepBytes
+            || partialBytes > loop.bounds.maxPartialRequestBytes {
+            checkPartialRequests()
+        }
     }
 
     private func endGreeting() {
@@ -164,12 +185,16 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
     /// A whole message has been handed on.
     func received(_ count: Int) {
         partialBytes = max(0, partialBytes - count - 5)
+        if publishedPartialBytes > 0 { publishPartial(min(partialBytes, publishedPartialBytes)) }
     }
 
     private func checkPartialRequests() {
         partialBytes = session.bufferedRequestBytes + httpStreams.values.reduce(0) { $0 + $1.call.waitingBytes }
         publishPartial(partialBytes)
-        guard partialBytes > loop.bounds.maxPartialRequestBytes || partialBytes > loop.bounds.fairPartialRequestBytes && loop.partialRequests.isFull else { return }
+        let over = -loop.budget.room(.partialRequests)
+        let fairBytes = over > loop.budget.limit(.partialRequests)
+            ? MemoryBudget.Meter.stepBytes : loop.bounds.fairPartialRequestBytes
+        guard partialBytes > loop.bounds.maxPartialRequestBytes || partialBytes > fairBytes && over > 0 else { return }
         loop.logger.warning("client connection closed: unfinished requests of \(partialBytes) bytes")
         session.terminate(.enhanceYourCalm)
         flush()
@@ -177,7 +202,7 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
     }
 
     private func publishPartial(_ bytes: Int) {
-        loop.partialRequests.add(bytes - publishedPartialBytes)
+        loop.budget.add(bytes - publishedPartialBytes, to: .partialRequests)
         publishedPartialBytes = bytes
     }
 
@@ -204,7 +229,8 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         let requests = httpStreams.values
         httpStreams = [:]
         for request in requests { request.drop() }
-        queuedBytes = 0
+        watches = Watches()
+        countAnswers()
         publishPartial(0)
         endGreeting()
     }
@@ -223,20 +249,22 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         let chunk = loop.bounds.writeChunkBytes
         do throws(ProtocolFault) {
             while outlet.isWritable {
+                if !watches.ready.isEmpty { fillWatches() }
                 // Room for the headers of frames, and for the frame that crosses the limit.
-                output.clear(minimumCapacity: queuedBytes > GRPCConnection.keptOutputBytes / 2 ? min(queuedBytes, chunk) + (20 << 10) : 0)
+                let waiting = session.waitingBytes + exchange(&watches.roundBytes, with: 0)
+                let isLong = waiting > GRPCConnection.keptOutputBytes / 2
+                output.clear(minimumCapacity: isLong ? min(waiting, chunk) + (20 << 10) : 0)
                 let count = try session.drainOutput(limit: chunk) { bytes in
                     output.writeBytes(bytes)
                     // One frame at a time; type 0 is DATA, whose payload is what was queued.
-                    if bytes.count > 9, bytes[3] == 0 {
-                        queuedBytes -= bytes.count - 9
-                        takenBytes += bytes.count - 9
-                    }
+                    if bytes.count > 9, bytes[3] == 0 { takenBytes += bytes.count - 9 }
                 }
-                guard count > 0 else { break }
-                loop.traffic.sent += UInt64(count)
-                outlet.write(output)
-                if count < chunk { break }
+                if count > 0 {
+                    loop.traffic.sent += UInt64(count)
+                    socketBytes += count
+                    outlet.write(output)
+                }
+                if count < chunk, !hasEventsToSend { break }
             }
         } catch {
             closeAfterWrites()
@@ -244,10 +272,32 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         isWriting = false
         // A buffer that was large once is not kept for ever.
         if output.capacity > GRPCConnection.keptOutputBytes { output = ByteBufferAllocator().buffer(capacity: 4_096) }
-        if !watchesToSettle.isEmpty { settleWatches() }
+        if !watches.toSettle.isEmpty { settleWatches() }
+        if socketBytes >= GRPCConnection.socketStepBytes { measureSocket() }
+        countAnswers()
         if isClogged { unclog() }
         // On a draining loop: the last call has ended and its answer has been handed to the channel.
         if session.isFinished || loop.life.isDraining && session.openStreams == 0 && !session.wantsWrite { closeAfterWrites() }
+    }
+
+    var isWritable: Bool { !isClosing && outlet?.isWritable ?? false }
+    var isOfGateway: Bool { if case .gateway = outlet { true } else { false } }
+
+    private func measureSocket() {
+        socketBytes = outlet?.unsentBytes ?? 0
+        guard socketBytes > 0, !isWaitingForSocket else { return }
+        isWaitingForSocket = true
+        outlet?.whenSent { [self] in
+            (isWaitingForSocket, socketBytesAtLook) = (false, 0)
+            measureSocket()
+            countAnswers()
+        }
+    }
+
+    /// Whether the kernel has taken bytes since the last call, or none wait for it.
+    func socketMoves() -> Bool {
+        let bytes = outlet?.unsentBytes ?? 0
+        return exchange(&socketBytesAtLook, with: bytes) != bytes || bytes == 0
     }
 
     /// Closes once the channel has passed on everything that was written before.
@@ -267,13 +317,13 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
 
     func respond(_ stream: StreamID, _ bytes: [UInt8]) {
         session.respondUnary(stream, message: bytes)
-        queued(bytes.count + 5)
+        countAnswers()
         loop.touch(self)
     }
 
-    func respond(_ stream: StreamID, parts: [[UInt8]], count: Int) {
+    func respond(_ stream: StreamID, parts: [[UInt8]]) {
         session.respondUnary(stream, parts: parts)
-        queued(count + 5)
+        countAnswers()
         loop.touch(self)
     }
 
@@ -282,62 +332,37 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         loop.touch(self)
     }
 
-    func queued(_ count: Int) {
-        queuedBytes += count
-        guard queuedBytes > loop.bounds.maxBufferedResponseBytes, !isClogged else { return }
-        queuedBytes = session.bufferedResponseBytes
-        isClogged = queuedBytes > loop.bounds.maxBufferedResponseBytes
+    /// Ends a stream at once and frees what waits on it. etcd's client resumes a watch after this code.
+    func reset(_ stream: StreamID) {
+        if let place = table.find(stream) { loop.cancel(place, .internal) }
+        session.abort(stream, .internalError)
+        if let request = httpStreams.removeValue(forKey: stream) { request.drop() }
+        countAnswers()
+        loop.touch(self)
     }
+
+    /// Call it after something was queued.
+    @inline(__always)
+    func countAnswers() {
+        // A call that has ended keeps its stream until its answer has left.
+        let ended = max(0, session.openStreams - table.count) * ClientLoop.bytesPerCall
+        let bytes = outlet == nil ? 0 : session.waitingBytes + ended + (isWaitingForSocket ? socketBytes : 0)
+        if bytes != countedBytes { loop.answersChanged(by: bytes - exchange(&countedBytes, with: bytes)) }
+        if session.waitingBytes > loop.bounds.maxBufferedResponseBytes { isClogged = true }
+    }
+
+    /// So little waits for this client that it gets small answers while the memory budget is full.
+    var holdsLittle: Bool { countedBytes <= MemoryBudget.Meter.stepBytes }
 
     func putOff(_ token: RequestToken) { postponed.append(token) }
 
     private func unclog() {
-        queuedBytes = session.bufferedResponseBytes
-        guard queuedBytes <= loop.bounds.maxBufferedResponseBytes / 2 else { return }
+        guard session.waitingBytes <= loop.bounds.maxBufferedResponseBytes / 2 else { return }
         isClogged = false
         let tokens = postponed
         postponed = []
         loop.askAgain(tokens)
         for request in Array(httpStreams.values) { request.call.resume() }
-    }
-
-    // MARK: Watch responses
-
-    func send(_ response: WatchResponse, by encoder: inout WatchEncoder, on stream: StreamID, of call: WatchCall) {
-        var wire = 0
-        let header = loop.header()
-        session.sendMessage(stream) { writer in
-            let start = writer.bytes.count
-            encoder.encode(response, header: header, into: &writer)
-            wire = writer.bytes.count - start + 5
-        }
-        loop.counters.send(.watch)
-        loop.counters.watchEvents &+= UInt64(response.events.count)
-        call.sent(wire: wire, backlog: response.backlogBytes, events: response.events.count)
-        queuedBytes += wire
-        if !call.isTouched {
-            call.isTouched = true
-            watchesToSettle.append((stream, call))
-        }
-        loop.touch(self)
-    }
-
-    /// Tells the member what has left, so that it goes on with streams that were behind.
-    private func settleWatches() {
-        let streams = watchesToSettle
-        watchesToSettle.removeAll(keepingCapacity: true)
-        for (stream, call) in streams {
-            call.isTouched = false
-            settle(stream, call)
-        }
-    }
-
-    private func settle(_ stream: StreamID, _ call: WatchCall) {
-        guard table.find(stream) != nil else { return }
-        let buffered = session.bufferedBytes(stream)
-        let gone = call.settle(buffered: buffered)
-        if gone.responses > 0 { loop.post(.watch(call.id, .delivered(responses: gone.responses, bytes: gone.bytes))) }
-        if call.hasWaiting { session.notifyWhenDrained(stream, below: buffered / 2) }
     }
 
     func session(_ session: GRPCServerSession, drained stream: StreamID) {
@@ -346,12 +371,7 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         if case .snapshot(let call) = loop.work(place) { return loop.advance(call, place) }
         if case .rangeStream(let call) = loop.work(place) { return loop.advance(call, place) }
         if case .lockElection(let call) = loop.work(place) { return loop.drained(call, place) }
-        guard case .watch(let call) = loop.work(place) else { return }
-        if !call.isTouched {
-            call.isTouched = true
-            watchesToSettle.append((stream, call))
-        }
-        loop.touch(self)
+        if case .watch(let call) = loop.work(place) { drained(call) }
     }
 
     // MARK: Who asks

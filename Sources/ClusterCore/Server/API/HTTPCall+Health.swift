@@ -99,7 +99,8 @@ extension HTTPCall {
             guard !isOver, case .success(let parts) = result else { return }
             var sum = CallCounters()
             for part in parts { sum.add(part) }
-            let text = MetricsText.render(identity: loop.identity, status: loop.port.published, metrics: loop.port.metrics, calls: sum)
+            let text = MetricsText.render(identity: loop.identity, status: loop.port.published,
+                                          metrics: loop.port.metrics, calls: sum, budget: loop.budget)
             respond(.ok, Array(text.utf8), [("Content-Type", "text/plain; version=0.0.4; charset=utf-8")])
             // Nobody else does: this comes from the other loops.
             loop.flushTouched()

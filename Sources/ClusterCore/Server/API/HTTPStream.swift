@@ -68,7 +68,7 @@ final class HTTPStream: HTTPCarrier {
 
     func write(_ bytes: [UInt8], flush: Bool) {
         connection.session.sendBody(id, bytes)
-        connection.queued(bytes.count)
+        connection.countAnswers()
         connection.loop.touch(connection)
         if !isWritable { connection.session.notifyWhenDrained(id, below: HTTPStream.maxAheadBytes / 2) }
     }

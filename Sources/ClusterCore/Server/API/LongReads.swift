@@ -1,9 +1,15 @@
+import NIOCore
 import NIOPosix
+import QuarterdeckPlatform
 
-/// The threads on which reads of the whole store run. Two: they are rare, and each fills a core.
+/// The threads on which long reads run: one for each client loop of `serve`, and one for the files of snapshots.
 enum LongReads {
+    static let threads = max(2, min(4, System.coreCount / 2)) + 1
+    /// When the cores are busy, the loops and the log go first.
+    private static let niceness: Int32 = 5
+
     private static let pool: NIOThreadPool = {
-        let pool = NIOThreadPool(numberOfThreads: 2)
+        let pool = NIOThreadPool(numberOfThreads: threads)
         pool.start()
         return pool
     }()
@@ -11,6 +17,10 @@ enum LongReads {
     static func run(_ body: @escaping @Sendable () -> Void) {
         pool.submit { state in
             guard case .active = state else { return }
+            #if canImport(Glibc)
+            // On Linux a priority belongs to a thread. It fails in a process that is nicer than that already.
+            _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, niceness)
+            #endif
             body()
         }
     }

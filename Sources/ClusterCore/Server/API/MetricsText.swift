@@ -8,7 +8,8 @@ import Synchronization
 struct MetricsText {
     private var text = ""
 
-    static func render(identity: NodeIdentity, status: ReplicaStatus?, metrics: NodeMetrics, calls: CallCounters) -> String {
+    static func render(identity: NodeIdentity, status: ReplicaStatus?, metrics: NodeMetrics, calls: CallCounters,
+                       budget: MemoryBudget) -> String {
         var page = MetricsText()
         page.text.reserveCapacity(128 << 10)
         if let status {
@@ -16,9 +17,26 @@ struct MetricsText {
             page.store(status, calls)
         }
         page.server(identity, metrics)
+        page.memory(budget)
         page.grpc(calls)
         page.process(calls)
         return page.text
+    }
+
+    private mutating func memory(_ budget: MemoryBudget) {
+        gauge("quarterdeck_memory_budget_bytes", "The memory that the node's queues and buffers may take.",
+              signed: Int64(budget.totalBytes))
+        let used = MemoryBudget.Use.allCases.map { max(0, budget.used($0)) }
+        gauge("quarterdeck_memory_budget_used_bytes", "The memory that they take.", signed: Int64(used.reduce(0, +)))
+        describe("quarterdeck_memory_part_used_bytes", "The same for each use.", "gauge")
+        for (use, bytes) in zip(MemoryBudget.Use.allCases, used) {
+            line("quarterdeck_memory_part_used_bytes", "use=\"\(use.rawValue)\"", "\(bytes)")
+        }
+        describe("quarterdeck_memory_part_limit_bytes",
+                 "The part of the budget at which each use waits or is refused.", "gauge")
+        for use in MemoryBudget.Use.allCases {
+            line("quarterdeck_memory_part_limit_bytes", "use=\"\(use.rawValue)\"", "\(budget.limit(use))")
+        }
     }
 
     // MARK: The member

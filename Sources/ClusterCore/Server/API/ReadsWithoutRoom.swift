@@ -1,26 +1,8 @@
 import NIOCore
 import Replica
-import Synchronization
 
-/// Bytes of answers that wait for their clients to read them, over all connections of a listener: however many clients ask for everything at once,
-/// they share this much memory. (incident 32) Loops publish what changes in steps of `step`, so that small answers cost no atomic.
-final class AnswerBudget: Sendable {
-    static let step = 256 << 10
-    private let limit: Int
-    private let total = Atomic<Int>(0)
-
-    init(limit: Int) { self.limit = limit }
-
-    func add(_ bytes: Int) { total.add(bytes, ordering: .relaxed) }
-    /// Reads of ranges wait. Those of one key, whose size a request bounds, wait only at twice as much: large answers that nobody takes
-    /// do not keep small ones.
-    func isFull(forOneKey: Bool) -> Bool { total.load(ordering: .relaxed) >= (forOneKey ? 2 * limit : limit) }
-    /// Reads that waited may go on.
-    var hasRoom: Bool { total.load(ordering: .relaxed) < limit / 2 }
-}
-
-/// Reads that were granted while the budget was used up: asked again, first come first served, when half of it is free; refused with
-/// "too many requests" when that takes too long.
+/// Reads that wait for room for their answers, or for their turn. They hold no snapshot. They are asked again in their
+/// order, and refused with "too many requests" when that takes too long.
 struct ReadsWithoutRoom {
     /// How often the loop looks for room that other loops have made.
     static let interval: TimeAmount = .milliseconds(10)

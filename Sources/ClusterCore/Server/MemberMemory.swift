@@ -1,0 +1,63 @@
+import Replica
+import Store
+
+/// The member's part in the node's memory budget. Confined to the replica loop.
+struct MemberMemory {
+    private let budget: MemoryBudget
+    private var unwritten: MemoryBudget.Meter
+    private var watchers: MemoryBudget.Meter
+    private var largeResponse: MemoryBudget.Meter
+    /// Watchers may be waiting for room. No event tells the member when there is some, so it has to look.
+    private(set) var keepsWatchersWaiting = false
+
+    init(_ budget: MemoryBudget) {
+        self.budget = budget
+        unwritten = MemoryBudget.Meter(.unwritten, in: budget)
+        watchers = MemoryBudget.Meter(.watchers, in: budget)
+        largeResponse = MemoryBudget.Meter(.answers, in: budget)
+    }
+
+    /// Call it at the start of a turn.
+    /// - Parameter outputs: those of a job that has just ended. They are not counted yet.
+    mutating func giveRoom(to replica: Replica, after outputs: [WatchOutput]) {
+        let room = budget.room(.watchEvents) - MemberMemory.bytes(of: outputs)
+        let hasLargeRoom = !budget.isFull(.answers) && !outputs.contains { $0.response.encoded != nil }
+        replica.setRoomForWatchers(bytes: room, large: hasLargeRoom)
+        keepsWatchersWaiting = room < budget.limit(.watchEvents) / 2 || !hasLargeRoom
+    }
+
+    /// Call it at the end of a turn.
+    mutating func count(_ replica: Replica) {
+        let memory = replica.memory
+        unwritten.set(memory.unwritten)
+        watchers.set(memory.watchers)
+        largeResponse.set(memory.largeWatchResponse)
+    }
+
+    /// The response to a large revision counts as an answer, until the last stream has sent it.
+    func reserveLargeResponses(_ outputs: [WatchOutput]) {
+        for output in outputs {
+            guard let events = output.response.encoded, events.reservation == nil else { continue }
+            events.reservation = MemoryBudget.Reservation(events.bytes, of: .answers, in: budget)
+        }
+    }
+
+    /// Counts responses on their way to a client loop.
+    func reserve(_ outputs: [WatchOutput]) -> MemoryBudget.Reservation? {
+        outputs.isEmpty ? nil : MemoryBudget.Reservation(MemberMemory.bytes(of: outputs), of: .watchEvents, in: budget)
+    }
+
+    /// The watchers of one revision share two lists of events: with and without previous values.
+    private static func bytes(of outputs: [WatchOutput]) -> Int {
+        var bytes = 0
+        var lists = (last: 0, other: 0)
+        for output in outputs {
+            bytes += output.response.unsharedBytes
+            let list = output.response.sharedList
+            guard list != 0, list != lists.last, list != lists.other else { continue }
+            lists = (list, lists.last)
+            bytes += output.response.eventBytes
+        }
+        return bytes
+    }
+}

@@ -1,0 +1,149 @@
+import Replica
+import Synchronization
+
+/// The memory that a node's queues and buffers may take together. `DESIGN.md` lists them. The index of keys, the leases
+/// and the accounts are data, and are not in it.
+///
+/// Each use has a fixed part, so that one kind of load cannot take the room of another. The budget only counts: each
+/// queue asks it, and then waits, refuses or gives something back. Thread-safe.
+final class MemoryBudget: Sendable {
+    enum Use: String, CaseIterable {
+        /// Answers that are being made, or wait for their clients.
+        case answers
+        /// Watch events on their way to clients.
+        case watchEvents = "watch_events"
+        /// Watchers, and open streams.
+        case watchers
+        /// Calls that wait for their answer.
+        case requests
+        /// Requests that have arrived in part.
+        case partialRequests = "partial_requests"
+        /// Applied changes that the store's file does not have yet.
+        case unwritten
+        /// The log in memory, and what is on its way to and from peers.
+        case log
+
+        /// Its part of the budget, in 32nds.
+        fileprivate var share: Int {
+            switch self {
+            case .partialRequests: 2
+            case .answers, .watchEvents, .requests, .unwritten: 3
+            case .watchers, .log: 4
+            }
+        }
+
+        fileprivate var place: Int {
+            switch self {
+            case .answers: 0
+            case .watchEvents: 1
+            case .watchers: 2
+            case .requests: 3
+            case .partialRequests: 4
+            case .unwritten: 5
+            case .log: 6
+            }
+        }
+    }
+
+    /// One answer at a time may go beyond the part of all answers, by this many 32nds.
+    private static let overdraftShare = 10
+    /// With this much, the largest answer is the 2 GiB that gRPC allows. No use needs more.
+    private static let mostBytes = 32 * (Int(Int32.max) / overdraftShare + 1)
+    /// A stream that does not read gives its events back, so more would only be held longer.
+    private static let mostWatchEventBytes = 32 << 20
+
+    /// A third of what the process may use. The rest is for the index, and for what the allocator keeps.
+    static var automaticBytes: Int { min(MemoryLimit.bytes / 3, mostBytes) }
+
+    let totalBytes: Int
+    /// The largest answer to one call, and the largest response to one revision.
+    let largestAnswerBytes: Int
+    private let limits: [Int]
+    private let counters = Use.allCases.map { _ in Counter() }
+    private let isOverdrawn = Atomic<Bool>(false)
+
+    private final class Counter: Sendable { let bytes = Atomic<Int>(0) }
+
+    /// - Parameter bounds: its totals hold where they are lower than the parts.
+    init(bytes: Int = MemoryBudget.automaticBytes, bounds: ClientBounds, maxRequestBytes: Int) {
+        totalBytes = bytes
+        // Any legal request must fit, and so must the answer with its value.
+        let least = 2 * (maxRequestBytes + bounds.requestOverheadBytes)
+        largestAnswerBytes = max(bytes / 32 * MemoryBudget.overdraftShare, least)
+        limits = Use.allCases.map { use in
+            let part = bytes / 32 * use.share
+            return switch use {
+            case .answers: min(part, bounds.maxTotalResponseBytes)
+            case .partialRequests: min(max(part, least), bounds.maxTotalPartialRequestBytes)
+            case .watchEvents: min(part, MemoryBudget.mostWatchEventBytes)
+            case .watchers, .requests, .unwritten, .log: part
+            }
+        }
+    }
+
+    func limit(_ use: Use) -> Int { limits[use.place] }
+    func used(_ use: Use) -> Int { counters[use.place].bytes.load(ordering: .relaxed) }
+    func room(_ use: Use) -> Int { limit(use) - used(use) }
+    func isFull(_ use: Use) -> Bool { room(use) <= 0 }
+    func add(_ bytes: Int, to use: Use) { counters[use.place].bytes.add(bytes, ordering: .relaxed) }
+
+    /// The right to make an answer beyond the part of all answers. false: another answer has it.
+    func takeOverdraft() -> Bool { !isOverdrawn.exchange(true, ordering: .relaxed) }
+    func returnOverdraft() { isOverdrawn.store(false, ordering: .relaxed) }
+
+    /// Lowers the member's own limits to their parts.
+    func limit(_ options: inout ReplicaOptions) {
+        // One commit is in flight while the next one grows.
+        options.maxUnwrittenBytes = min(options.maxUnwrittenBytes, limit(.unwritten) / 2)
+        options.maxPendingBytes = min(options.maxPendingBytes, limit(.requests))
+        options.watchLimits.watcherBytes = min(options.watchLimits.watcherBytes, limit(.watchers) / 2)
+        options.watchLimits.maxRevisionBytes = min(options.watchLimits.maxRevisionBytes, largestAnswerBytes)
+    }
+
+    /// Bytes that count for as long as this object lives.
+    final class Reservation: Sendable {
+        private let budget: MemoryBudget
+        private let use: Use
+        private let bytes: Atomic<Int>
+
+        init(_ bytes: Int, of use: Use, in budget: MemoryBudget) {
+            self.budget = budget
+            self.use = use
+            self.bytes = Atomic(bytes)
+            budget.add(bytes, to: use)
+        }
+
+        func resize(to new: Int) { budget.add(new - bytes.exchange(new, ordering: .relaxed), to: use) }
+
+        deinit { resize(to: 0) }
+    }
+
+    /// One thread's count of one use. It tells the budget in steps, so that small calls cost no atomic operation.
+    struct Meter {
+        static let stepBytes = 64 << 10
+
+        private let budget: MemoryBudget
+        private let use: Use
+        private(set) var bytes = 0
+        private var published = 0
+
+        init(_ use: Use, in budget: MemoryBudget) {
+            self.budget = budget
+            self.use = use
+        }
+
+        @inline(__always)
+        mutating func add(_ change: Int) { set(bytes + change) }
+
+        @inline(__always)
+        mutating func set(_ new: Int) {
+            bytes = new
+            if (bytes - published).magnitude >= Meter.stepBytes { publish() }
+        }
+
+        mutating func publish() {
+            budget.add(bytes - published, to: use)
+            published = bytes
+        }
+    }
+}
