@@ -167,6 +167,10 @@ public final class WriteAheadLog {
         } catch {
             state = .failed
             active.file.close()
+            // A segment stays open across its rename, so its file still reports the temporary name.
+            var error = error
+            let path = path(ofSegment: active.number)
+            if error.path == path + RecordFormat.temporarySuffix { error.path = path }
             throw .disk(error)
         }
     }
