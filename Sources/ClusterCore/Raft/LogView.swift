@@ -11,6 +11,10 @@ struct LogView: Sendable {
     private var entries: Deque<Entry>
     /// Where each term begins behind `start`, ascending. A log has few terms, so a term lookup reads the end of this.
     private var runs: [(from: LogIndex, term: Term)]
+    /// The cost of the entries held.
+    private(set) var bytes = 0
+    /// The cost of all entries ever appended. It never decreases.
+    private(set) var appendedBytes = 0
 
     init(start: LogPosition, entries initial: [Entry] = []) {
         self.start = start
@@ -77,6 +81,8 @@ struct LogView: Sendable {
                      "append of \(entry.index.rawValue)@\(entry.term.rawValue) behind \(last.index.rawValue)@\(last.term.rawValue)")
         if entries.isEmpty || entry.term != last.term { runs.append((entry.index, entry.term)) }
         entries.append(entry)
+        bytes += entry.cost
+        appendedBytes += entry.cost
         last = LogPosition(index: entry.index, term: entry.term)
     }
 
@@ -85,6 +91,7 @@ struct LogView: Sendable {
         precondition(index > start.index, "truncate from \(index.rawValue), log starts behind \(start.index.rawValue)")
         guard index <= last.index else { return }
         let term = term(at: index.previous)!
+        bytes -= cost(from: index, through: last.index)
         entries.removeLast(entries.count - offset(of: index))
         while let run = runs.last, run.from >= index { runs.removeLast() }
         last = LogPosition(index: index.previous, term: term)
@@ -95,6 +102,7 @@ struct LogView: Sendable {
         guard index > start.index else { return }
         precondition(index <= last.index, "drop through \(index.rawValue), log ends at \(last.index.rawValue)")
         let term = term(at: index)!
+        bytes -= cost(from: firstIndex, through: index)
         entries.removeFirst(index.rawValue == last.index.rawValue ? entries.count : offset(of: index) + 1)
         start = LogPosition(index: index, term: term)
         var kept = 0
@@ -105,7 +113,9 @@ struct LogView: Sendable {
 
     /// Starts over behind `position`.
     mutating func reset(to position: LogPosition) {
+        let appended = appendedBytes
         self = LogView(start: position)
+        appendedBytes = appended
     }
 
     /// The last index at or before `index` whose term is at most `term`: where a log that has `term` there may still agree

@@ -10,6 +10,8 @@ struct PendingTicket: Sendable {
     /// a completion never vouches for an entry that took the place of the one written. (the ABA rule)
     var through: LogPosition
     var held: [Held]
+    /// The value of `LogView.appendedBytes` when the write was given out.
+    let appendedBytes: Int
 }
 
 /// A promise waiting for the disk.
@@ -38,7 +40,8 @@ extension RaftCore {
             let entries = hasEntries ? slice(from: queued.next, through: log.last.index) : []
             effects.append(.persist(PersistBatch(ticket: lastTicket, hardState: hardState != queuedHardState ? hardState : nil,
                                                  entries: entries, reset: pendingReset)))
-            tickets.append(PendingTicket(ticket: lastTicket, since: now, through: log.last, held: held))
+            tickets.append(PendingTicket(ticket: lastTicket, since: now, through: log.last, held: held,
+                                         appendedBytes: log.appendedBytes))
             held.removeAll(keepingCapacity: true)
             queued = log.last.index
             queuedHardState = hardState
@@ -65,6 +68,7 @@ extension RaftCore {
         }
         while let first = tickets.first, first.ticket <= ticket {
             tickets.removeFirst()
+            writtenBytes = first.appendedBytes
             if first.through.index > durable {
                 precondition(log.holds(first.through), "durable \(first.through.index.rawValue)@\(first.through.term.rawValue) is not in the log")
                 durable = first.through.index

@@ -169,14 +169,15 @@ extension RaftCore {
             switch lead.peers[i].phase {
             case .snapshot: break
             case .probe:
-                if !lead.peers[i].isPaused && sendAppend(toPeerAt: i, maxBytes: options.maxAppendBytes, &effects) {
+                if !lead.peers[i].isPaused && sendAppend(toPeerAt: i, maxBytes: probeBytes(forPeerAt: i), &effects) {
                     lead.peers[i].isPaused = true
                 }
             case .replicate:
                 var didSend = false
+                let window = inflightLimitBytes
                 while lead.peers[i].next <= log.last.index, lead.peers[i].inflight.count < options.maxInflightMessages,
-                      lead.peers[i].inflight.bytes < options.maxInflightBytes {
-                    let room = min(options.maxAppendBytes, options.maxInflightBytes - lead.peers[i].inflight.bytes)
+                      lead.peers[i].inflight.bytes < window {
+                    let room = min(options.maxAppendBytes, window - lead.peers[i].inflight.bytes)
                     guard sendAppend(toPeerAt: i, maxBytes: room, &effects) else { break }
                     didSend = true
                 }
@@ -300,6 +301,9 @@ extension RaftCore {
                            _ effects: inout [RaftEffect]) {
         guard areConsecutive(entries, behind: previous) else {
             effects.append(.note(.messageRefused(from: leader, .malformedEntries)))
+            return
+        }
+        if ignoresAppend(endingAt: entries.last.map { LogPosition(index: $0.index, term: $0.term) } ?? previous) {
             return
         }
         // What is committed here agrees with every leader's log; of that part there is nothing to learn. (Raft §5.4)

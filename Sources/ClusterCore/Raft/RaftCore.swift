@@ -32,6 +32,10 @@ public struct RaftCore: ~Copyable, Sendable {
     var held: [Held] = []
     /// The oldest ticket took too long, and a note said so.
     var diskIsStuck = false
+    /// The value of `log.appendedBytes` that the completed writes cover.
+    var writtenBytes: Int
+    /// This follower ignores new entries until its disk or its state machine has caught up.
+    var isFull = false
 
     // MARK: Commit and apply
     public internal(set) var commit: LogIndex
@@ -100,6 +104,7 @@ public struct RaftCore: ~Copyable, Sendable {
         precondition(view.last.index >= restart.applied,
                      "the log ends at \(view.last.index.rawValue) but the store applied \(restart.applied.rawValue)")
         log = view
+        writtenBytes = view.appendedBytes
         queued = view.last.index
         durable = view.last.index
         commit = restart.applied

@@ -347,6 +347,11 @@ public struct RaftOptions: Sendable {
     public var maxInflightMessages = 256
     /// Bytes on the way to one peer.
     public var maxInflightBytes = 16 << 20
+    /// Bytes on the way to all peers. Each peer has an equal share, so that a slow one cannot starve the others.
+    public var maxTotalInflightBytes = 64 << 20
+    /// A follower ignores new entries while this many bytes wait for its disk, or this many committed bytes wait for
+    /// its state machine. It takes entries again at half of this.
+    public var maxFollowerBacklogBytes = 64 << 20
     /// Appended but not committed at the leader; more is refused with `.tooManyUncommitted`.
     public var maxUncommittedBytes = 256 << 20
     /// Committed but not applied; handing out stops until the state machine reports progress.
