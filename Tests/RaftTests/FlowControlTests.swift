@@ -67,6 +67,23 @@ import Testing
         #expect(leader.core.status(includingPeers: true).peers.map(\.inflightBytes) == [3_000, 3_000, 3_000, 3_000])
     }
 
+    @Test func aFollowerForwardsLargeCommandsInPiecesWithinAWindow() {
+        let follower = Single(term: 1)
+        follower.receive(.heartbeat(commit: .zero, round: .none), from: 2, term: 1)
+        func numbers(_ effects: [RaftEffect]) -> [UInt64] {
+            effects.sent(to: 2).compactMap { if case .forward(_, let number, _) = $0 { number } else { nil } }
+        }
+        let payloads = Array(repeating: [UInt8](repeating: 1, count: 1 << 20), count: 100)
+        #expect(numbers(follower.step(.propose(payloads: payloads))) == Array(1...16))
+        // Each confirmation makes room for one message. While they arrive, nothing is sent twice.
+        for number in 1...84 as ClosedRange<UInt64> {
+            follower.wait(beat * 2)
+            let stream = follower.core.follow.commands.stream
+            let taken = Message.Body.forwardTaken(stream: stream, number: number, through: number, refused: nil)
+            #expect(numbers(follower.receive(taken, from: 2, term: 1)) == [number + 16])
+        }
+    }
+
     @Test func aProbeDoesNotCarryALargeEntry() {
         let leader = Single()
         leader.lead()

@@ -15,6 +15,8 @@ struct Forwarding: Sendable {
     var sent = Deque<Sent>()
     /// Of the commands in `waiting` and `sent`.
     var bytes = 0
+    /// Of the commands in `sent`.
+    var sentBytes = 0
 
     struct Sent: Sendable {
         let number: UInt64
@@ -61,6 +63,12 @@ extension RaftCore {
     static let forwardWindow: UInt64 = 4096
     /// Lives of members that a leader remembers in one term; the oldest is forgotten, whose late messages are then dropped.
     static let maxForwardStreams = 256
+    /// One message carries at most this much, or one command. Heartbeat replies wait behind it.
+    static let maxForwardBytes = 1 << 20
+    /// Further commands wait while this much is unconfirmed. The transport would drop them.
+    static let maxUnconfirmedBytes = 16 << 20
+    /// A message of this size may have kept the next one waiting on a slow link.
+    static let largeForwardBytes = 64 << 10
 
     // MARK: Follower
 
@@ -81,6 +89,7 @@ extension RaftCore {
         let waiting = follow.commands.waiting
         if follow.commands.term != term {
             follow.commands.sent.removeAll()
+            follow.commands.sentBytes = 0
             follow.commands.bytes = cost(waiting)
             follow.commands.next = 1
         }
@@ -100,13 +109,30 @@ extension RaftCore {
                 send(.forward(stream: follow.commands.stream, number: message.number, payloads: message.payloads), to: leader, &effects)
             }
         }
-        guard !follow.commands.waiting.isEmpty else { return }
-        let payloads = follow.commands.waiting
-        follow.commands.waiting = []
-        let number = follow.commands.next
-        follow.commands.next += 1
-        follow.commands.sent.append(Forwarding.Sent(number: number, payloads: payloads, bytes: cost(payloads), at: now))
-        send(.forward(stream: follow.commands.stream, number: number, payloads: payloads), to: leader, &effects)
+        while !follow.commands.waiting.isEmpty, follow.commands.sentBytes < RaftCore.maxUnconfirmedBytes {
+            let (payloads, bytes) = takeCommandsForMessage()
+            let number = follow.commands.next
+            follow.commands.next += 1
+            follow.commands.sent.append(Forwarding.Sent(number: number, payloads: payloads, bytes: bytes, at: now))
+            follow.commands.sentBytes += bytes
+            send(.forward(stream: follow.commands.stream, number: number, payloads: payloads), to: leader, &effects)
+        }
+    }
+
+    private mutating func takeCommandsForMessage() -> (payloads: [[UInt8]], bytes: Int) {
+        let waiting = follow.commands.waiting
+        var count = 0
+        var bytes = 0
+        while count < waiting.count, count == 0 || bytes + waiting[count].count + 40 <= RaftCore.maxForwardBytes {
+            bytes += waiting[count].count + 40
+            count += 1
+        }
+        if count == waiting.count {
+            follow.commands.waiting = []
+            return (waiting, bytes)
+        }
+        follow.commands.waiting = Array(waiting[count...])
+        return (Array(waiting[..<count]), bytes)
     }
 
     mutating func onForwardTaken(stream: UInt64, number: UInt64, through: UInt64, refused: RaftRefusal?, _ effects: inout [RaftEffect]) {
@@ -119,7 +145,15 @@ extension RaftCore {
         if let refused { effects.append(.proposalRefused(payloads: payloads, refused)) }
     }
 
-    private mutating func confirm(at index: Int) { follow.commands.bytes -= follow.commands.sent.remove(at: index).bytes }
+    private mutating func confirm(at index: Int) {
+        let bytes = follow.commands.sent.remove(at: index).bytes
+        follow.commands.bytes -= bytes
+        follow.commands.sentBytes -= bytes
+        // The link is slow but delivers. Sending everything again would make it slower.
+        if index == 0, bytes >= RaftCore.largeForwardBytes, !follow.commands.sent.isEmpty {
+            follow.commands.sent[0].at = lastDriven
+        }
+    }
 
     // MARK: Leader
 
