@@ -18,6 +18,10 @@ struct Weather {
     var noticedCrashes = 0.0
     /// A member is told that another is gone although it lives.
     var wrongHints = 0.0
+    /// A read of the log's files fails.
+    var failedReads = 0.0
+    /// A state machine reports no progress for a while.
+    var stuckStores = 0.0
 
     static func drawn(from generator: inout SeededGenerator, changesConfiguration: Bool) -> Weather {
         func draw(_ likely: Double, _ most: Double) -> Double {
@@ -61,6 +65,7 @@ final class SimulatedCluster {
         case written(Int, incarnation: Int)
         case applied(Int, incarnation: Int, LogIndex)
         case backendCommit(Int, incarnation: Int)
+        case logRead(Int, incarnation: Int, LogRead)
         case snapshotArrives(SnapshotMetadata, from: Int, to: Int, incarnation: Int)
         case snapshotSent(by: Int, incarnation: Int, to: Int, succeeded: Bool)
         case refused(Int, by: Int, incarnation: Int)
@@ -125,6 +130,7 @@ final class SimulatedCluster {
         var writes: [PersistBatch] = []
         var lastWriteDone = Instant.zero
         var diskIsSlowUntil = Instant.zero
+        var storeIsStuckUntil = Instant.zero
         var store: StoreImage
         var durableStore: StoreImage
         var flushScheduled = false
@@ -167,11 +173,16 @@ final class SimulatedCluster {
     var elections = 0
     var leadersFoundGone = 0
     var stuckDisks = 0
+    /// The members serve followers from their disks.
+    let readsLog: Bool
+    var entriesRead = 0
+    var fullFollowers = 0
     var staticVoters: [MemberID]?
     private var flushes = 0
     var trace: ((String) -> Void)?
 
-    init(seed: UInt64, nodeCount: Int, voters: Int, options: RaftOptions, weather: Weather) {
+    init(seed: UInt64, nodeCount: Int, voters: Int, options: RaftOptions, weather: Weather, readsLog: Bool = false) {
+        self.readsLog = readsLog
         self.seed = seed
         self.options = options
         self.weather = weather
@@ -240,14 +251,23 @@ final class SimulatedCluster {
             try deliver(.persisted(batch.ticket), to: i, or: nil)
         case .applied(let i, let incarnation, let index):
             guard nodes[i].incarnation == incarnation else { return }
+            if now < nodes[i].storeIsStuckUntil { return queue.push(happening, at: nodes[i].storeIsStuckUntil) }
             try deliver(.applied(index), to: i, or: happening)
+        case .logRead(let i, let incarnation, let read):
+            guard nodes[i].incarnation == incarnation else { return }
+            if nodes[i].pausedUntil != nil { return nodes[i].waitingWhilePaused.append(happening) }
+            let entries = chance(isCalm ? 0 : weather.failedReads) ? [] : nodes[i].disk.entries(for: read)
+            entriesRead += entries.count
+            nodes[i].process?.core.finishLogRead(read, entries: entries)
+            try flush(i)
         case .backendCommit(let i, let incarnation):
             guard nodes[i].incarnation == incarnation else { return }
             nodes[i].durableStore = nodes[i].store
             try deliver(.compact(upTo: nodes[i].store.position.index), to: i, or: nil)
             // In order with the writes: none may still be on its way to what is dropped.
             if let process = nodes[i].process, nodes[i].writes.isEmpty, chance(0.5) {
-                nodes[i].disk.drop(before: min(process.core.firstIndex, nodes[i].durableStore.position.index.next))
+                let released = min(process.core.oldestPosition.index, nodes[i].durableStore.position.index)
+                nodes[i].disk.drop(before: released.next)
             }
             schedule(happening, after: .milliseconds(30) + random(upTo: .milliseconds(60)))
         case .snapshotArrives(let metadata, let from, let to, let incarnation):
@@ -299,8 +319,9 @@ final class SimulatedCluster {
         let node = nodes[i]
         node.incarnation += 1
         node.store = node.durableStore
-        let restart = RaftRestart(hardState: node.disk.hardState, configuration: node.store.configuration, start: node.disk.start,
+        var restart = RaftRestart(hardState: node.disk.hardState, configuration: node.store.configuration, start: node.disk.start,
                                   entries: node.disk.entries, applied: node.store.position.index, appliedTerm: node.store.position.term)
+        if readsLog { restart.leaveAppliedEntriesOnDisk() }
         node.process = Process(RaftCore(id: node.id, options: options, restart: restart, generator: SeededGenerator(seed: generator.next()), now: now))
         node.lastCommit = node.process!.core.commit
         node.wakeAt = .distantFuture
@@ -368,6 +389,9 @@ final class SimulatedCluster {
         var effects: [RaftEffect] = []
         nodes[i].process!.core.flush(at: now, into: &effects)
         try carryOut(effects, of: i)
+        for read in nodes[i].process!.core.takeLogReads() {
+            schedule(.logRead(i, incarnation: nodes[i].incarnation, read), after: random(upTo: weather.diskDelay))
+        }
         flushes += 1
         if flushes % 3 == 0, let process = nodes[i].process { try check(process.core, of: nodes[i]) }
         arm(i)
@@ -388,6 +412,16 @@ final class SimulatedCluster {
               core.backlogBytes == core.log.cost(from: core.handedOut.next, through: core.commit),
               core.unappliedBytes == core.log.cost(from: core.applied.next, through: core.handedOut) else {
             throw fail("\(node.id): byte accounts are off: \(core.lead.uncommittedBytes) of \(uncommitted), backlog \(core.backlogBytes), unapplied \(core.unappliedBytes)")
+        }
+        guard core.logBytes == core.log.cost(from: core.firstIndex, through: core.lastIndex),
+              core.appliedBytes == core.log.cost(from: core.firstIndex, through: core.applied) else {
+            throw fail("\(node.id): the log's bytes are off: \(core.logBytes), \(core.appliedBytes) applied")
+        }
+        if core.isFull { fullFollowers += 1 }
+        if let stored = core.stored {
+            guard stored.last == core.log.start, stored.start.index <= node.durableStore.position.index else {
+                throw fail("\(node.id): the stored log \(stored) does not fit memory and store")
+            }
         }
         for peer in status.peers {
             guard peer.match < peer.next else { throw fail("\(node.id): match not below next for \(peer)") }
@@ -465,6 +499,10 @@ final class SimulatedCluster {
 
     private func checkSent(_ message: Message, by node: Node) throws {
         switch message.body {
+        case .append(let previous, let entries, _):
+            for sent in [previous] + entries.map({ LogPosition(index: $0.index, term: $0.term) }) where sent != .zero {
+                if written[sent] == nil { throw fail("\(node.id): sent \(sent), which no member has written") }
+            }
         case .voteReply(granted: true, isPreVote: false, _):
             guard node.disk.hardState == HardState(term: message.term, vote: message.to) else { throw fail("\(node.id): vote sent before it was durable") }
         case .requestVote(let last, isPreVote: false, _):
@@ -476,7 +514,7 @@ final class SimulatedCluster {
             guard held >= match, node.disk.hardState.term == message.term else {
                 throw fail("\(node.id): acknowledged \(match.rawValue) with \(held.rawValue) on disk in term \(node.disk.hardState.term.rawValue)")
             }
-            if match > node.durableStore.position.index, let process = node.process, node.disk.term(at: match) != process.core.log.term(at: match) {
+            if match > node.durableStore.position.index, let process = node.process, node.disk.term(at: match) != process.core.knownTerm(at: match) {
                 throw fail("\(node.id): acknowledged an entry at \(match.rawValue) that its disk does not hold")
             }
         default: break
@@ -593,6 +631,7 @@ final class SimulatedCluster {
             if other != i { try deliver(.peerGone(nodes[other].id), to: i, or: nil) }
         }
         if chance(weather.slowDisks) { nodes[i].diskIsSlowUntil = now + random(upTo: options.electionTimeout * 3) }
+        if chance(weather.stuckStores) { nodes[i].storeIsStuckUntil = now + random(upTo: options.electionTimeout * 5) }
         if chance(weather.transfers), let leader = anyLeader() {
             try deliver(.transferLeadership(to: nodes[i].id), to: leader, or: nil)
         }

@@ -55,7 +55,8 @@ extension RaftCore {
         case .snapshot:
             // The stream has its own connection and its own end; but after its end the reply may be what was lost.
             guard lead.peers[i].snapshotSentAt != nil else { return }
-            lead.peers[i].becomeProbe(next: log.firstIndex)
+            let next = probeAfterSnapshot(peerAt: i)
+            lead.peers[i].becomeProbe(next: next)
         }
         // Nothing until it answers a heartbeat.
         lead.peers[i].isPaused = true
@@ -254,6 +255,7 @@ extension RaftCore {
         lead = Leadership()
         lead.nextRound = follow.lastRound
         lead.termStart = log.last.index.next
+        lead.oldestAtElection = oldestPosition.index
         lead.uncommittedBytes = log.cost(from: commit.next, through: log.last.index)
         lead.heartbeatDeadline = now
         lead.quorumDeadline = now + options.electionTimeout

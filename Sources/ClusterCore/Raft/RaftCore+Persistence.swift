@@ -153,8 +153,11 @@ extension RaftCore {
         precondition(index <= handedOut, "applied \(index.rawValue), handed out \(handedOut.rawValue)")
         // Not further than before: reported for entries that a snapshot has overtaken.
         guard index > applied else { return }
-        unappliedBytes = index == handedOut ? 0 : unappliedBytes - log.cost(from: applied.next, through: index)
+        let bytes = index == handedOut ? unappliedBytes : log.cost(from: applied.next, through: index)
+        unappliedBytes -= bytes
+        appliedBytes += bytes
         applied = index
+        trimMemory()
     }
 
     /// Drops what is in a durable snapshot, but for the newest `keptEntries` of at most `keptBytes`, so that a peer that is a little behind is spared a
@@ -173,6 +176,8 @@ extension RaftCore {
             drop = drop.next
             compactedBytes -= log.cost(at: drop)
         }
-        log.dropPrefix(through: drop)
+        dropFromMemory(through: drop)
+        trimStored()
+        isReleaseDue = true
     }
 }

@@ -7,6 +7,10 @@ struct Leadership: Sendable {
     var peers: [Progress] = []
     /// The index of the empty entry that began the term.
     var termStart = LogIndex.zero
+    /// `oldestPosition` when the term began.
+    var oldestAtElection = LogIndex.zero
+    /// Reads of the log's files that are under way, or are done and wait for the flush.
+    var reads: [PeerRead] = []
     var hasCommitted = false
     /// An acknowledgement came or the configuration changed since commit was computed.
     var commitMayAdvance = false
@@ -147,7 +151,8 @@ extension RaftCore {
         case .snapshot:
             // Installing takes a while; but a follower that crashed in it never answers.
             if let sent = peer.snapshotSentAt, now >= sent + options.electionTimeout * 10 {
-                lead.peers[i].becomeProbe(next: log.firstIndex)
+                let next = probeAfterSnapshot(peerAt: i)
+                lead.peers[i].becomeProbe(next: next)
                 lead.peers[i].isPaused = true
                 lead.peers[i].wantsRecheck = true
             }
@@ -174,6 +179,15 @@ extension RaftCore {
                 }
             case .replicate:
                 var didSend = false
+                if lead.peers[i].next < log.firstIndex, lead.peers[i].next > oldestPosition.index {
+                    didSend = sendStored(toPeerAt: i, &effects)
+                    if lead.peers[i].phase != .replicate { break }
+                    if lead.peers[i].next < log.firstIndex {
+                        // It needs no commit notice: all entries that it gets from the files are committed.
+                        if mustSend && !didSend { sendAppend(toPeerAt: i, maxBytes: 0, &effects) }
+                        break
+                    }
+                }
                 let window = inflightLimitBytes
                 while lead.peers[i].next <= log.last.index, lead.peers[i].inflight.count < options.maxInflightMessages,
                       lead.peers[i].inflight.bytes < window {
@@ -191,16 +205,16 @@ extension RaftCore {
             }
             lead.peers[i].mustSend = false
         }
+        // The peers of these results no longer need them.
+        if !lead.reads.isEmpty { lead.reads.removeAll { $0.entries != nil } }
     }
 
     /// One append from `next`; without entries if `maxBytes` is zero or there are none. False if the peer needs a snapshot.
     @discardableResult
     private mutating func sendAppend(toPeerAt i: Int, maxBytes: Int, _ effects: inout [RaftEffect]) -> Bool {
         let from = lead.peers[i].next
-        guard let previousTerm = log.term(at: from.previous) else {
-            lead.peers[i].becomeSnapshot(with: compacted)
-            effects.append(.note(.snapshotNeeded(by: lead.peers[i].id)))
-            effects.append(.sendSnapshot(to: lead.peers[i].id))
+        guard let previousTerm = knownTerm(at: from.previous) else {
+            startSnapshot(forPeerAt: i, &effects)
             return false
         }
         var entries: [Entry] = []
@@ -254,7 +268,7 @@ extension RaftCore {
         case .probe:
             guard rejected == progress.next.previous else { return }
         }
-        let agreed = log.lastIndex(withTermAtMost: hint.term, upTo: hint.index)
+        let agreed = lastKnownIndex(withTermAtMost: hint.term, upTo: hint.index)
         if rejected == progress.match, agreed < rejected {
             // It lacks what it had acknowledged: its disk is an older one. What was committed by its word stays committed; from here on it counts
             // for what it has. A late repetition of an old rejection does no harm: a lower match only means to find out again.

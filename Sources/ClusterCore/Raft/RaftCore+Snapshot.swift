@@ -1,6 +1,13 @@
 import Base
 
 extension RaftCore {
+    /// Leader: the peer needs entries that this member cannot send.
+    mutating func startSnapshot(forPeerAt i: Int, _ effects: inout [RaftEffect]) {
+        lead.peers[i].becomeSnapshot(with: compacted)
+        effects.append(.note(.snapshotNeeded(by: lead.peers[i].id)))
+        effects.append(.sendSnapshot(to: lead.peers[i].id))
+    }
+
     /// Leader: the stream is over. What the follower made of it says its reply; if the reply is lost, a later probe finds out.
     mutating func onSnapshotSent(to peer: MemberID, succeeded: Bool, _ now: Instant) {
         // The peer may have left, caught up otherwise, or the leadership may be over.
@@ -21,7 +28,7 @@ extension RaftCore {
             return
         }
         // A snapshot holds what was committed, so it agrees with this log as far as this log goes.
-        guard installed.index <= log.last.index, log.term(at: installed.index) ?? installed.term == installed.term else {
+        guard installed.index <= log.last.index, knownTerm(at: installed.index) ?? installed.term == installed.term else {
             effects.append(.note(.messageRefused(from: peer, .impossibleMatch)))
             return
         }
@@ -39,7 +46,8 @@ extension RaftCore {
 
     /// Asks again only after the peer answered a heartbeat.
     private mutating func waitAfterSnapshot(peerAt i: Int) {
-        lead.peers[i].becomeProbe(next: log.firstIndex)
+        let next = probeAfterSnapshot(peerAt: i)
+        lead.peers[i].becomeProbe(next: next)
         lead.peers[i].isPaused = true
     }
 
@@ -57,6 +65,7 @@ extension RaftCore {
                 precondition(role != .leader, "a leader installed a snapshot at \(position.index.rawValue) over its log to \(log.last.index.rawValue)")
                 let before = configuration
                 log.reset(to: position)
+                if stored != nil { stored = StoredLog(start: position) }
                 sliceCache = nil
                 // Writes under way no longer vouch for anything: what they wrote is in the snapshot or was never committed.
                 for i in tickets.indices where tickets[i].through.index > position.index { tickets[i].through = position }
@@ -75,6 +84,7 @@ extension RaftCore {
             applied = position.index
             backlogBytes = 0
             unappliedBytes = 0
+            appliedBytes = log.cost(from: log.firstIndex, through: applied)
         }
         electionDeadline = max(electionDeadline, now + electionSpan)
         hold(.message(Message(from: id, to: peer, term: term, body: .snapshotReply(installed: position))))

@@ -49,6 +49,17 @@ public struct RaftCore: ~Copyable, Sendable {
     /// Entries up to here are in a durable snapshot; those kept behind it cost this much.
     var compacted: LogIndex
     var compactedBytes = 0
+    /// Bytes in (log.start, applied].
+    var appliedBytes: Int
+
+    // MARK: Entries that only the files have
+    /// Ends at `log.start`. nil: the shell does not read the files.
+    var stored: StoredLog?
+    /// Reads that the shell has not taken yet.
+    var logReads: [LogRead] = []
+    var lastLogRead: UInt64 = 0
+    /// The shell has not taken the latest `oldestPosition` yet.
+    var isReleaseDue = false
 
     // MARK: Configuration: in effect as soon as it is in the log (Raft §4.1), taken back if the entry is
     /// The first is committed; the others, ascending, stand in the log behind `commit`. Never empty.
@@ -105,6 +116,8 @@ public struct RaftCore: ~Copyable, Sendable {
                      "the log ends at \(view.last.index.rawValue) but the store applied \(restart.applied.rawValue)")
         log = view
         writtenBytes = view.appendedBytes
+        appliedBytes = view.cost(from: view.firstIndex, through: restart.applied)
+        stored = restart.stored.map { $0.last == view.start ? $0 : StoredLog(start: view.start) }
         queued = view.last.index
         durable = view.last.index
         commit = restart.applied
@@ -230,6 +243,7 @@ public struct RaftCore: ~Copyable, Sendable {
 
     private mutating func onTimer(_ now: Instant, _ effects: inout [RaftEffect]) {
         lookAtDisk(now, &effects)
+        trimStored()
         if role == .leader {
             onLeaderTimer(now, &effects)
         } else {

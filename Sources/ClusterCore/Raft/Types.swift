@@ -362,6 +362,13 @@ public struct RaftOptions: Sendable {
     /// The same for what a follower that is connected still needs: it catches up, or gets a snapshot. Dropped, it would need a snapshot behind every snapshot
     /// where writes come faster than the store can be streamed.
     public var keptBytesForPeers = 128 << 20
+    /// The disk space for entries that a slow or absent follower needs, or will need after its snapshot. A follower
+    /// that is further behind gets a snapshot. This and the next two apply to a `Node`, which reads its log's files.
+    public var maxStoredBytes = 1 << 30
+    /// The newest entries that every member with peers keeps in its files, so that it can serve them if it is elected.
+    public var keptStoredBytes = 64 << 20
+    /// Applied entries in memory. Older ones are read from the files.
+    public var maxCachedBytes = 8 << 20
     /// Read rounds on the way at once.
     public var maxReadRounds = 8
     public var forwardsProposals = true
@@ -394,6 +401,8 @@ public struct RaftRestart: Sendable {
     public var appliedTerm: Term?
     /// Joins the cluster's first entry if this member writes it: what the state machine wants to say about the founders.
     public var foundingContext: [UInt8] = []
+    /// The entries up to `start` that the log's files still have. nil: the shell does not read the files.
+    package var stored: StoredLog?
     /// The one that is in effect from the start: a configuration counts from when it is in the log.
     public var latestConfiguration: Configuration {
         entries.reduce(configuration) { $1.kind == .configuration && $1.index > applied ? $0.applying(entryPayload: $1.payload) : $0 }
