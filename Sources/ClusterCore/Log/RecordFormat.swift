@@ -163,12 +163,14 @@ struct RecordHeader {
     var endsBatch: Bool { flags & RecordFormat.lastOfBatch != 0 }
 
     /// nil when these are not the bytes of a header that was written to this place of this segment.
-    init?(_ raw: UnsafeRawBufferPointer, at offset: Int, seed: UInt32) {
+    /// - Parameter fileOffset: where `raw` begins in the segment.
+    init?(_ raw: UnsafeRawBufferPointer, at offset: Int, seed: UInt32, fileOffset: Int = 0) {
         guard offset + RecordFormat.headerSize <= raw.count, raw.u32(offset) == RecordFormat.magic,
               raw.u32(offset + 36) == RecordFormat.endMark else { return nil }
         checksum = raw.u32(offset + 32)
         let checked = UnsafeRawBufferPointer(rebasing: raw[offset..<offset + RecordFormat.checkedHeaderSize])
-        guard CRC32C.checksum(checked, seed: RecordFormat.headerSeed(seed, offset: UInt64(offset))) == checksum else { return nil }
+        let seed = RecordFormat.headerSeed(seed, offset: UInt64(fileOffset + offset))
+        guard CRC32C.checksum(checked, seed: seed) == checksum else { return nil }
         type = raw[offset + 4]
         version = raw[offset + 5]
         flags = UInt16(raw[offset + 6]) | UInt16(raw[offset + 7]) << 8

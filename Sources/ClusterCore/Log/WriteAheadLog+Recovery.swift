@@ -10,6 +10,15 @@ extension WriteAheadLog {
         var recovery = Recovery(directory: directory, disk: disk, identity: identity, options: options)
         return try recovery.run()
     }
+
+    /// As `open`, but the entries up to `index` stay in the files, where `reader` finds them. They are verified too.
+    /// `recovered.start` is the last of them, or the log's start if that is later.
+    package static func open(directory: String, disk: any Disk, identity: LogIdentity, options: LogOptions,
+                             loadingAfter index: LogIndex) throws(LogError) -> (WriteAheadLog, RecoveredLog) {
+        var recovery = Recovery(directory: directory, disk: disk, identity: identity, options: options)
+        recovery.replay.loadsAfter = index
+        return try recovery.run()
+    }
 }
 
 extension WriteAheadLog {
@@ -67,9 +76,13 @@ private struct Recovery {
             // be complete without it.
             for number in older { try disk.remove(directory + "/" + RecordFormat.fileName(segment: number)) }
             let active = try makeDurable(end, number: numbers.last!)
-            let log = WriteAheadLog(directory: directory, disk: disk, identity: identity!, options: options, shape: replay.shape!, active: active)
+            let log = WriteAheadLog(directory: directory, disk: disk, identity: identity!, options: options, shape: replay.shape!, active: active,
+                                    spans: replay.spans)
             let entries = replay.entriesBehindStart()
-            return (log, RecoveredLog(hardState: log.hardState, start: log.start, entries: entries, repair: end.repair,
+            var start = log.start
+            let skipped = min(replay.loadsAfter, log.last.index)
+            if skipped > start.index { start = LogPosition(index: skipped, term: replay.shape!.term(at: skipped)!) }
+            return (log, RecoveredLog(hardState: log.hardState, start: start, entries: entries, repair: end.repair,
                                       segmentCount: log.segmentCount, bytesRead: replay.bytesRead))
         } catch {
             throw .disk(error)
@@ -218,6 +231,9 @@ private struct Recovery {
 private struct Replay {
     var shape: LogShape?
     var entries: [Entry] = []
+    /// Entries up to here are not kept in `entries`.
+    var loadsAfter = LogIndex.zero
+    var spans = EntrySpans()
     var bytesRead = 0
 
     /// Takes a segment header in; returns what is wrong with it.
@@ -244,7 +260,11 @@ private struct Replay {
     }
 
     /// Returns what is wrong with the record.
-    mutating func apply(_ type: RecordType, _ payload: UnsafeRawBufferPointer) -> String? {
+    /// - Parameters:
+    ///   - offset: of the record in its segment.
+    ///   - seed: of that segment's header checksums.
+    mutating func apply(_ type: RecordType, _ payload: UnsafeRawBufferPointer, at offset: Int,
+                        seed: UInt32) -> String? {
         switch type {
         case .hardState, .reset, .start:
             guard payload.count == RecordFormat.positionPayloadSize else { return "a \(type) record of \(payload.count) bytes" }
@@ -260,6 +280,7 @@ private struct Replay {
             if type == .reset {
                 shape!.reset(to: position)
                 entries.removeAll()
+                spans.removeAll()
                 return nil
             }
             guard position.index >= shape!.start.index, position.index <= shape!.last.index else {
@@ -271,7 +292,7 @@ private struct Replay {
             shape!.advanceStart(to: position)
             return nil
         case .entry:
-            guard payload.count >= RecordFormat.entryFixedSize, let kind = Entry.Kind(rawValue: payload[24]) else { return "an entry that cannot be decoded" }
+            guard payload.count >= RecordFormat.entryFixedSize, Entry.Kind(rawValue: payload[24]) != nil else { return "an entry that cannot be decoded" }
             let index = LogIndex(payload.u64(0))
             let term = Term(payload.u64(8))
             guard Replay.isPossible(LogPosition(index: index, term: term)) else { return "an entry with impossible numbers" }
@@ -281,9 +302,11 @@ private struct Replay {
             }
             shape!.append(index, term)
             shape!.segments[shape!.segments.count - 1].lastLive = index
-            let body = UnsafeRawBufferPointer(rebasing: payload[RecordFormat.entryFixedSize...])
-            entries.append(Entry(index: index, term: term, kind: kind, proposedAt: WallTime(milliseconds: Int64(bitPattern: payload.u64(16))),
-                                 payload: [UInt8](body)))
+            let segment = shape!.segments[shape!.segments.count - 1].number
+            let end = offset + RecordFormat.totalSize(payload: payload.count)
+            spans.add(EntrySpan(first: index, last: index, term: term, segment: segment, seed: seed,
+                                offset: offset, end: end))
+            if index > loadsAfter { entries.append(Entry(record: payload)!) }
             return nil
         case .segment, .trailer:
             return "a \(type) record in the middle of the segment"
@@ -371,7 +394,8 @@ private struct SegmentScan {
             ordinal += 1
             guard header.endsBatch else { continue }
             for record in pending {
-                if let objection = replay.apply(record.type, UnsafeRawBufferPointer(rebasing: raw[record.payload])) {
+                let payload = UnsafeRawBufferPointer(rebasing: raw[record.payload])
+                if let objection = replay.apply(record.type, payload, at: record.offset, seed: result.seed) {
                     return .failure(damaged(record.offset, objection))
                 }
             }

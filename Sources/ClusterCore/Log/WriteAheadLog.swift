@@ -21,6 +21,10 @@ public final class WriteAheadLog {
     private let frame = RecordBuffer(capacity: 4096)
     /// The highest index among the buffered entries.
     private var pendingLast: LogIndex?
+    let locations: EntryLocations
+    /// The buffered entries, with their offsets in the buffer.
+    private var pendingSpans = EntrySpans()
+    private var hasPendingReset = false
     /// What is durable: what a new segment's header says. `shape` is ahead of it by the buffered records.
     private var durable: SegmentBase
     private var state = State.open
@@ -49,7 +53,9 @@ public final class WriteAheadLog {
         var last: LogPosition
     }
 
-    init(directory: String, disk: any Disk, identity: LogIdentity, options: LogOptions, shape: LogShape, active: ActiveSegment) {
+    init(directory: String, disk: any Disk, identity: LogIdentity, options: LogOptions, shape: LogShape, active: ActiveSegment,
+         spans: EntrySpans = EntrySpans()) {
+        locations = EntryLocations(spans)
         self.directory = directory
         self.disk = disk
         self.identity = identity
@@ -85,12 +91,26 @@ public final class WriteAheadLog {
             buffer.append(.reset, position)
             shape.reset(to: position)
             pendingLast = nil
+            pendingSpans.removeAll()
+            hasPendingReset = true
         }
+        // Kept in a local variable, so that most entries cost two comparisons.
+        var span: EntrySpan?
         for entry in batch.entries {
             if let objection = shape.objection(to: entry.index, term: entry.term) { preconditionFailure("log batch refused: \(objection)") }
+            let offset = buffer.count
             buffer.append(entry)
             shape.append(entry.index, entry.term)
+            let end = buffer.count
+            if let open = span, open.term == entry.term, end - open.offset <= EntrySpans.maxSpanBytes {
+                span!.last = entry.index
+                span!.end = end
+            } else {
+                if let span { pendingSpans.add(span) }
+                span = EntrySpan(first: entry.index, last: entry.index, term: entry.term, offset: offset, end: end)
+            }
         }
+        if let span { pendingSpans.add(span) }
         if !batch.entries.isEmpty { pendingLast = shape.last.index }
     }
 
@@ -108,6 +128,7 @@ public final class WriteAheadLog {
                 try roll(toHold: buffer.count)
             }
             try write(buffer)
+            publishSpans(at: Int(active.offset) - buffer.count)
             active.isFresh = false
             if let last = pendingLast { shape.segments[shape.segments.count - 1].lastLive = last }
             pendingLast = nil
@@ -116,6 +137,22 @@ public final class WriteAheadLog {
             durable = SegmentBase(hardState: shape.hardState, start: shape.start, last: shape.last)
             buffer.removeAll()
         }
+    }
+
+    /// Makes the entries of the buffer, which is durable at `offset` of the active segment, visible to readers.
+    private func publishSpans(at offset: Int) {
+        locations.spans.withLock { spans in
+            if hasPendingReset { spans.removeAll() }
+            for var span in pendingSpans.spans {
+                span.segment = active.number
+                span.seed = active.seed
+                span.offset += offset
+                span.end += offset
+                spans.add(span)
+            }
+        }
+        pendingSpans.removeAll()
+        hasPendingReset = false
     }
 
     /// Removes the segments whose entries all lie at or before `index`, which must be durable in the store. Entries that
@@ -148,6 +185,8 @@ public final class WriteAheadLog {
         let removable = shape.removableSegments
         let paths = shape.segments.prefix(removable).map { path(ofSegment: $0.number) }
         shape.segments.removeFirst(removable)
+        let oldest = shape.segments[0].number
+        if removable > 0 { locations.spans.withLock { $0.removeSegments(before: oldest) } }
         statistics.segmentsRemoved += UInt64(removable)
         return paths
     }
