@@ -70,6 +70,19 @@ import Testing
         #expect(try log.reader.entries(from: LogIndex(1), through: LogIndex(4), maxBytes: 1 << 20) == entries(1...2, 1))
     }
 
+    @Test func anInspectionCanVisitEntriesWithoutKeepingThem() throws {
+        let disk = MemoryDisk()
+        let log = try create(disk)
+        try log.persist(batch(nil, entries(1...3, 1)))
+        try log.persist(batch(hardState(2, 0), entries(3...4, 2)))
+        var visited: [Entry] = []
+        let found = try WriteAheadLog.inspect(
+            directory: directory, disk: disk, visiting: { visited.append($0) }, progress: { _, _ in })
+        #expect(visited == entries(1...3, 1) + entries(3...4, 2))
+        #expect(found.content?.entries == [])
+        #expect((1...5).map { found.stored?.term(at: LogIndex($0))?.rawValue } == [1, 1, 2, 2, nil])
+    }
+
     @Test func damageAndRemovalMakeAReadFail() throws {
         let disk = MemoryDisk()
         let log = try create(disk)

@@ -45,6 +45,15 @@ struct EntrySpans {
         spans.removeFirst(spans.firstIndex { $0.segment >= number } ?? spans.count)
     }
 
+    func storedLog(after start: LogPosition, through index: LogIndex) -> StoredLog {
+        var stored = StoredLog(start: start)
+        for span in spans where span.last > start.index {
+            guard stored.last.index < index else { break }
+            stored.extend(to: LogPosition(index: min(span.last, index), term: span.term), bytes: span.bytes)
+        }
+        return stored
+    }
+
     /// The span that has the entry. A binary search.
     func span(of index: LogIndex) -> EntrySpan? {
         var low = 0

@@ -102,11 +102,6 @@ extension WriteAheadLog {
 
     /// Describes the durable entries from `start` up to `index`, for `RaftRestart.stored`.
     package func storedLog(through index: LogIndex) -> StoredLog {
-        var stored = StoredLog(start: start)
-        for span in locations.spans.withLock({ $0.spans }) where span.last > start.index {
-            guard stored.last.index < index else { break }
-            stored.extend(to: LogPosition(index: min(span.last, index), term: span.term), bytes: span.bytes)
-        }
-        return stored
+        locations.spans.withLock { $0 }.storedLog(after: start, through: index)
     }
 }

@@ -30,6 +30,15 @@ extension WriteAheadLog {
         var recovery = Recovery(directory: directory, disk: disk, identity: nil, options: LogOptions())
         return try recovery.inspect(progress)
     }
+
+    /// As `inspect`, but no entry stays in memory: `content.entries` is empty, and `stored` describes the entries.
+    /// - Parameter visit: gets each entry as it is read, also one that is overwritten or compacted later.
+    package static func inspect(directory: String, disk: any Disk, visiting visit: @escaping (Entry) -> Void,
+                                progress: (UInt64, UInt64) -> Void) throws(LogError) -> LogInspection {
+        var recovery = Recovery(directory: directory, disk: disk, identity: nil, options: LogOptions())
+        recovery.replay.visit = visit
+        return try recovery.inspect(progress)
+    }
 }
 
 /// What a look at a log found.
@@ -44,6 +53,8 @@ public struct LogInspection: Sendable {
     public var unfinishedWrite: TailRepair?
     /// What the next start would go on with; nil when there is damage.
     public var content: RecoveredLog?
+    /// The terms of all entries. nil when there is damage.
+    package var stored: StoredLog?
 }
 
 /// One recovery, from the file names to an open log.
@@ -125,7 +136,7 @@ private struct Recovery {
                 found.damage.append(error)
                 // The next one says by itself where it begins.
                 end = nil
-                replay = Replay()
+                replay = Replay(visit: replay.visit)
             }
             progress(done, total)
         }
@@ -137,6 +148,7 @@ private struct Recovery {
             return found
         }
         let shape = replay.shape!
+        found.stored = replay.spans.storedLog(after: shape.start, through: shape.last.index)
         found.content = RecoveredLog(hardState: shape.hardState, start: shape.start, entries: replay.entriesBehindStart(), repair: end.repair,
                                      segmentCount: numbers.count, bytesRead: replay.bytesRead)
         return found
@@ -233,6 +245,8 @@ private struct Replay {
     var entries: [Entry] = []
     /// Entries up to here are not kept in `entries`.
     var loadsAfter = LogIndex.zero
+    /// Gets the entries in place of `entries`.
+    var visit: ((Entry) -> Void)?
     var spans = EntrySpans()
     var bytesRead = 0
 
@@ -306,7 +320,11 @@ private struct Replay {
             let end = offset + RecordFormat.totalSize(payload: payload.count)
             spans.add(EntrySpan(first: index, last: index, term: term, segment: segment, seed: seed,
                                 offset: offset, end: end))
-            if index > loadsAfter { entries.append(Entry(record: payload)!) }
+            if let visit {
+                visit(Entry(record: payload)!)
+            } else if index > loadsAfter {
+                entries.append(Entry(record: payload)!)
+            }
             return nil
         case .segment, .trailer:
             return "a \(type) record in the middle of the segment"
