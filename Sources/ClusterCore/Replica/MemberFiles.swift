@@ -37,6 +37,8 @@ public struct MemberFiles {
     public let disk: any Disk
     public let stores: any StoreFiles
     public var logOptions = LogOptions()
+    /// The caller will carry out `Replica.takeLogReads`. `open` then leaves the applied entries in the log's files.
+    package var servesFollowersFromLog = false
     /// Does both, in any order or at the same time: reading the log and reading the store take equally long, and neither needs the other. The first may
     /// run on another thread.
     public var doBoth: (_ one: @escaping () -> Void, _ other: () -> Void) -> Void = { one, other in
@@ -128,8 +130,9 @@ public struct MemberFiles {
             var recovered: RecoveredLog
             var loaded: Result<ReplicaState, any Error>?
             var opened: Result<(WriteAheadLog, RecoveredLog), any Error>?
+            let applied = store.applied
             doBoth(
-                { if hasLog { opened = Result { try WriteAheadLog.open(directory: logDirectory, disk: disk, identity: identity, options: logOptions) } } },
+                { if hasLog { opened = Result { try openLog(identity, applied: applied) } } },
                 { loaded = Result { try ReplicaState.load(from: store.reader, relay: relay) } })
             let state = try loaded!.get()
             guard !state.membership.isRemoved(identity.member) else { throw Fault.removed }
@@ -146,6 +149,7 @@ public struct MemberFiles {
             // Nothing was promised yet: this directory's log may still be taken for one that never was.
             try noteLogDirectory()
             var restart = try reconcile(&log, recovered, with: state, followsSnapshot: followsSnapshot)
+            if servesFollowersFromLog { restart.stored = log.storedLog(through: restart.start.index) }
             if forcesNewCluster {
                 guard state.membership.member(identity.member) != nil else {
                     throw Fault.unusable("\(dataDirectory) holds no member that has joined its cluster: it cannot go on alone")
@@ -161,6 +165,11 @@ public struct MemberFiles {
         } catch {
             throw .other("data directory \(dataDirectory): \(error)")
         }
+    }
+
+    private func openLog(_ identity: LogIdentity, applied: LogIndex) throws(LogError) -> (WriteAheadLog, RecoveredLog) {
+        try WriteAheadLog.open(directory: logDirectory, disk: disk, identity: identity, options: logOptions,
+                               loadingAfter: servesFollowersFromLog ? applied : .zero)
     }
 
     private struct FoundStore {
@@ -254,7 +263,7 @@ public struct MemberFiles {
                 + "\(start.index.rawValue): clear the directory and add this member anew")
         }
         if recovered.term(at: applied.index) != applied.term {
-            guard followsSnapshot, applied.index > start.index else {
+            guard followsSnapshot, applied.index > log.start.index else {
                 throw Fault.unusable("the log in \(dataDirectory) ends at entry \(recovered.last.index.rawValue) but the store holds \(applied.index.rawValue): the log has lost what it had acknowledged; clear the directory and add this member anew")
             }
             // The leader's term came with its snapshot, and may not have been written down before.
