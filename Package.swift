@@ -225,6 +225,7 @@ let package = Package(
         tests("ClientImportTests", ["Client"], settings: [.enableUpcomingFeature("MemberImportVisibility")]),
         tests("ServerTests", ["PosixDisk", "QuarterdeckTestSupport", "QuarterdeckBoltFile", "QuarterdeckClient", "QuarterdeckCluster", "Base", "Raft", "Store", "QuarterdeckAuth", "Replica", "QuarterdeckGRPC", "CQuarterdeckNghttp2", "QuarterdeckWire", "QuarterdeckGatewayJSON", "Server", "Client", "QuarterdeckTestCertificates", "QuarterdeckRawClient", "QuarterdeckRawHTTP2",
                               "QuarterdeckCrypto", "QuarterdeckTLS", .product(name: "Logging", package: "swift-log"),
+                              .product(name: "NIOEmbedded", package: "swift-nio"),
                               .product(name: "NIOTLS", package: "swift-nio")] + nio),
         // Values that an API server wrote. Read from the source folder.
         tests("KubernetesTests", ["Base", "QuarterdeckKubernetes", "QuarterdeckValues"], exclude: ["Fixtures"]),

@@ -1,6 +1,7 @@
 import Base
 import Log
 import NIOCore
+import Raft
 import Replica
 
 /// What travels between members: length (4, little-endian) | CRC-32C (4) of all that follows | kind (1) | probe (3) | cluster (8) |
@@ -70,6 +71,22 @@ struct PeerFrame {
     }
 }
 
+extension PeerMessage {
+    /// About the size of the entries, commands or keys in the message.
+    var payloadBytes: Int {
+        switch body {
+        case .raft(let message):
+            switch message.body {
+            case .append(_, let entries, _): entries.reduce(0) { $0 + $1.cost }
+            case .forward(_, _, let payloads): payloads.reduce(0) { $0 + $1.count }
+            default: 0
+            }
+        case .leaseState(_, _, _, let keys): keys.reduce(0) { $0 + $1.count }
+        default: 0
+        }
+    }
+}
+
 /// Why a peer's bytes were refused; the connection is closed.
 enum PeerFrameFault: Error, CustomStringConvertible {
     case tooLong(Int)
@@ -93,6 +110,9 @@ enum PeerFrameFault: Error, CustomStringConvertible {
 /// Cuts a stream of bytes into frames.
 struct PeerFrameReader {
     private var buffer = ByteBuffer()
+
+    /// The bytes that have arrived of an incomplete frame.
+    var heldBytes: Int { buffer.readableBytes }
 
     mutating func append(_ bytes: ByteBuffer) {
         guard buffer.readableBytes > 0 else { return buffer = bytes }

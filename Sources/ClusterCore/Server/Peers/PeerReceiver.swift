@@ -12,6 +12,8 @@ final class PeerReceiver: ChannelInboundHandler {
     private var peer: MemberID?
     private var http: PeerHTTPAnswer?
     private var isFirst = true
+    /// The transport counts bytes for this connection.
+    private var isHolding = false
     private var counters: PeerCounters?
     /// Came before the first frame named the sender.
     private var uncountedBytes: UInt64 = 0
@@ -81,6 +83,9 @@ final class PeerReceiver: ChannelInboundHandler {
             counters.receivedBytes.add(uncountedBytes, ordering: .relaxed)
             uncountedBytes = 0
         }
+        let held = reader.heldBytes + (intake?.waitingBytes ?? 0)
+        if held > 0 || isHolding { transport.holds(held, on: context.channel) }
+        isHolding = held > 0
         if !events.isEmpty { transport.received(events) }
     }
 

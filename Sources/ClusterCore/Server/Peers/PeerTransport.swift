@@ -27,7 +27,11 @@ struct PeerAddress: Hashable, Sendable {
 /// Confined to the replica loop, hence @unchecked Sendable.
 final class PeerTransport: @unchecked Sendable {
     /// Bytes on the way to one peer before messages to it are dropped: a few times what consensus keeps in flight.
-    static let maxPendingBytes = 64 << 20
+    static let maxPendingBytes = 32 << 20
+    /// The same for all peers together. Each has an equal share, so that a slow one cannot starve the others.
+    static let maxTotalPendingBytes = 128 << 20
+    /// A frame ends with the message that reaches this size. The receiver delivers only whole frames.
+    static let frameBytes = 256 << 10
     /// Bytes kept while a connection is being made: enough for an election's messages.
     static let maxWaitingBytes = 256 << 10
     static let firstRetryDelay = TimeAmount.milliseconds(5)
@@ -66,6 +70,7 @@ final class PeerTransport: @unchecked Sendable {
     private var silent: [any Channel] = []
     /// The connections on which a peer has said something, oldest first.
     private var inboundOfPeer: [MemberID: [any Channel]] = [:]
+    var receiveBudget = ReceiveBudget()
     private(set) var isPaused = false
     private var isClosed = false
 
@@ -149,6 +154,7 @@ final class PeerTransport: @unchecked Sendable {
 
     private func forget(_ channel: any Channel) {
         inbound.removeValue(forKey: ObjectIdentifier(channel))
+        receiveBudget.release(channel)
         silent.removeAll { $0 === channel }
     }
 
@@ -175,6 +181,25 @@ final class PeerTransport: @unchecked Sendable {
             peers.append(link)
             link.connect()
         }
+        for link in peers { link.limitQueue() }
+    }
+
+    fileprivate var pendingLimitBytes: Int {
+        min(PeerTransport.maxPendingBytes, PeerTransport.maxTotalPendingBytes / max(1, peers.count))
+    }
+
+    /// Bytes that wait to be sent to the peers. Call on the loop. It asks each connection, so it is not for every turn.
+    var sendQueueBytes: Int { peers.reduce(0) { $0 + $1.queuedBytes } }
+
+    /// Bytes of incomplete frames, and of snapshot chunks that wait for the disk. Call on the loop.
+    var receiveQueueBytes: Int { receiveBudget.bytes }
+
+    /// Records what a connection holds after a read. Beyond the total, the connection that holds most is closed.
+    func holds(_ bytes: Int, on channel: any Channel) {
+        guard let largest = receiveBudget.set(bytes, for: channel) else { return }
+        rejections.note("closed a peer connection", remote: largest.remoteAddress,
+                        "incomplete frames take too much memory")
+        closeTransport(largest).whenFailure { _ in }
     }
 
     private func retire(_ link: PeerLink) {
@@ -198,7 +223,8 @@ final class PeerTransport: @unchecked Sendable {
         for message in messages {
             if let link = peers.first(where: { $0.address.id == message.to }), link.channel != nil || !link.isRetired {
                 link.append(message)
-            } else if let channel = inboundOfPeer[message.to]?.last, !links.isCut(from: identity.member, to: message.to) {
+            } else if let channel = inboundOfPeer[message.to]?.last, channel.isWritable,
+                      !links.isCut(from: identity.member, to: message.to) {
                 var frame = ByteWriter()
                 PeerTransport.encode([message], cluster: identity.cluster, from: identity.member, to: message.to, into: &frame)
                 channel.writeAndFlush(channel.allocator.buffer(bytes: frame.bytes), promise: nil)
@@ -232,7 +258,7 @@ final class PeerTransport: @unchecked Sendable {
     }
 
     /// One frame of these messages.
-    fileprivate static func encode(_ messages: [PeerMessage], _ probe: PeerFrame.Probe = .none, cluster: ClusterID, from: MemberID, to: MemberID,
+    fileprivate static func encode(_ messages: ArraySlice<PeerMessage>, _ probe: PeerFrame.Probe = .none, cluster: ClusterID, from: MemberID, to: MemberID,
                                    into writer: inout ByteWriter) {
         PeerFrame(kind: .messages, probe: probe, cluster: cluster, from: from, to: to).write(into: &writer) { writer in
             writer.writeVarint(UInt64(messages.count))
@@ -371,8 +397,7 @@ private final class PeerLink {
         case .success(let channel):
             guard transport.mayConnect, !hasEnded else { return channel.close(promise: nil) }
             self.channel = channel
-            let limit = PeerTransport.maxPendingBytes
-            channel.setOption(.writeBufferWaterMark, value: .init(low: limit, high: limit)).whenFailure { _ in channel.close(promise: nil) }
+            limitQueue()
             connectedAt = .now()
             wasSeen = true
             transport.found(address.id)
@@ -386,6 +411,18 @@ private final class PeerLink {
             if error is TLSFault || error is NodeError { transport.noteTLS(address, "\(error)") }
             retryLater()
         }
+    }
+
+    func limitQueue() {
+        guard let channel else { return }
+        let limit = transport.pendingLimitBytes
+        channel.setOption(.writeBufferWaterMark, value: .init(low: limit, high: limit))
+            .whenFailure { _ in channel.close(promise: nil) }
+    }
+
+    var queuedBytes: Int {
+        let inChannel = try? channel?.syncOptions?.getOption(.bufferedWritableBytes)
+        return (inChannel ?? 0) + waiting.bytes.count + line.heldBytes
     }
 
     private func disconnected() {
@@ -458,17 +495,31 @@ private final class PeerLink {
         }
         // What was held back goes first.
         if !line.isEmpty { linkChanged() }
-        guard channel?.isWritable ?? (waiting.bytes.count < PeerTransport.maxWaitingBytes) else {
-            counters.sendFailures.add(UInt64(messages.count), ordering: .relaxed)
-            return
+        var next = 0
+        while next < messages.count {
+            guard channel?.isWritable ?? (waiting.bytes.count < PeerTransport.maxWaitingBytes) else {
+                counters.sendFailures.add(UInt64(messages.count - next), ordering: .relaxed)
+                return
+            }
+            next = encodeFrame(from: next, into: &waiting)
+            if channel != nil { writeWaiting() }
         }
-        encode(into: &waiting)
-        if channel != nil { writeWaiting() }
     }
 
-    /// One frame of all messages that wait.
-    private func encode(into writer: inout ByteWriter) {
-        PeerTransport.encode(messages, cluster: transport.identity.cluster, from: transport.identity.member, to: address.id, into: &writer)
+    /// Encodes one frame of the messages that wait.
+    /// - Returns: the position of the first message that is not in it.
+    private func encodeFrame(from first: Int, into writer: inout ByteWriter) -> Int {
+        var end = first + 1
+        var bytes = 0
+        // The last message is not measured: nothing can follow it.
+        while end < messages.count {
+            bytes += messages[end - 1].payloadBytes
+            guard bytes < PeerTransport.frameBytes else { break }
+            end += 1
+        }
+        PeerTransport.encode(messages[first..<end], cluster: transport.identity.cluster,
+                             from: transport.identity.member, to: address.id, into: &writer)
+        return end
     }
 
     // MARK: The way there and back
@@ -514,11 +565,14 @@ private final class PeerLink {
         messages = messages.flatMap { [PeerMessage](repeating: $0, count: treatment.copies(using: &transport.generator)) }
     }
 
-    /// Puts what waits into the line as one frame.
+    /// Puts the messages that wait into the line.
     private func hold() {
-        var frame = ByteWriter()
-        encode(into: &frame)
-        hold(frame.bytes)
+        var next = 0
+        while next < messages.count {
+            var frame = ByteWriter()
+            next = encodeFrame(from: next, into: &frame)
+            hold(frame.bytes)
+        }
     }
 
     private func hold(_ frame: [UInt8]) {
@@ -611,9 +665,13 @@ private final class PeerSender: ChannelInboundHandler {
             transport.logger.warning("peer connection refused", metadata: ["peer": "\(peer)", "reason": "\(error)"])
             context.close(promise: nil)
         }
+        transport.holds(reader.heldBytes, on: context.channel)
         if !events.isEmpty { transport.received(events) }
     }
-    func channelInactive(context: ChannelHandlerContext) { closed() }
+    func channelInactive(context: ChannelHandlerContext) {
+        transport.receiveBudget.release(context.channel)
+        closed()
+    }
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         // With TLS 1.3 the other side's verdict on our certificate comes after the handshake.
         if let error = error as? TLSError, !error.isHandshake, error.cause != .end {

@@ -63,6 +63,8 @@ final class SnapshotSender: @unchecked Sendable {
         }
         for channel in open { channel.close(promise: nil) }
     }
+    /// An estimate of the memory of the transfers under way. Each holds a chunk, its frame and the socket's copy.
+    var bufferedBytes: Int { streams.withLockedValue { $0?.count ?? 0 } * 3 * SnapshotCutter.chunkBytes }
     private var isStopped: Bool { streams.withLockedValue { $0 == nil } }
 
     struct Refused: Error, CustomStringConvertible {
@@ -198,6 +200,8 @@ final class SnapshotIntake: @unchecked Sendable {
     private let logger: Logger
     private var file: (assembly: SnapshotAssembly, discard: @Sendable () -> Void)?
     private var waiting = 0
+    /// The bytes of the chunks that wait. On the replica loop.
+    private(set) var waitingBytes = 0
     private var hasFailed = false
 
     init(channel: any Channel, identity: NodeIdentity, peer: MemberID, onBackendThread: @escaping (@escaping @Sendable () -> Void) -> Void, logger: Logger,
@@ -215,13 +219,15 @@ final class SnapshotIntake: @unchecked Sendable {
     func take(_ kind: SnapshotPiece.Kind, _ payload: UnsafeRawBufferPointer) {
         let bytes = [UInt8](payload)
         waiting += 1
+        waitingBytes += bytes.count
         if waiting == SnapshotIntake.mostWaiting { _ = channel.setOption(.autoRead, value: false) }
         onBackendThread { [self] in
             guard !hasFailed else { return }
             do {
                 if try write(SnapshotPiece(kind: kind, payload: bytes)) { return }
-                channel.eventLoop.execute { [self] in
+                channel.eventLoop.execute { [self, count = bytes.count] in
                     waiting -= 1
+                    waitingBytes -= count
                     if waiting == SnapshotIntake.mostWaiting / 2 { _ = channel.setOption(.autoRead, value: true) }
                 }
             } catch {
