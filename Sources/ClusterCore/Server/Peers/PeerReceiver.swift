@@ -8,6 +8,7 @@ final class PeerReceiver: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     private let transport: PeerTransport
     private var reader = PeerFrameReader()
+    private var standIn = HeartbeatStandIn()
     private var intake: SnapshotIntake?
     private var peer: MemberID?
     private var http: PeerHTTPAnswer?
@@ -82,6 +83,11 @@ final class PeerReceiver: ChannelInboundHandler {
         if let counters {
             counters.receivedBytes.add(uncountedBytes, ordering: .relaxed)
             uncountedBytes = 0
+        }
+        if let peer {
+            let isInFrame = reader.heldBytes > 0 && !transport.links.isCut(from: peer, to: transport.identity.member)
+            let interval = transport.identity.options.raft.heartbeatInterval
+            standIn.afterRead(&events, isInFrame: isInFrame, interval: interval, now: SystemClock().now())
         }
         let held = reader.heldBytes + (intake?.waitingBytes ?? 0)
         if held > 0 || isHolding { transport.holds(held, on: context.channel) }
