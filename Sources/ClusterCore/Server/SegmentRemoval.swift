@@ -10,6 +10,10 @@ enum SegmentRemoval {
     private static let stepBytes = 1 << 20
     /// Syncs get the disk in between. A segment is gone after half a second.
     private static let pauseSeconds = 0.006
+    /// A follower that has caught up releases many segments at once. Two shrink at a time, and the others wait.
+    private static let turns = DispatchSemaphore(value: 2)
+    /// After this wait a segment shrinks out of turn, so that removals keep up with any rate of writes.
+    private static let longestWaitSeconds = 5.0
 
     /// A segment that cannot be removed is logged. The next start removes it.
     /// - Throws: a sync has failed.
@@ -26,7 +30,11 @@ enum SegmentRemoval {
     }
 
     private static func shrinkAndClose(_ file: Int32) {
-        defer { close(file) }
+        let hasTurn = turns.wait(timeout: .now() + longestWaitSeconds) == .success
+        defer {
+            close(file)
+            if hasTurn { turns.signal() }
+        }
         var facts = stat()
         // A file that still has a name must stay whole: it may be a backup, made with `cp -l`.
         guard fstat(file, &facts) == 0, facts.st_nlink == 0 else { return }
