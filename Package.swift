@@ -97,7 +97,7 @@ let package = Package(
         core("QuarterdeckCrypto", ["CQuarterdeckOpenSSL"]),
         core("QuarterdeckTLS", ["CQuarterdeckOpenSSL", "QuarterdeckCrypto", .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOTLS", package: "swift-nio")]),
         core("PosixDisk", ["Base", "Log"]),
-        core("LMDBBackend", ["Base", "Store", "CQuarterdeckLMDB"]),
+        core("LMDBBackend", ["QuarterdeckPlatform", "Base", "Store", "CQuarterdeckLMDB"]),
         core("QuarterdeckWire", ["Base", .product(name: "SwiftProtobuf", package: "swift-protobuf")]),
         core("QuarterdeckGRPC", ["Base", "CQuarterdeckNghttp2", "CQuarterdeckISAL"]),
         core("QuarterdeckGatewayJSON", ["Base", "QuarterdeckWire"]),

@@ -18,7 +18,7 @@ final class ScratchFile {
         directory = String(cString: mkdtemp(&template))
     }
     deinit {
-        for name in ["/db", "/db-lock", "/copy", "/copy-lock"] { unlink(directory + name) }
+        for name in ["/db", "/db-lock", "/db.defrag", "/copy", "/copy-lock"] { unlink(directory + name) }
         rmdir(directory)
     }
 }

@@ -10,7 +10,7 @@ import Musl
 import Darwin
 #endif
 
-/// The durable backend: one LMDB file (and `<file>-lock` beside it) with a named database per table, and a mark of its format.
+/// The durable backend: one LMDB file with a named database per table, and a mark of its format.
 ///
 /// A file that rotted is never served from: opening walks its pages (`LMDBFileCheck`), every record carries a checksum that every read verifies
 /// (`RecordSeal`), and a scan of a whole table counts its records.
@@ -24,23 +24,35 @@ public final class LMDBBackend: Backend, @unchecked Sendable {
     public let path: String
     /// The most that the file can grow to.
     public let mapSizeBytes: Int
-    let environment: OpaquePointer
+    /// The same in every file of the store.
     let databases: [MDB_dbi]
-    private let pageSize: Int
-    private let registration: String
+    let readers: ReaderRegistry
     /// Told of damage that a reader meets, on the reader's thread.
     let damageMet: @Sendable (BackendError) -> Void
-    private let isReadOnly: Bool
-    private let cachedSize = Mutex(BackendSize(allocatedBytes: 0, usedBytes: 0))
-    private let committedPages = Mutex(ReadPages())
+    let isReadOnly: Bool
+    let syncs: Bool
+    let cachedSize: Mutex<BackendSize>
+    /// Held during a commit and during a step of a defragmentation, so across writes to the disk. Readers and `size`
+    /// never take it.
+    let writer: Mutex<Writer>
+    /// Held for a whole defragmentation.
+    let defragmenting = Mutex(())
 
-    /// Readers at one time: client loops, snapshots and a reserve. A slot is 64 bytes in the lock file.
+    struct Writer {
+        var file: LMDBEnvironment
+        /// The defragmentation under way.
+        var copy: CompactCopy?
+        /// The name of the file may not be durable, so nothing can be committed any more.
+        var failure: BackendError?
+    }
+
+    /// Readers at one time: client loops, snapshots and a reserve. A slot is 64 bytes in the table of readers.
     private static let maxReaders: UInt32 = 1022
+    /// A defragmentation writes its copy under the file's name with this suffix.
+    package static let copySuffix = ".defrag"
     /// A record of LMDB's own table of tables.
     private static let formatKey = Array("quarterdeck-format".utf8)
     private static let format = Array("1".utf8)
-    /// LMDB's file locks do not survive opening one file twice in one process, so paths in use are kept here.
-    private static let open = Mutex<Set<String>>([])
 
     /// What to reserve for a store with this quota. The file grows only as far as it is used; the reservation costs address
     /// space, not memory or disk. It cannot grow while readers are active, so it is generous: live data, pages
@@ -49,7 +61,7 @@ public final class LMDBBackend: Backend, @unchecked Sendable {
 
     /// Opens the file or creates it (mode 0600); its directory must exist.
     /// - Parameters:
-    ///   - isReadOnly: changes nothing, not even the lock file; the caller sees to it that nobody writes meanwhile.
+    ///   - isReadOnly: changes nothing and takes no lock; the caller makes sure that no other process writes to the file.
     ///   - syncs: false: a commit does not wait for the device. The file is consistent after the process's end, not after a power cut.
     ///   - damageMet: told when a read meets damage, whoever reads; the reader gets the error too.
     public init(path: String, mapSizeBytes: Int = LMDBBackend.mapSizeBytes(quotaBytes: 2 << 30), isReadOnly: Bool = false, syncs: Bool = true,
@@ -58,47 +70,41 @@ public final class LMDBBackend: Backend, @unchecked Sendable {
         self.mapSizeBytes = mapSizeBytes
         self.isReadOnly = isReadOnly
         self.damageMet = damageMet
-        let name = try Self.canonical(path)
-        guard Self.open.withLock({ $0.insert(name).inserted }) else {
-            throw BackendError(operation: "open \(path)", code: EBUSY, message: "the file is already open in this process")
+        self.syncs = syncs
+        let claim = try PathClaim(path, canonical: try Self.canonical(path))
+        let isAbsent = Self.size(of: path) == 0 || Self.isStillborn(path, mapSizeBytes)
+        if isReadOnly {
+            guard !isAbsent else { throw BackendError.unfinished(path) }
+        } else if isAbsent {
+            unlink(path)
         }
-        var created: OpaquePointer?
+        let file = try Self.open(path, claim, mapSizeBytes, isReadOnly: isReadOnly, syncs: syncs)
+        // A crash during a defragmentation leaves its copy behind.
+        if !isReadOnly { unlink(path + Self.copySuffix) }
+        databases = file.databases
+        cachedSize = Mutex(try file.measure())
+        readers = ReaderRegistry(file)
+        writer = Mutex(Writer(file: file))
+    }
+
+    /// Checks and opens a file of the store, or creates it.
+    static func open(_ path: String, _ claim: PathClaim, _ mapSizeBytes: Int, isReadOnly: Bool,
+                     syncs: Bool) throws(BackendError) -> LMDBEnvironment {
+        let isNew = size(of: path) == nil
+        if !isNew { try LMDBFileCheck.run(path: path) }
+        let environment = try openEnvironment(path, mapSizeBytes, isReadOnly: isReadOnly, syncs: syncs)
         do throws(BackendError) {
-            let isAbsent = Self.size(of: path) == 0 || Self.isStillborn(path, mapSizeBytes)
-            if isReadOnly {
-                guard !isAbsent else { throw BackendError.unfinished(path) }
-            } else if isAbsent {
-                unlink(path)
-            }
-            let isNew = Self.size(of: path) == nil
-            if !isNew { try LMDBFileCheck.run(path: path) }
-            let environment = try Self.openEnvironment(path, mapSizeBytes, isReadOnly: isReadOnly, syncs: syncs)
-            created = environment
+            if !isReadOnly { try LMDBEnvironment.lock(environment, path) }
             if isNew {
                 // The first pages before the name: a name without them would be taken for damage.
                 try check(mdb_env_sync(environment, 1), "create \(path)")
-                try Self.syncDirectory(of: path)
+                try syncDirectory(of: path)
             }
-            // Slots of processes that died keep old pages from being used again.
-            var dead: Int32 = 0
-            if !isReadOnly { try check(mdb_reader_check(environment, &dead), "open \(path)") }
-            databases = try Self.openTables(environment, path, isReadOnly: isReadOnly)
-            self.environment = environment
-            var stat = MDB_stat()
-            try check(mdb_env_stat(environment, &stat), "open \(path)")
-            pageSize = Int(stat.ms_psize)
-            registration = name
+            return LMDBEnvironment(environment, try openTables(environment, path, isReadOnly: isReadOnly), claim)
         } catch {
-            if let created { mdb_env_close(created) }
-            _ = Self.open.withLock { $0.remove(name) }
+            LMDBEnvironment.close(environment)
             throw error
         }
-        try refreshSize()
-    }
-
-    deinit {
-        mdb_env_close(environment)
-        _ = Self.open.withLock { $0.remove(registration) }
     }
 
     private static func openEnvironment(_ path: String, _ mapSizeBytes: Int, isReadOnly: Bool, syncs: Bool = true) throws(BackendError) -> OpaquePointer {
@@ -196,80 +202,21 @@ public final class LMDBBackend: Backend, @unchecked Sendable {
     public func commit(_ batch: BackendBatch) throws(BackendError) {
         guard !batch.isEmpty else { return }
         precondition(!isReadOnly, "\(path) was opened for reading")
-        var transaction: OpaquePointer?
-        try check(mdb_txn_begin(environment, nil, 0, &transaction), "commit")
-        do throws(BackendError) {
-            try apply(batch, transaction!)
-        } catch {
-            mdb_txn_abort(transaction)
-            throw describeFull(error)
-        }
-        // Syncs data pages, then the meta page. Frees the transaction whatever comes of it.
-        do throws(BackendError) {
-            try check(mdb_txn_commit(transaction), "commit")
-        } catch {
-            throw describeFull(error)
-        }
-        try refreshSize()
-        if batch.changes.contains(where: { if case .put(.key, _, _) = $0 { true } else { false } }) { try noteLastPage() }
-    }
-
-    /// The next commit reads the page of the newest revision through the map. Without this, a node that only gets writes would keep all those pages.
-    private func noteLastPage() throws(BackendError) {
-        var transaction: OpaquePointer?
-        try check(mdb_txn_begin(environment, nil, UInt32(MDB_RDONLY), &transaction), "commit")
-        defer { mdb_txn_abort(transaction) }
-        var cursor: OpaquePointer?
-        try check(mdb_cursor_open(transaction, databases[Int(Table.key.rawValue)], &cursor), "commit")
-        defer { mdb_cursor_close(cursor) }
-        var key = MDB_val()
-        var value = MDB_val()
-        guard mdb_cursor_get(cursor, &key, &value, MDB_LAST) == MDB_SUCCESS else { return }
-        let address = UInt(bitPattern: key.mv_data)
-        committedPages.withLock { $0.noteCommit(at: address) }
-    }
-
-    private func apply(_ batch: BackendBatch, _ transaction: OpaquePointer) throws(BackendError) {
-        // Revisions come in ascending order: a cursor that stays at the end appends without a search, and pages are
-        // filled instead of split in halves.
-        var appender: OpaquePointer?
-        defer { if let appender { mdb_cursor_close(appender) } }
-        for change in batch.changes {
-            switch change {
-            case .put(.key, let key, let value):
-                if appender == nil { try check(mdb_cursor_open(transaction, databases[Int(Table.key.rawValue)], &appender), "put into key") }
-                var status = put(.key, key, value) { mdb_cursor_put(appender, $0, $1, UInt32(MDB_APPEND | MDB_RESERVE)) }
-                if status == MDB_KEYEXIST { status = put(.key, key, value) { mdb_cursor_put(appender, $0, $1, UInt32(MDB_RESERVE)) } }
-                try check(status, "put into key")
-            case .put(let table, let key, let value):
-                try check(put(table, key, value) { mdb_put(transaction, databases[Int(table.rawValue)], $0, $1, UInt32(MDB_RESERVE)) }, "put into \(table.name)")
-            case .delete(let table, let key):
-                let status = key.withUnsafeBytes { raw in
-                    var name = MDB_val(raw)
-                    return mdb_del(transaction, databases[Int(table.rawValue)], &name, nil)
-                }
-                // Nothing there is fine; neither is a key that cannot be there.
-                if status != MDB_NOTFOUND && status != MDB_BAD_VALSIZE { try check(status, "delete from \(table.name)") }
-            case .clear(let table):
-                try check(mdb_drop(transaction, databases[Int(table.rawValue)], 0), "clear \(table.name)")
+        try writer.withLock { (writer: inout Writer) throws(BackendError) in
+            if let failure = writer.failure { throw failure }
+            do throws(BackendError) {
+                try writer.file.commit(batch)
+                let size = try writer.file.measure()
+                cachedSize.withLock { $0 = size }
+            } catch {
+                writer.copy?.fail(error)
+                throw describeFull(error)
             }
+            writer.copy?.follow(batch)
         }
     }
 
-    /// LMDB makes room in the page; value and seal go right there.
-    @inline(__always)
-    private func put(_ table: Table, _ key: [UInt8], _ value: [UInt8],
-                     _ body: (UnsafeMutablePointer<MDB_val>, UnsafeMutablePointer<MDB_val>) -> Int32) -> Int32 {
-        key.withUnsafeBytes { rawKey in
-            var name = MDB_val(rawKey)
-            var data = MDB_val(mv_size: value.count + RecordSeal.size, mv_data: nil)
-            let status = body(&name, &data)
-            if status == MDB_SUCCESS { value.withUnsafeBytes { RecordSeal.write(table, rawKey, $0, to: data.mv_data) } }
-            return status
-        }
-    }
-
-    private func describeFull(_ error: BackendError) -> BackendError {
+    func describeFull(_ error: BackendError) -> BackendError {
         // LMDB reports a write that came to its end too early, which only a full disk does, as a broken disk.
         if error.code == EIO, Self.freeBytes(path).map({ $0 < 1 << 20 }) ?? false {
             return BackendError(operation: error.operation, code: ENOSPC, message: "No space left on device: the disk of \(path) is full")
@@ -280,7 +227,7 @@ public final class LMDBBackend: Backend, @unchecked Sendable {
     }
 
     /// nil: the system does not know.
-    private static func freeBytes(_ path: String) -> UInt64? {
+    static func freeBytes(_ path: String) -> UInt64? {
         var info = statvfs()
         return statvfs(path, &info) == 0 ? UInt64(info.f_bavail) * UInt64(info.f_frsize) : nil
     }
@@ -292,8 +239,10 @@ public final class LMDBBackend: Backend, @unchecked Sendable {
     /// The readers that hold a picture now. Walks LMDB's own table of readers, so that reads need not count.
     package var openReadTransactions: Int {
         var count = 0
+        let file = readers.file
+        defer { withExtendedLifetime(file) {} }
         // Each reader is a line that ends with the number of its transaction, or with `-` while it is parked.
-        mdb_reader_list(environment, { line, count in
+        mdb_reader_list(file.handle, { line, count in
             if String(cString: line!).dropLast().last?.isNumber == true { count!.assumingMemoryBound(to: Int.self).pointee += 1 }
             return 0
         }, &count)
@@ -302,30 +251,6 @@ public final class LMDBBackend: Backend, @unchecked Sendable {
 
     /// As of the latest commit.
     public var size: BackendSize { cachedSize.withLock { $0 } }
-
-    /// Free pages are listed in LMDB's own table 0, a list per transaction that freed them.
-    private func refreshSize() throws(BackendError) {
-        var info = MDB_envinfo()
-        try check(mdb_env_info(environment, &info), "size")
-        var transaction: OpaquePointer?
-        try check(mdb_txn_begin(environment, nil, UInt32(MDB_RDONLY), &transaction), "size")
-        defer { mdb_txn_abort(transaction) }
-        var cursor: OpaquePointer?
-        try check(mdb_cursor_open(transaction, 0, &cursor), "size")
-        defer { mdb_cursor_close(cursor) }
-        var free = 0
-        var key = MDB_val()
-        var value = MDB_val()
-        var status = mdb_cursor_get(cursor, &key, &value, MDB_FIRST)
-        while status == MDB_SUCCESS {
-            free += UnsafeRawBufferPointer(value).loadUnaligned(as: Int.self)
-            status = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)
-        }
-        if status != MDB_NOTFOUND { try check(status, "size") }
-        let allocated = Int64(info.me_last_pgno + 1) * Int64(pageSize)
-        let used = max(0, allocated - Int64(free) * Int64(pageSize))
-        cachedSize.withLock { $0 = BackendSize(allocatedBytes: allocated, usedBytes: used) }
-    }
 
     // MARK: Copy
 
@@ -336,7 +261,9 @@ public final class LMDBBackend: Backend, @unchecked Sendable {
         guard descriptor >= 0 else { throw BackendError(lmdb: errno, "copy to \(target)") }
         do throws(BackendError) {
             defer { _ = close(descriptor) }
-            try check(mdb_env_copyfd2(environment, descriptor, UInt32(MDB_CP_COMPACT)), "copy to \(target)")
+            let file = readers.file
+            defer { withExtendedLifetime(file) {} }
+            try check(mdb_env_copyfd2(file.handle, descriptor, UInt32(MDB_CP_COMPACT)), "copy to \(target)")
             guard fsync(descriptor) == 0 else { throw BackendError(lmdb: errno, "copy to \(target)") }
         } catch {
             unlink(target)
@@ -362,7 +289,7 @@ public final class LMDBBackend: Backend, @unchecked Sendable {
         return slash == path.startIndex ? "/" : String(path[..<slash])
     }
 
-    private static func syncDirectory(of path: String) throws(BackendError) {
+    static func syncDirectory(of path: String) throws(BackendError) {
         let directory = directory(of: path)
         let descriptor = openFile(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else { throw BackendError(lmdb: errno, "sync \(directory)") }
@@ -383,7 +310,9 @@ public final class LMDBBackend: Backend, @unchecked Sendable {
 /// A read transaction that is parked between uses. Confined to one thread at a time.
 final class LMDBReader: BackendReader {
     private let backend: LMDBBackend
-    private let transaction: OpaquePointer
+    private var slot: ReaderSlot
+    /// The slot's.
+    private var transaction: OpaquePointer
     private var isActive = true
     private var pages = ReadPages()
     private var readAhead = ReadAhead()
@@ -398,23 +327,50 @@ final class LMDBReader: BackendReader {
 
     init(_ backend: LMDBBackend) throws(BackendError) {
         self.backend = backend
-        var begun: OpaquePointer?
-        try check(mdb_txn_begin(backend.environment, nil, UInt32(MDB_RDONLY), &begun), "begin reading")
-        transaction = begun!
+        let slot = try backend.readers.begin()
+        self.slot = slot
+        transaction = slot.transaction
     }
     deinit {
-        if let finder { mdb_cursor_close(finder) }
-        mdb_txn_abort(transaction)
+        if isActive || slot.resume() { slot.end() }
+        backend.readers.remove(slot)
     }
 
     func refresh() throws(BackendError) {
-        release()
-        try check(mdb_txn_renew(transaction), "begin reading")
+        if isActive {
+            reset()
+            if slot.isRetired {
+                slot.end()
+                return try moveToCurrentFile()
+            }
+        } else if !slot.resume() {
+            return try moveToCurrentFile()
+        }
+        let status = mdb_txn_renew(transaction)
+        if status != MDB_SUCCESS { slot.park() }
+        try check(status, "begin reading")
+        isActive = true
+    }
+
+    /// A defragmentation has replaced the file.
+    private func moveToCurrentFile() throws(BackendError) {
+        slot = try backend.readers.begin()
+        transaction = slot.transaction
+        finder = nil
+        // These hold addresses in the map of the old file, which may be other memory by now.
+        pages = ReadPages()
+        readAhead = ReadAhead()
+        pageFetch = PageFetch()
         isActive = true
     }
 
     func release() {
         guard isActive else { return }
+        reset()
+        slot.park()
+    }
+
+    private func reset() {
         mdb_txn_reset(transaction)
         isActive = false
         isFinderCurrent = false
@@ -438,6 +394,7 @@ final class LMDBReader: BackendReader {
         if !isFinderCurrent {
             let status = finder.map { mdb_cursor_renew(transaction, $0) } ?? mdb_cursor_open(transaction, backend.databases[Int(Table.key.rawValue)], &finder)
             guard status == MDB_SUCCESS else { return status }
+            slot.cursor = finder
             isFinderCurrent = true
         }
         // In a run, one step and one comparison replace the search.

@@ -76,6 +76,15 @@ public protocol Backend: AnyObject, Sendable {
     /// A consistent picture of the latest commit.
     func makeReader() throws(BackendError) -> any BackendReader
     var size: BackendSize { get }
+    /// Gives the free space of the store back to the file system, and returns when that is durable. Commits and reads
+    /// continue on other threads, and a second caller waits for the first. After a failure the store has the same
+    /// contents; if it cannot continue, the next commit fails. By default nothing happens.
+    /// - Parameter checkpoint: called between steps, on the caller's thread. Its error ends the defragmentation.
+    func defragment(checkpoint: () throws(BackendError) -> Void) throws(BackendError)
+}
+
+extension Backend {
+    public func defragment(checkpoint: () throws(BackendError) -> Void) throws(BackendError) {}
 }
 
 /// A consistent picture of one commit. Confined to one thread.

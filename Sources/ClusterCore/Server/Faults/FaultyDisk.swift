@@ -145,7 +145,7 @@ private final class FaultyFile: DiskFile {
     func close() { base.close() }
 }
 
-/// A commit is a write and a sync.
+/// A commit is a write and a sync, and so is each step of a defragmentation.
 private final class FaultyBackend: Backend {
     private let base: any Backend
     private let faults: DiskFaults
@@ -158,13 +158,24 @@ private final class FaultyBackend: Backend {
     }
 
     func commit(_ batch: BackendBatch) throws(BackendError) {
+        try writeAndSync("commit")
+        try base.commit(batch)
+    }
+
+    func defragment(checkpoint: () throws(BackendError) -> Void) throws(BackendError) {
+        try base.defragment { () throws(BackendError) in
+            try checkpoint()
+            try writeAndSync("defragment")
+        }
+    }
+
+    private func writeAndSync(_ operation: String) throws(BackendError) {
         do throws(DiskError) {
-            try faults.pass(.space, life, "commit", "")
-            try faults.pass(.sync, life, "commit", "")
+            try faults.pass(.space, life, operation, "")
+            try faults.pass(.sync, life, operation, "")
         } catch {
             throw BackendError(operation: error.operation, code: error.code, message: error.message)
         }
-        try base.commit(batch)
     }
 
     func makeReader() throws(BackendError) -> any BackendReader { try base.makeReader() }
