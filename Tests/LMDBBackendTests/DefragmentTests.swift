@@ -277,7 +277,7 @@ private func eventually(_ condition: () throws -> Bool) rethrows -> Bool {
     /// The lines of `/proc/self/maps` about files of the store's directory.
     private func maps() throws -> [Substring] {
         let all = try FileHandle(forReadingFrom: URL(fileURLWithPath: "/proc/self/maps")).readToEnd() ?? Data()
-        return String(decoding: all, as: UTF8.self).split(separator: "\n").filter { $0.contains(scratch.directory) && !$0.contains("-lock") }
+        return String(decoding: all, as: UTF8.self).split(separator: "\n").filter { $0.contains(scratch.directory) }
     }
 
     @Test func theOldFileClosesWithItsLastPicture() throws {
@@ -296,6 +296,15 @@ private func eventually(_ condition: () throws -> Bool) rethrows -> Bool {
             try reader.refresh()
             #expect(try reader.pairs(.key).count == 200)
         }
+    }
+
+    /// A write to a shared map of a file waits while its file system is frozen.
+    @Test(.enabled(if: access("/dev/shm", W_OK) == 0)) func readersWriteToNoFileOfTheStore() throws {
+        let backend = try open()
+        try backend.commit(revisions(0..<10))
+        let reader = try backend.makeReader()
+        let permissions = try withExtendedLifetime(reader) { try maps().map { $0.split(separator: " ")[1] } }
+        #expect(permissions == ["r--s"])
     }
     #endif
 }

@@ -118,7 +118,9 @@ public final class LMDBBackend: Backend, @unchecked Sendable {
             // NOTLS: a reader belongs to its object, not to a thread. NORDAHEAD: reads are scattered, and what is hot is in
             // memory already.
             let flags = MDB_NOSUBDIR | MDB_NOTLS | MDB_NORDAHEAD | (isReadOnly ? MDB_RDONLY | MDB_NOLOCK : 0) | (syncs ? 0 : MDB_NOSYNC)
-            try check(mdb_env_open(environment, path, UInt32(flags), 0o600), "open \(path)")
+            let table = isReadOnly ? nil : ReaderTable(for: try canonical(path), readers: Int(maxReaders))
+            defer { table?.removeNames() }
+            try check(mdb_env_open(environment, table?.path ?? path, UInt32(flags), 0o600), "open \(path)")
             return environment
         } catch {
             mdb_env_close(environment)
