@@ -33,12 +33,13 @@ enum StoredFiles {
         })
 
     static func rewrite(_ directory: String, _ output: Output) throws(Failure) {
-        if let reason = ownStore(directory) { return output.complain("\(directory) needs no defragmentation: \(reason)") }
-        let path = directory + "/member/snap/db"
+        let isOwn = hasOwnStore(directory)
+        let path = directory + (isOwn ? "/member/store" : "/member/snap/db")
         do {
-            let sizes = try DatabaseRewrite.run(path) {
+            let waiting: () -> Void = {
                 output.complain("waiting for etcd to close and release its lock on \(GoText.quoted(path)). To defrag a running etcd instance, omit --data-dir.")
             }
+            let sizes = try isOwn ? DataDirectoryRewrite.run(directory) : DatabaseRewrite.run(path, waiting: waiting)
             output.complain("\(path): \(DecimalBytes.text(sizes.before)) before, \(DecimalBytes.text(sizes.after)) now")
         } catch { throw Failure(.error, "\(error)") }
     }
@@ -58,7 +59,7 @@ enum StoredFiles {
                 throw Failure(.badArguments, "wrong target version format, expected \"X.Y\", got \(GoText.quoted(version))")
             }
             let directory = invocation.flags.text("data-dir")
-            if ownStore(directory) != nil {
+            if hasOwnStore(directory) {
                 return invocation.output.complain("\(directory) needs no migration: its format is the same for all versions of etcd that it speaks for")
             }
             // Whether a log may go back can only etcd tell, which knows each of its entries.
@@ -67,8 +68,8 @@ enum StoredFiles {
                 "\(directory) is etcd's own: etcd 3.6 and later migrates it when it starts; back to an older one lead `etcdctl downgrade enable` and the etcdutl of that release")
         })
 
-    /// nil: no data directory of one of our nodes.
-    private static func ownStore(_ directory: String) -> String? {
-        FileManager.default.fileExists(atPath: directory + "/member/store") ? "a quarterdeck node uses free space again by itself" : nil
+    /// Whether it is the data directory of one of our nodes.
+    private static func hasOwnStore(_ directory: String) -> Bool {
+        FileManager.default.fileExists(atPath: directory + "/member/store")
     }
 }
