@@ -49,7 +49,7 @@ import Testing
         write(quarters: 20, &night)
         let report = night.history.report(.space, zone: 0)
         #expect(report.summary.contains("has 300.0 MB, 15% of its quota") && report.summary.contains("full in 1d18h"), "\(report.summary)")
-        #expect(report["What takes"].contains("do not count against the quota") && !report["What to do"].contains("Defragment"))
+        #expect(report["What takes"].contains("do not count against the quota") && report["What to do"].contains("Defragment"))
     }
 
     @Test func rowsBeyondTheLimitStayInTheSum() {

@@ -237,4 +237,4 @@ tests:
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertname=~"etcd.*Database.*",alertstate="firing"})
         eval_time: 20m
-        exp_samples: [{ labels: '{instance="a:2379"}', value: 3 }]
+        exp_samples: [{ labels: '{instance="a:2379"}', value: 3 }, { labels: '{instance="own:2379"}', value: 1 }]

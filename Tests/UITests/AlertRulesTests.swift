@@ -92,6 +92,10 @@ import Testing
             name: "a quota that is used up within four hours",
             change: { row, ago in (row.members[0].databaseBytes, row.members[0].quotaBytes) = (Int64(1_000 - ago), 2_000) }, expected: ["etcdExcessiveDatabaseGrowth n1 warning"]),
         Case(name: "a quota that lasts for days", change: { row, ago in (row.members[0].databaseBytes, row.members[0].quotaBytes) = (Int64(1_000 - ago), 200_000) }, expected: []),
+        Case(
+            name: "holes that the quota does not count",
+            change: { row, _ in (row.members[0].fileBytes, row.members[0].usedBytes) = (900 << 20, 200 << 20) },
+            expected: ["etcdDatabaseHighFragmentationRatio n1 warning"]),
         Case(name: "a quota that nobody told", change: { row, _ in row.members[0].databaseBytes = 1 << 40 }, expected: []),
         Case(
             name: "mostly holes", change: { row, _ in (row.members[0].databaseBytes, row.members[0].usedBytes) = (900 << 20, 200 << 20) },

@@ -150,7 +150,7 @@ extension Sample {
         return session
     }
 
-    @Test(arguments: [false, true]) func onlyEtcdNeedsADefragmentation(isOurEngine: Bool) {
+    @Test(arguments: [false, true]) func onlyEtcdIsAwayDuringADefragmentation(isOurEngine: Bool) {
         var session = Self.trouble { state, _ in
             for index in state.members.indices {
                 (state.members[index].dbSizeBytes, state.members[index].dbSizeInUseBytes) = (900_000_000, 200_000_000)
@@ -158,10 +158,10 @@ extension Sample {
             }
         }
         session.press(KeyPress("F"))
-        #expect(session.screen.contains("This frees nothing") == isOurEngine && session.screen.contains("can be freed") != isOurEngine, "\(session.screen)")
+        #expect(session.screen.contains("It keeps serving") == isOurEngine && session.screen.contains("can be freed"), "\(session.screen)")
         session.press(.escape)
         session.press(KeyPress("1"))
-        #expect(session.screen.contains("unused space in it") != isOurEngine, "\(session.screen)")
+        #expect(session.screen.contains("unused space in it"), "\(session.screen)")
     }
 
     private static func isHeard(_ quiet: Int64, isConnected: Bool = true) -> (inout ClusterState, Moment) -> Void {

@@ -102,7 +102,7 @@ groups:
             {{ if eq $labels.alarm "nospace" }}Every put is refused. Compact, defragment each member, then disarm the alarm.
             {{- else }}Its data differ from the others'. Find out which member differs, and replace it.{{ end }}
 
-      # The quota of `quarterdeck serve` limits the bytes in use, and its file does not shrink.
+      # The quota of `quarterdeck serve` limits the bytes in use, not the size of the file.
       - alert: etcdDatabaseQuotaLowSpace
         expr: |
           quarterdeck_problem{problem="etcdDatabaseQuotaLowSpace"}
@@ -126,7 +126,7 @@ groups:
       - alert: etcdDatabaseHighFragmentationRatio
         expr: |
           etcd_mvcc_db_total_size_in_use_in_bytes / etcd_mvcc_db_total_size_in_bytes < 0.5 and etcd_mvcc_db_total_size_in_use_in_bytes > 100 * 1024 * 1024
-            unless on (job, instance) (quarterdeck:exported_target or quarterdeck_build_info)
+            unless on (job, instance) quarterdeck:exported_target
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -47,7 +47,7 @@ struct SpaceReport {
     private var forecast: String {
         guard let first = sizes.first, let now = sizes.last, now.at - first.at >= SpaceReport.shortestMilliseconds else { return "The recording is too short for a rate." }
         // Without compactions the part in use grows steadily, and fills the free pages first. With them it rises and falls, and only the file shows the trend.
-        // The file of Quarterdeck's engine never shrinks, so it may show an old peak.
+        // The quota of Quarterdeck's engine does not limit the file, which may show an old peak.
         let goesByFile = wasCompacted && now.isQuotaOnUsedBytes != true
         let (before, after) = goesByFile ? (first.bytes, now.bytes) : (first.usedBytes ?? first.bytes, now.usedBytes ?? now.bytes)
         let span = Format.age(milliseconds: now.at - first.at)
@@ -86,7 +86,7 @@ struct SpaceReport {
             lines.append("History: \(size). It has \(Format.plural(revisions, "revision")) \(since).")
         }
         if let used = now.usedBytes, used > 0 {
-            let remark = now.isQuotaOnUsedBytes == true ? "they do not count against the quota" : "a defragmentation gives them back"
+            let remark = now.isQuotaOnUsedBytes == true ? "they do not count against the quota. A defragmentation gives them back" : "a defragmentation gives them back"
             lines.append("Free pages: \(bytes(max(0, now.bytes - used))). New writes use them first, and \(remark).")
         }
         return lines
@@ -121,7 +121,7 @@ struct SpaceReport {
         if let growing = top(named, by: SpaceReport.growth).first, SpaceReport.growth(growing) * 10 > used {
             lines.append("Look at the client that adds keys to \(growing.name). No compaction removes them: they need a lease, or a deletion.")
         }
-        if used > 0, used * 2 < now.limitedBytes, now.bytes > AlertRules.smallDatabaseBytes { lines.append("Defragment one member after the other: most of the file is free.") }
+        if used > 0, used * 2 < now.bytes, now.bytes > AlertRules.smallDatabaseBytes { lines.append("Defragment one member after the other: most of the file is free.") }
         return lines
     }
 }

@@ -85,6 +85,8 @@ public struct AlertSample: Hashable, Sendable {
     public struct Member: Hashable, Sendable {
         public var name: String
         public var databaseBytes: Int64?
+        /// The size of the file, if that is not what the quota limits.
+        public var fileBytes: Int64?
         public var usedBytes: Int64?
         public var quotaBytes: Int64?
         public var fsync: LatencyHistogram?
@@ -186,7 +188,7 @@ public enum AlertRules {
         var sizes: [Alert] { now.members.compactMap { growth($0) ?? holes($0) } }
 
         private func holes(_ member: AlertSample.Member) -> Alert? {
-            guard let size = member.databaseBytes, let used = member.usedBytes, used > AlertRules.smallDatabaseBytes, used * 2 < size else { return nil }
+            guard let size = member.fileBytes ?? member.databaseBytes, let used = member.usedBytes, used > AlertRules.smallDatabaseBytes, used * 2 < size else { return nil }
             return Alert(
                 .fragmentedDatabase, .warning, subject: member.name, since: now.at,
                 reason: "\(member.name)'s database takes \(Format.bytes(Int(size))) of disk for \(Format.bytes(Int(used))) of data.",

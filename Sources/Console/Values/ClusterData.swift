@@ -98,7 +98,7 @@ public struct MemberState: Hashable, Codable, Sendable {
     public var clientURLs: [String]?
     /// The limit of its database size.
     public var quotaBytes: Int64?
-    /// True for Quarterdeck's engine: its quota limits the bytes in use, and its file does not shrink. nil: it limits the file, as in etcd.
+    /// True for Quarterdeck's engine: its quota limits the bytes in use. nil: it limits the file, as in etcd.
     public var isQuotaOnUsedBytes: Bool?
     /// The errors that it reports, in its own words.
     public var errors: [String]?

@@ -113,6 +113,7 @@ struct AlertWatch: Sendable {
     private func member(_ state: MemberState) -> AlertSample.Member {
         var member = AlertSample.Member(name: state.name)
         (member.databaseBytes, member.usedBytes, member.quotaBytes) = (state.limitedBytes, state.dbSizeInUseBytes, state.quotaBytes ?? quotas[state.id])
+        if state.isQuotaOnUsedBytes == true { member.fileBytes = state.dbSizeBytes }
         guard let grown = growth[state.id] else { return member }
         member.fsync = grown.read.fsync ?? grown.streamed.fsync
         member.commit = grown.read.commit ?? grown.streamed.commit

@@ -108,7 +108,7 @@ extension Glossary {
         "compaction | compacted | compact":
             "Drops the old values of all keys up to a revision and keeps their newest ones. Without it the history grows until the quota is used up; the old values cannot be read, watched or restored any more.",
         "defragmentation | defragment | defragmented":
-            "Writes a member's database anew without its free space, so that the file becomes smaller. The member does not answer during that time: do it one by one, the leader last.",
+            "Writes a member's database anew without its free space, so that the file becomes smaller. An etcd member stops answering for that time: do it one by one, the leader last.",
     ]
 
     private static let keys: KeyValuePairs = [

@@ -55,7 +55,7 @@ extension MembersScreen {
         let question = DefragmentMember(member: member.id, name: member.name, endpoint: member.endpoint)
         let voters = cluster.members.count { $0.role != .learner }
         // A single member is always away during its defragmentation.
-        overlay = Confirmation(question, proof: !question.changesNothing(world) && question.outlook(world).isDangerous && voters > 2 ? member.name : nil)
+        overlay = Confirmation(question, proof: !question.keepsServing(world) && question.outlook(world).isDangerous && voters > 2 ? member.name : nil)
     }
 }
 
@@ -127,21 +127,22 @@ struct DefragmentMember: Question {
 
     func outlook(_ world: World) -> QuorumOutlook { QuorumOutlook(world, "While it is away") { $0.stop(member) } }
 
-    /// Quarterdeck's engine answers at once, and keeps its file as it is.
-    func changesNothing(_ world: World) -> Bool { world.cluster.members.first { $0.id == member }?.isQuotaOnUsedBytes == true }
+    /// Quarterdeck's engine serves reads and writes during a defragmentation.
+    func keepsServing(_ world: World) -> Bool { world.cluster.members.first { $0.id == member }?.isQuotaOnUsedBytes == true }
 
     func text(_ model: Model) -> QuestionText {
         let state = model.cluster.members.first { $0.id == member }
-        if changesNothing(model.world) {
-            let text = "This frees nothing. Quarterdeck's engine reuses free pages, and they do not count against its quota."
-            return QuestionText("Defragment \(name)?", QuestionText.wrapped(text) + QuestionText.line(.defragment(member, endpoint: endpoint)))
-        }
         var lines: [[Span]] = []
         if let size = state?.dbSizeBytes, let holes = state?.holesBytes {
             lines += QuestionText.wrapped("Its file has \(Format.bytes(Int(size))); \(Format.bytes(Int(holes))) of that can be freed.")
         }
-        lines += QuestionText.wrapped("It answers nothing until its file is written anew: seconds for each gigabyte.")
-        lines += outlook(model.world).lines + QuestionText.line(.defragment(member, endpoint: endpoint))
+        if keepsServing(model.world) {
+            lines += QuestionText.wrapped("It keeps serving. Its disk needs room for a copy of the data in use.")
+        } else {
+            lines += QuestionText.wrapped("It answers nothing until its file is written anew: seconds for each gigabyte.")
+            lines += outlook(model.world).lines
+        }
+        lines += QuestionText.line(.defragment(member, endpoint: endpoint))
         return QuestionText("Defragment \(name)?", lines)
     }
 

@@ -75,7 +75,9 @@ struct SpaceForm: FormContent {
             lines.append([Span("\(index + 1)  ", .dim), Span(procedure.text(step), .text), Span(note.isEmpty ? "" : "  \(note)", .dim)])
         }
         if alsoFreesFiles {
-            let rule = "A member answers nothing while it is defragmented: seconds for each gigabyte. The next one begins when it is back, and none while another is away."
+            let away = "A member answers nothing while it is defragmented: seconds for each gigabyte. The next one begins when it is back, and none while another is away."
+            let keepsServing = model.cluster.members.contains { $0.isQuotaOnUsedBytes == true }
+            let rule = keepsServing ? "A member keeps serving while it is defragmented." : away
             lines.append([Span(rule, .dim)])
             let unreached = model.verdict.members.filter { $0.works && !$0.isReached || $0.state == .unknown }
             if !unreached.isEmpty {

@@ -35,9 +35,9 @@ extension OverviewScreen {
         if list.isEmpty, let size = cluster.members.compactMap(\.dbSizeBytes).max() {
             list.append(Limit(title: "database", value: Format.bytes(Int(size)), bound: "", remark: "the quota is not known"))
         }
-        // The rule for it is only about databases of some size, and about those whose unused space counts against the quota.
+        // The rule for it is only about databases of some size.
         let shares = cluster.members.compactMap { member -> (name: String, percent: Int)? in
-            guard member.isQuotaOnUsedBytes != true, let size = member.dbSizeBytes, let used = member.dbSizeInUseBytes, used > AlertRules.smallDatabaseBytes else { return nil }
+            guard let size = member.dbSizeBytes, let used = member.dbSizeInUseBytes, used > AlertRules.smallDatabaseBytes else { return nil }
             return (member.name, Int(max(0, size - used) * 100 / max(1, size)))
         }
         if let worst = shares.max(by: { $0.percent < $1.percent }) {
