@@ -214,14 +214,29 @@ extension Integration.FailoverTests {
         }
     }
 
-    @Test func aFollowerThatWasAwayTooLongCatchesUpFromASnapshot() async throws {
+    @Test func aFollowerThatWasAwayCatchesUpFromTheLogsFiles() async throws {
         try await withServers(3, extra: ["--snapshot-count", "100"]) { cluster in
+            let leader = try await cluster.waitForLeader()
+            let follower = try #require(cluster.nodes.first { $0 !== leader })
+            let load = try await Load(cluster)
+            try await load.waitForMore(50, "before the follower goes")
+            try await follower.kill()
+            try await load.writeBulk(count: 2_400, bytes: 64 << 10)
+            try follower.start()
+            try await load.waitForMore(100, "with \(follower.name) back")
+            try await load.finish(cluster)
+            #expect(!follower.log.contains("snapshot installed"))
+        }
+    }
+
+    @Test func aFollowerThatWasAwayTooLongCatchesUpFromASnapshot() async throws {
+        try await withServers(3, extra: ["--snapshot-count", "100", "--max-log-retention-bytes", "0"]) { cluster in
             let load = try await Load(cluster)
             try await load.waitForMore(50, "before the follower goes")
             let leader = try await cluster.waitForLeader()
             let follower = try #require(cluster.nodes.first { $0 !== leader })
             try await follower.kill()
-            // The leader keeps up to 128 MiB of entries for a member that answered within the last second: more than that is written now.
+            // More than the leader keeps for it.
             try await load.writeBulk(count: 2_400, bytes: 64 << 10)
             try follower.start()
             try await eventually("\(follower.name) installing a snapshot\n\(cluster.logs.suffix(6_000))", seconds: 60) { follower.log.contains("snapshot installed") }

@@ -43,6 +43,7 @@ final class FaultTestBed: Sendable {
         options.snapshotCount = snapshotCount
         options.raft.keptEntries = Int(min(snapshotCount, 5000))
         options.raft.keptBytesForPeers = 0
+        options.raft.maxStoredBytes = 0
         change(&options)
         let log = log
         cluster = EmbeddedCluster(ports: (0..<count).map { (client: ports[2 * $0], peer: ports[2 * $0 + 1]) }, dataDirectory: directory, options: options, autoCompaction: autoCompaction,

@@ -62,6 +62,7 @@ import Testing
             total.deaths += statistics.deaths
             total.faults += statistics.faults
             total.snapshots += statistics.snapshots
+            total.entriesRead += statistics.entriesRead
             total.diskFailures += statistics.diskFailures
             total.membershipChanges += statistics.membershipChanges
             total.unknown += statistics.unknown
@@ -69,7 +70,7 @@ import Testing
             total.rests += statistics.rests
         }
         #expect(total.deaths > 10 && total.faults > 30 && total.snapshots > 0 && total.membershipChanges > 0 && total.unknown > 10 && total.watchEvents > 1000
-            && total.rests > 10, "\(total)")
+            && total.rests > 10 && total.entriesRead > 100, "\(total)")
     }
 }
 

@@ -73,6 +73,8 @@ actor Cluster {
         switch options.engine {
         case .quarterdeck:
             flags += ["--experimental-snapshot-catchup-entries", "\(settings.catchUpEntries)", "--supervised", "\(getpid())"]
+            // Otherwise the log's files would serve every follower, and no run would have a snapshot.
+            if settings.catchUpEntries == 10 { flags += ["--max-log-retention-bytes", "0"] }
             return [options.binary, "serve"] + flags
         case .etcd:
             return [options.binary, "bound", "--parent", "\(getpid())", "--", options.etcdBinary ?? "etcd"] + flags

@@ -56,7 +56,7 @@ extension MemberFiles {
             let (state, followsSnapshot) = try inspectStores(hasLog: log != nil, into: &found) { progress("store", $0) }
             if let state {
                 inspectState(state, into: &found)
-                if let content = log?.content { inspectFit(content, state, followsSnapshot: followsSnapshot, into: &found) }
+                if let stored = log?.stored { inspectFit(stored, state, followsSnapshot: followsSnapshot, into: &found) }
                 if log == nil, state.position.position != .zero {
                     found.problems.append(.init(place: logDirectory, text: "there is a store but no log"))
                 }
@@ -74,7 +74,13 @@ extension MemberFiles {
 
     private func inspectLog(into found: inout MemberInspection, _ progress: (Double) -> Void) throws -> LogInspection? {
         guard try WriteAheadLog.exists(directory: logDirectory, disk: disk) else { return nil }
-        let log = try WriteAheadLog.inspect(directory: logDirectory, disk: disk) { progress($1 == 0 ? 1 : Double($0) / Double($1)) }
+        var faults: [(position: LogPosition, fault: DecodingFault)] = []
+        let log = try WriteAheadLog.inspect(directory: logDirectory, disk: disk) { entry in
+            guard entry.kind == .command, let fault = MemberFiles.fault(inCommand: entry.payload) else { return }
+            faults.append((LogPosition(index: entry.index, term: entry.term), fault))
+        } progress: {
+            progress($1 == 0 ? 1 : Double($0) / Double($1))
+        }
         found.identity = log.identity
         found.segments = log.segments.count
         for damage in log.damage {
@@ -90,26 +96,31 @@ extension MemberFiles {
             found.remarks.append("the log ends in an unfinished write of \(tail.bytesCut) bytes (\(tail.segment) at offset \(tail.offset)): it was never acknowledged, "
                 + "and the next start cuts it off")
         }
-        guard let content = log.content else { return log }
+        guard let content = log.content, let stored = log.stored else { return log }
         found.hardState = content.hardState
-        if let first = content.entries.first, let last = content.entries.last { found.entries = first.index...last.index }
-        if content.last.term > content.hardState.term {
-            found.problems.append(.init(place: logDirectory, text: "the last entry is of term \(content.last.term.rawValue), but the member knows only of term "
+        if stored.last.index > stored.start.index { found.entries = stored.start.index.next...stored.last.index }
+        if stored.last.term > content.hardState.term {
+            found.problems.append(.init(place: logDirectory, text: "the last entry is of term \(stored.last.term.rawValue), but the member knows only of term "
                 + "\(content.hardState.term.rawValue)"))
         }
         if content.hardState.vote != .none, content.hardState.term == .zero {
             found.problems.append(.init(place: logDirectory, text: "a vote for \(content.hardState.vote) in term 0"))
         }
-        for entry in content.entries where entry.kind == .command {
-            let fault: DecodingFault? = entry.payload.withUnsafeBytes { raw in
-                do throws(DecodingFault) {
-                    _ = try Command.decodeHeader(raw)
-                    return nil
-                } catch { return error }
-            }
-            if let fault { found.problems.append(.init(place: logDirectory, text: "entry \(entry.index.rawValue) is no command: \(fault)")) }
+        // Entries that were overwritten or compacted do not matter.
+        for (entry, fault) in faults where entry.index > stored.start.index {
+            guard stored.term(at: entry.index) == entry.term else { continue }
+            found.problems.append(.init(place: logDirectory, text: "entry \(entry.index.rawValue) is no command: \(fault)"))
         }
         return log
+    }
+
+    private static func fault(inCommand payload: [UInt8]) -> DecodingFault? {
+        payload.withUnsafeBytes { raw in
+            do throws(DecodingFault) {
+                _ = try Command.decodeHeader(raw)
+                return nil
+            } catch { return error }
+        }
     }
 
     // MARK: The store
@@ -242,7 +253,7 @@ extension MemberFiles {
 
     // MARK: Both together
 
-    private func inspectFit(_ log: RecoveredLog, _ loaded: Loaded, followsSnapshot: Bool, into found: inout MemberInspection) {
+    private func inspectFit(_ log: StoredLog, _ loaded: Loaded, followsSnapshot: Bool, into found: inout MemberInspection) {
         let applied = loaded.state.applied
         func problem(_ text: String) { found.problems.append(.init(place: logDirectory, text: text)) }
         if applied.index < log.start.index {

@@ -43,10 +43,9 @@ extension Replica {
             disk.compactedThrough = disk.written
             disk.logBytesSinceCompaction = 0
             raft.handle(.compact(upTo: disk.written), at: now, wall: .unknown, into: &raftEffects)
-            // The files may lose what consensus no longer keeps for slow followers.
-            let first = raft.status(includingPeers: false).first
-            if first.rawValue > 1 { effects.compactLog = first.previous }
         }
+        // The files may lose what consensus no longer keeps for slow followers.
+        if let index = raft.takeLogRelease() { effects.compactLog = index }
     }
 
     /// A leader whose store does not take its changes any more would stop all writes. It hands over to a follower.

@@ -118,6 +118,7 @@ public final class Node: @unchecked Sendable {
         let stores = StoreDirectory.lmdb(in: dataDirectory, disk: environment.disk, mapSizeBytes: mapSize, syncs: configuration.syncsStore, damageMet: { fail("\($0.message)") },
                                          wrapBackend: wrapBackend)
         var files = MemberFiles(dataDirectory: dataDirectory, logDirectory: configuration.separateLogDirectory, disk: environment.disk, stores: stores)
+        files.servesFollowersFromLog = true
         files.doBoth = doAtOnce
         files.relay = relayAtOnce
         let unchecked = UncheckedBox(files)
@@ -166,6 +167,8 @@ public final class Node: @unchecked Sendable {
         let backendThread = BackendThread(name: "\(configuration.name)-store", clock: clock, metrics: metrics,
                                           committed: { driver.post(.backendCommitted($0, $1)) }, failed: { fail("the store stopped: \($0)") })
         let disk = environment.disk
+        driver.logReadThread = LogReadThread(name: "\(configuration.name)-reads", reader: opened.value.log.reader,
+                                             logger: logger, finished: { driver.finishLogRead($0, entries: $1) })
         let diskThread = DiskThread(name: "\(configuration.name)-disk", log: opened.value.log, clock: clock, metrics: metrics,
                                     persisted: { driver.post(.persisted($0)) },
                                     released: { [logger] paths in
@@ -240,6 +243,7 @@ public final class Node: @unchecked Sendable {
             try? await loop.flatSubmit { peers.close(abruptly: true) }.get()
             environment.interruptDisk()
             driver.applyThread.stop()
+            driver.logReadThread?.stop()
             diskThread.stop(abandoning: true)
             backendThread.stop(abandoning: true)
             ports.removeFiles()
@@ -358,6 +362,7 @@ public final class Node: @unchecked Sendable {
         await offLoop {
             self.driver.snapshotDesk?.stop()
             self.driver.applyThread.stop()
+            self.driver.logReadThread?.stop()
             self.diskThread.stop(abandoning: false)
             self.backendThread.stop(abandoning: false)
         }
@@ -384,6 +389,7 @@ public final class Node: @unchecked Sendable {
         await offLoop {
             self.driver.snapshotDesk?.stop()
             self.driver.applyThread.stop()
+            self.driver.logReadThread?.stop()
             self.diskThread.stop(abandoning: true)
             self.backendThread.stop(abandoning: true)
         }

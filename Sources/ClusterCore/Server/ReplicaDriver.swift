@@ -50,6 +50,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
 
     // Where effects go. Set before `start`.
     var diskThread: DiskThread!
+    var logReadThread: LogReadThread?
     var backendThread: BackendThread!
     var backend: any Backend
     var sendToPeers: (([PeerMessage]) -> Void)!
@@ -147,6 +148,13 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
             if isObserving { driver.publisher.add(port.number) } else { driver.publisher.remove(port.number) }
             driver.metrics.stages.setOn(driver.publisher.isObserved)
             if isObserving { driver.scheduleTurn() }
+        }
+    }
+
+    func finishLogRead(_ read: LogRead, entries: [Entry]) {
+        onLoop { driver in
+            driver.replica.finishLogRead(read, entries: entries)
+            driver.scheduleTurn()
         }
     }
 
@@ -283,6 +291,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         if !answersFirst { sendMessages(at: now) }
         for commit in effects.backendCommits { backendThread.submit(.commit(commit, backend)) }
         if let index = effects.compactLog { diskThread.submit(.compact(upTo: index)) }
+        for read in replica.takeLogReads() { logReadThread?.submit(read) }
         for peer in effects.snapshots { sendSnapshot(peer) }
         // Whoever has the answer may ask for `/health` next, which goes by what is published.
         if effects.notes.contains(where: \.isWaitedFor) {
@@ -550,6 +559,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         waitingForTurn = []
         effects = ReplicaEffects()
         diskThread = nil
+        logReadThread = nil
         backendThread = nil
         mailbox.withLockedValue { $0.events = [] }
     }

@@ -92,6 +92,8 @@ public struct Dials: Sendable {
     var shrinksSegments = false
     /// As `--initial-election-tick-advance`.
     var advancesFirstElection = false
+    /// As a real node does. A program that drives `Replica` itself does not.
+    var servesFollowersFromLog = false
 
     /// Per million, each node its own.
     public var maxDriftPPM: Int64 = 0
@@ -297,6 +299,7 @@ public struct Dials: Sendable {
         // Lessons name seeds of `ambush`, so its runs stay as they are.
         if profile != .ambush { (dials.shrinksSegments, dials.advancesFirstElection) = (number(0...3) > 0, number(0...3) > 0) }
         dials.options.raft.savesMessages = profile != .ambush
+        if profile != .ambush { dials.drawLogLimits(using: &generator) }
         return dials
     }
 

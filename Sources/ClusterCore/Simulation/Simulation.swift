@@ -15,6 +15,7 @@ public final class Simulation {
         case post(SimulatedNode, life: Int, ReplicaEvent)
         case message(to: SimulatedNode, life: Int, from: MemberID, bytes: [UInt8])
         case logWritten(SimulatedNode, life: Int)
+        case logRead(SimulatedNode, life: Int, LogRead)
         case committed(SimulatedNode, life: Int)
         case remove(SimulatedNode, life: Int, paths: [String])
         case start(SimulatedNode)
@@ -130,6 +131,8 @@ public final class Simulation {
             arrived(.peer(message), at: node)
         case .logWritten(let node, let life):
             if node.life == life { logWritten(node) }
+        case .logRead(let node, let life, let read):
+            if node.life == life { finish(read, on: node) }
         case .committed(let node, let life):
             if node.life == life { backendCommitted(node) }
         case .remove(let node, let life, let paths):
@@ -176,6 +179,7 @@ public final class Simulation {
         let identity = LogIdentity(cluster: cluster, member: node.id)
         var files = MemberFiles(dataDirectory: node.dataDirectory, disk: node.disk, stores: node.stores)
         files.logOptions = LogOptions(segmentSizeBytes: dials.segmentBytes)
+        files.servesFollowersFromLog = dials.servesFollowersFromLog
         let opened: MemberFiles.Opened
         let reader: any BackendReader
         do {
@@ -419,6 +423,7 @@ public final class Simulation {
         }
         if let index = effects.compactLog { process.logJobs.append(.compact(upTo: index)) }
         writeLog(node, process)
+        startLogReads(node, process)
         for peer in effects.snapshots { begin(SnapshotTransfer(from: node, to: peer, self)) }
         for (token, answer) in effects.answers { world.answered(token, answer, by: node, self) }
         for grant in effects.grants { world.granted(grant, by: node, self) }

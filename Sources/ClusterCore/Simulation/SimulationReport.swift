@@ -12,6 +12,8 @@ public struct Statistics: Sendable {
     public var diskFailures = 0
     public var refusedStarts = 0
     public var snapshots = 0
+    /// Entries that leaders read from their logs' files for followers.
+    public var entriesRead = 0
     public var failedTransfers = 0
     public var calls = 0
     public var acknowledged = 0

@@ -8,6 +8,8 @@ extension ServeFlags {
         ServeFlag("experimental-snapshot-catchup-entries", 0...Int.max, to: \.options.raft.keptEntries, also: ["snapshot-catchup-entries",
               "experimental-snapshot-catch-up-entries"], zeroIsStandard: true,
                   "Entries kept behind that for slow followers. 0 for the default."),
+        ServeFlag("max-log-retention-bytes", 0...Int.max, to: \.options.raft.maxStoredBytes,
+                  "Disk space for entries that a slow or absent follower needs. Beyond it, it gets a snapshot."),
         ServeFlag("heartbeat-interval", milliseconds: 1...10_000, to: \.options.raft.heartbeatInterval, "Milliseconds."),
         ServeFlag("election-timeout", milliseconds: 1...50_000, to: \.options.raft.electionTimeout, "Milliseconds; at least five heartbeats."),
         ServeFlag("initial-election-tick-advance", to: \.advancesFirstElection, "A member that is its cluster's only voter leads at once when it starts, instead of after an election "

@@ -118,5 +118,11 @@ package struct PlaygroundOptions: Hashable, Sendable {
     package var nodeArguments: [String] {
         (snapshotCount.map { ["--snapshot-count", "\($0)"] } ?? []) + (quotaBytes.map { ["--quota-backend-bytes", "\($0)"] } ?? [])
             + (engine == .etcd ? [] : catchUpEntries.map { ["--experimental-snapshot-catchup-entries", "\($0)"] } ?? [])
+            + retentionArguments
+    }
+
+    /// With `catchUpEntries`, the log's files must not keep more for an absent follower.
+    private var retentionArguments: [String] {
+        engine == .etcd || catchUpEntries == nil ? [] : ["--max-log-retention-bytes", "0"]
     }
 }

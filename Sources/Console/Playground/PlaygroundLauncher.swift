@@ -34,6 +34,7 @@ package enum PlaygroundLauncher {
             replica.raft.electionTimeout = .milliseconds(Int64(options.electionMilliseconds))
             if let count = options.snapshotCount { replica.snapshotCount = UInt64(count) }
             if let count = options.catchUpEntries { replica.raft.keptEntries = count }
+            if options.catchUpEntries != nil { replica.raft.maxStoredBytes = 0 }
             if let bytes = options.quotaBytes { replica.quotaBytes = bytes }
             let names = Dictionary(uniqueKeysWithValues: nodes.map { ($0.id, $0.name) })
             let logger = Logger(label: "quarterdeck") { _ in FunnelLogHandler(funnel, names: names) }
