@@ -43,16 +43,13 @@ final class CompactCopy: @unchecked Sendable {
 
     /// Catches up with a batch that the store has just committed. A failure ends the copy, not the commit.
     func follow(_ batch: BackendBatch) {
-        var repeated: [BackendBatch.Change] = []
         var addedBytes = 0
-        for change in batch.changes {
-            if isCopied(change) {
-                repeated.append(change)
-            } else if case .put(_, let key, let value) = change {
+        for change in batch.sequence where !isCopied(change) {
+            if case .put(_, let key, let value) = change {
                 addedBytes += key.count + value.count + Self.recordOverheadBytes
             }
         }
-        write(repeated, thenCopy: addedBytes)
+        write(batch.sequence.lazy.filter(isCopied), thenCopy: addedBytes)
     }
 
     func fail(_ error: BackendError) { failure = failure ?? error }
@@ -82,7 +79,7 @@ final class CompactCopy: @unchecked Sendable {
     }
 
     /// One transaction of the copy.
-    private func write(_ changes: [BackendBatch.Change], thenCopy bytes: Int) {
+    private func write(_ changes: some Sequence<BackendBatch.Change>, thenCopy bytes: Int) {
         guard failure == nil else { return }
         defer { source.release() }
         do throws(BackendError) {

@@ -68,8 +68,8 @@ final class LMDBEnvironment: @unchecked Sendable {
     private static var inserting: UInt32 { UInt32(MDB_RESERVE) }
 
     func commit(_ batch: BackendBatch) throws(BackendError) {
-        try write { transaction throws(BackendError) in try apply(batch.changes, transaction) }
-        if batch.changes.contains(where: { if case .put(.key, _, _) = $0 { true } else { false } }) {
+        try write { transaction throws(BackendError) in try apply(batch.sequence, transaction) }
+        if batch.sequence.contains(where: { if case .put(.key, _, _) = $0 { true } else { false } }) {
             try noteLastPage()
         }
     }
@@ -88,7 +88,7 @@ final class LMDBEnvironment: @unchecked Sendable {
         try check(mdb_txn_commit(transaction), "commit")
     }
 
-    func apply(_ changes: [BackendBatch.Change], _ transaction: OpaquePointer) throws(BackendError) {
+    func apply(_ changes: some Sequence<BackendBatch.Change>, _ transaction: OpaquePointer) throws(BackendError) {
         // Revisions come in ascending order: a cursor that stays at the end appends without a search, and pages are
         // filled instead of split in halves.
         var appender: OpaquePointer?

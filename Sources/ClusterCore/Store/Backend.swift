@@ -33,29 +33,6 @@ public enum Table: UInt8, CaseIterable, Sendable {
     }
 }
 
-/// One atomic change of the backend: everything or nothing, durable when `commit` returns.
-public struct BackendBatch: Sendable {
-    public enum Change: Sendable {
-        case put(Table, key: [UInt8], value: [UInt8])
-        case delete(Table, key: [UInt8])
-        /// Empties the table.
-        case clear(Table)
-    }
-    public var changes: [Change] = []
-    /// Bytes of keys and values, to bound a batch.
-    public var bytes = 0
-    public init() {}
-    public var isEmpty: Bool { changes.isEmpty }
-    public mutating func put(_ table: Table, _ key: [UInt8], _ value: [UInt8]) {
-        changes.append(.put(table, key: key, value: value))
-        bytes += key.count + value.count
-    }
-    public mutating func delete(_ table: Table, _ key: [UInt8]) {
-        changes.append(.delete(table, key: key))
-        bytes += key.count
-    }
-}
-
 /// Sizes of the database.
 public struct BackendSize: Hashable, Sendable {
     /// Allocated in the file.

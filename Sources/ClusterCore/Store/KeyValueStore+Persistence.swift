@@ -46,18 +46,10 @@ extension KeyValueStore {
     /// Changes handed out but not reported durable, or not handed out yet: what the overlay holds in memory for.
     public var overlayCount: Int { overlay.end - overlay.start }
 
-    /// The memory of the changes that `overlayCount` counts.
-    package var overlayBytes: Int { overlay.heldBytes }
-
     /// Appends everything not yet handed out: changes, the mark of a new compaction, and physical deletions, of these at
     /// most `maxDeletions`. The caller adds its own facts of the same applied index and commits all of it as one.
     public func takeBatch(into batch: inout BackendBatch, maxDeletions: Int = 5_000) -> BatchToken {
-        batch.changes.reserveCapacity(batch.changes.count + overlay.end - takenThrough + 4)
-        overlay.forEach(fromSequence: takenThrough) { slot in
-            let change = slot.change
-            batch.put(.key, changeKey(main: change.main, sub: change.sub, tombstone: change.isTombstone),
-                      slot.withValue { [UInt8]($0) })
-        }
+        batch.putRevisions(of: overlay, from: takenThrough, bytes: pendingBytes)
         takenThrough = overlay.end
         pendingBytes = 0
         if let scheduled = compaction.unwrittenSchedule {

@@ -23,11 +23,11 @@ public final class MemoryBackend: Backend, @unchecked Sendable {
             if left == 0 { throw BackendError(operation: "commit", code: 5, message: "Input/output error") }
             commitsBeforeFailure = left - 1
         }
-        for change in batch.changes {
+        for change in batch.sequence {
             guard case .put(let table, let key, _) = change, key.isEmpty || key.count > Self.maxKeyBytes else { continue }
             throw BackendError(operation: "put into \(table.name)", code: 22, message: "a key has 1 to \(Self.maxKeyBytes) bytes, this one \(key.count)")
         }
-        for change in batch.changes {
+        for change in batch.sequence {
             switch change {
             case .put(let table, let key, let value): tables[Int(table.rawValue)].put(key, value)
             case .delete(let table, let key): tables[Int(table.rawValue)].delete(key)

@@ -8,6 +8,8 @@ struct OverlaySlot {
     var packedAt = UInt32.max
     var bytes: [UInt8]
 
+    var value: [UInt8] { packedAt == .max ? bytes : withValue { [UInt8]($0) } }
+
     /// Lends the value of Table.key: an encoded key-value, for a tombstone one with only the key.
     @inline(__always)
     func withValue<R>(_ body: (UnsafeRawBufferPointer) -> R) -> R {
@@ -131,11 +133,21 @@ struct Overlay: Sendable {
         }
     }
 
-    /// Visits changes from `sequence` on, in order.
-    func forEach(fromSequence sequence: Int, _ body: (OverlaySlot) -> Void) {
-        for at in chunks.indices where chunkEnd(at) > sequence {
-            let chunk = chunks[at]
-            for slot in max(0, sequence - chunk.base)..<(chunkEnd(at) - chunk.base) { body(chunk.slot(slot)) }
+    /// The changes from `sequence` on, in order.
+    func slots(from sequence: Int) -> Slots {
+        Slots(overlay: self, chunk: max(chunks.partitioningIndex { $0.base > sequence } - 1, 0), sequence: sequence)
+    }
+
+    struct Slots: IteratorProtocol {
+        fileprivate let overlay: Overlay
+        fileprivate var chunk: Int
+        fileprivate var sequence: Int
+
+        mutating func next() -> OverlaySlot? {
+            guard sequence < overlay.end else { return nil }
+            if sequence == overlay.chunkEnd(chunk) { chunk += 1 }
+            defer { sequence += 1 }
+            return overlay.chunks[chunk].slot(sequence - overlay.chunks[chunk].base)
         }
     }
 }
