@@ -374,6 +374,7 @@ import Testing
         var bounds = ClientBounds()
         bounds.maxTotalResponseBytes = 4 << 20
         bounds.maxWaitForRoom = .milliseconds(500)
+        bounds.stalledTimeout = .seconds(600)
         try await TestBed.run(bounds: bounds) { bed in
             let idle = try await bed.client(), other = try await bed.client()
             for number in 0..<8 { _ = await other.call(.put, putRequest("big\(number)", String(repeating: "x", count: 1_000_000))) }

@@ -32,17 +32,22 @@ import Testing
     }
 
     @Test func watchBooksGiveBackWhatHasLeftInOrder() {
-        let call = WatchCall(id: WatchStreamID(1))
-        call.sent(wire: 100, backlog: 150, events: 2)
-        call.sent(wire: 200, backlog: 250, events: 2)
-        call.sent(wire: 300, backlog: 350, events: 2)
+        let call = WatchCall(id: WatchStreamID(1), stream: 1)
+        func send(wire: Int, backlog: Int) {
+            var next = WatchOutbox.Next(whole: WatchResponse(headerRevision: Revision(1), watchID: WatchID(0)))
+            next.bytes = backlog
+            call.add(next, wireBytes: wire, pin: nil)
+        }
+        send(wire: 100, backlog: 150)
+        send(wire: 200, backlog: 250)
+        send(wire: 300, backlog: 350)
         #expect(call.settle(buffered: 600) == (0, 0))
         #expect(call.settle(buffered: 501) == (0, 0))
         #expect(call.settle(buffered: 500) == (1, 150))
-        #expect(call.hasWaiting)
-        call.sent(wire: 50, backlog: 60, events: 2)
+        #expect(call.hasUnsent)
+        send(wire: 50, backlog: 60)
         #expect(call.settle(buffered: 50) == (2, 600))
         #expect(call.settle(buffered: 0) == (1, 60))
-        #expect(!call.hasWaiting)
+        #expect(!call.hasUnsent)
     }
 }

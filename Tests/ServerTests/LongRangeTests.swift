@@ -81,6 +81,7 @@ import Testing
         var bounds = ClientBounds()
         bounds.maxTotalResponseBytes = 4 << 20
         bounds.maxWaitForRoom = .milliseconds(200)
+        bounds.stalledTimeout = .seconds(600)
         try await TestBed.run(bounds: bounds) { bed in
             let idle = try await bed.client(), other = try await bed.client()
             // More than the sockets between them hold.

@@ -140,10 +140,13 @@ import Testing
         }
     }
 
-    /// No flag is in the table of `serve` and in none of etcd's releases, but for the two of our own.
+    /// No flag is in the table of `serve` and in none of etcd's releases, but for our own.
     @Test func theTableHasNoFlagThatEtcdHasNot() {
         let known = Set((Self.always + Self.until36 + Self.since35 + Self.since36).map(\.name) + Self.ignored)
-        let own = ["discovery-srv-resolver", "experimental-snapshot-catch-up-entries", "experimental-wait-cluster-ready-timeout", "max-log-retention-bytes", "supervised"]
+        let own = [
+            "discovery-srv-resolver", "experimental-snapshot-catch-up-entries",
+            "experimental-wait-cluster-ready-timeout", "max-log-retention-bytes", "memory-budget-bytes", "supervised",
+        ]
         #expect(Set(ServeFlags.byName.keys).subtracting(known).sorted() == own)
     }
 

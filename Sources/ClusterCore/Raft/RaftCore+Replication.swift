@@ -57,6 +57,9 @@ extension RaftCore {
         if open > 0 {
             var bytes = open
             for payload in payloads { bytes += payload.count + 40 }
+            if payloads.allSatisfy({ $0.count <= RaftOptions.smallCommandBytes }) {
+                bytes -= options.reserveForSmallCommandsBytes
+            }
             if bytes > options.maxUncommittedBytes { return .tooManyUncommitted }
         }
         return nil

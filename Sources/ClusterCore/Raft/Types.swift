@@ -354,6 +354,9 @@ public struct RaftOptions: Sendable {
     public var maxFollowerBacklogBytes = 64 << 20
     /// Appended but not committed at the leader; more is refused with `.tooManyUncommitted`.
     public var maxUncommittedBytes = 256 << 20
+    /// Commands of at most `smallCommandBytes` may exceed that by so much, so that large ones cannot shut them out.
+    package var reserveForSmallCommandsBytes = 0
+    package static let smallCommandBytes = 16 << 10
     /// Committed but not applied; handing out stops until the state machine reports progress.
     public var maxUnappliedBytes = 64 << 20
     /// Entries kept behind the compaction point for slow followers, in number and bytes (whichever is less). A member without peers keeps none.

@@ -162,9 +162,15 @@ extension Replica {
     }
 
     func proposalsRefused(_ payloads: [[UInt8]], _ reason: RaftRefusal, into effects: inout ReplicaEffects) {
+        let hasLarge = payloads.contains { $0.count > RaftOptions.smallCommandBytes }
+        let retriesSmall = hasLarge && options.raft.reserveForSmallCommandsBytes > 0
         for payload in payloads {
             guard let number = payload.withUnsafeBytes({ (try? Command.decodeHeader($0))?.number }), proposals.pending[number] != nil else { continue }
             switch reason {
+            case .tooManyUncommitted where retriesSmall && payload.count <= RaftOptions.smallCommandBytes:
+                // It was refused together with large commands. The reserve may take it.
+                leadership.mustAskAgain = true
+                fallthrough
             case .noLeader, .transferring, .leaderChanged, .configurationPending:
                 proposals.pending[number]!.term = .zero
                 proposals.unproposed.append(number)

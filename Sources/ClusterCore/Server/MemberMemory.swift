@@ -3,9 +3,10 @@ import Store
 
 /// The member's part in the node's memory budget. Confined to the replica loop.
 struct MemberMemory {
-    private let budget: MemoryBudget
+    let budget: MemoryBudget
     private var unwritten: MemoryBudget.Meter
     private var watchers: MemoryBudget.Meter
+    private var log: MemoryBudget.Meter
     private var largeResponse: MemoryBudget.Meter
     /// Watchers may be waiting for room. No event tells the member when there is some, so it has to look.
     private(set) var keepsWatchersWaiting = false
@@ -14,6 +15,7 @@ struct MemberMemory {
         self.budget = budget
         unwritten = MemoryBudget.Meter(.unwritten, in: budget)
         watchers = MemoryBudget.Meter(.watchers, in: budget)
+        log = MemoryBudget.Meter(.log, in: budget)
         largeResponse = MemoryBudget.Meter(.answers, in: budget)
     }
 
@@ -33,6 +35,9 @@ struct MemberMemory {
         watchers.set(memory.watchers)
         largeResponse.set(memory.largeWatchResponse)
     }
+
+    /// Consensus limits these bytes itself, so the figure is only for display and need not be fresh.
+    mutating func countLog(_ bytes: Int) { log.set(bytes) }
 
     /// The response to a large revision counts as an answer, until the last stream has sent it.
     func reserveLargeResponses(_ outputs: [WatchOutput]) {

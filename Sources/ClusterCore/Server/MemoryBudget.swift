@@ -28,7 +28,8 @@ final class MemoryBudget: Sendable {
             switch self {
             case .partialRequests: 2
             case .answers, .watchEvents, .requests, .unwritten: 3
-            case .watchers, .log: 4
+            case .watchers: 4
+            case .log: 6
             }
         }
 
@@ -46,7 +47,7 @@ final class MemoryBudget: Sendable {
     }
 
     /// One answer at a time may go beyond the part of all answers, by this many 32nds.
-    private static let overdraftShare = 10
+    private static let overdraftShare = 8
     /// With this much, the largest answer is the 2 GiB that gRPC allows. No use needs more.
     private static let mostBytes = 32 * (Int(Int32.max) / overdraftShare + 1)
     /// A stream that does not read gives its events back, so more would only be held longer.
@@ -87,6 +88,17 @@ final class MemoryBudget: Sendable {
     func isFull(_ use: Use) -> Bool { room(use) <= 0 }
     func add(_ bytes: Int, to use: Use) { counters[use.place].bytes.add(bytes, ordering: .relaxed) }
 
+    struct Figures: Sendable {
+        var totalBytes: Int
+        var usedBytes: Int
+        var full: [Use]
+    }
+
+    var figures: Figures {
+        let bytes = Use.allCases.reduce(0) { $0 + max(0, used($1)) }
+        return Figures(totalBytes: totalBytes, usedBytes: bytes, full: Use.allCases.filter(isFull))
+    }
+
     /// The right to make an answer beyond the part of all answers. false: another answer has it.
     func takeOverdraft() -> Bool { !isOverdrawn.exchange(true, ordering: .relaxed) }
     func returnOverdraft() { isOverdrawn.store(false, ordering: .relaxed) }
@@ -98,6 +110,13 @@ final class MemoryBudget: Sendable {
         options.maxPendingBytes = min(options.maxPendingBytes, limit(.requests))
         options.watchLimits.watcherBytes = min(options.watchLimits.watcherBytes, limit(.watchers) / 2)
         options.watchLimits.maxRevisionBytes = min(options.watchLimits.maxRevisionBytes, largestAnswerBytes)
+        let log = limit(.log)
+        options.raft.maxUncommittedBytes = min(options.raft.maxUncommittedBytes, log / 2)
+        options.raft.reserveForSmallCommandsBytes = options.raft.maxUncommittedBytes / 8
+        options.raft.maxFollowerBacklogBytes = min(options.raft.maxFollowerBacklogBytes, log / 2)
+        options.raft.maxUnappliedBytes = min(options.raft.maxUnappliedBytes, log / 8)
+        options.raft.maxCachedBytes = min(options.raft.maxCachedBytes, log / 8)
+        options.raft.maxTotalInflightBytes = min(options.raft.maxTotalInflightBytes, log / 4)
     }
 
     /// Bytes that count for as long as this object lives.

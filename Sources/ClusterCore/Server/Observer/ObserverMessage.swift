@@ -121,6 +121,11 @@ package enum ObserverMessage {
         state.pendingRequests = UInt64(status.pendingRequests)
         state.peers = raft.peers.map(peer)
         state.stages = Stage.allCases.compactMap { stage($0, picture.stages[$0]) }
+        if let memory = picture.memory {
+            state.memory.budgetBytes = UInt64(memory.totalBytes)
+            state.memory.usedBytes = UInt64(memory.usedBytes)
+            state.memory.fullUses = memory.full.map(\.rawValue)
+        }
         return state
     }
 

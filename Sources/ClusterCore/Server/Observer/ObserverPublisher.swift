@@ -11,6 +11,7 @@ struct ObservedPicture: Sendable {
     var status: ReplicaStatus
     /// Since the picture before.
     var stages: StageFigures
+    var memory: MemoryBudget.Figures?
 }
 
 /// News for the observers on one client loop.
@@ -120,13 +121,14 @@ struct ObserverPublisher {
     /// The news for each loop that wants some, at most one a loop.
     mutating func news(
         _ progress: ReplicaProgress, at now: Instant, wallMicroseconds: Int64, stages: StageTimes,
-        status: () -> ReplicaStatus
+        budget: MemoryBudget? = nil, status: () -> ReplicaStatus
     ) -> [(loop: UInt8, news: ObserverNews)] {
         guard isObserved else { return [] }
         if progress != published { hasMoved = true }
         var news = ObserverNews(life: life)
         if now >= deadline || !newLoops.isEmpty {
             news.picture = ObservedPicture(at: now, wallMicroseconds: wallMicroseconds, status: status(), stages: stages.take())
+            news.picture?.memory = budget?.figures
             (lastPicture, published, isUrgent, hasMoved) = (now, progress, false, false)
         }
         if fresh.isEmpty, news.picture == nil { return [] }

@@ -545,11 +545,39 @@ public nonisolated struct PBObservedState: @unchecked Sendable {
     set {_uniqueStorage()._stages = newValue}
   }
 
+  /// Absent from older versions.
+  public var memory: PBObservedMemory {
+    get {_storage._memory ?? PBObservedMemory()}
+    set {_uniqueStorage()._memory = newValue}
+  }
+  /// Returns true if `memory` has been explicitly set.
+  public var hasMemory: Bool {_storage._memory != nil}
+  /// Clears the value of `memory`. Subsequent reads from it will return its default value.
+  public mutating func clearMemory() {_uniqueStorage()._memory = nil}
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
 
   fileprivate var _storage = _StorageClass.defaultInstance
+}
+
+/// The memory budget of a node's queues and buffers.
+public nonisolated struct PBObservedMemory: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  public var budgetBytes: UInt64 = 0
+
+  public var usedBytes: UInt64 = 0
+
+  /// The uses that have reached their part, as /metrics names them.
+  public var fullUses: [String] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
 }
 
 public nonisolated struct PBObservedPeer: Sendable {
@@ -1246,7 +1274,7 @@ nonisolated extension PBObservedEvent.Snapshot.Phase: SwiftProtobuf._ProtoNamePr
 
 nonisolated extension PBObservedState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ObservedState"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}monotonic_nanoseconds\0\u{3}wall_microseconds\0\u{1}role\0\u{1}term\0\u{1}vote\0\u{1}leader\0\u{1}commit\0\u{1}applied\0\u{1}last\0\u{1}durable\0\u{3}timer_left_microseconds\0\u{3}timer_length_microseconds\0\u{3}uncommitted_bytes\0\u{3}unapplied_entries\0\u{3}disk_queue\0\u{3}pending_requests\0\u{1}peers\0\u{1}stages\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}monotonic_nanoseconds\0\u{3}wall_microseconds\0\u{1}role\0\u{1}term\0\u{1}vote\0\u{1}leader\0\u{1}commit\0\u{1}applied\0\u{1}last\0\u{1}durable\0\u{3}timer_left_microseconds\0\u{3}timer_length_microseconds\0\u{3}uncommitted_bytes\0\u{3}unapplied_entries\0\u{3}disk_queue\0\u{3}pending_requests\0\u{1}peers\0\u{1}stages\0\u{1}memory\0")
 
   fileprivate class _StorageClass {
     var _monotonicNanoseconds: Int64 = 0
@@ -1267,6 +1295,7 @@ nonisolated extension PBObservedState: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _pendingRequests: UInt64 = 0
     var _peers: [PBObservedPeer] = []
     var _stages: [PBObservedStage] = []
+    var _memory: PBObservedMemory? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1295,6 +1324,7 @@ nonisolated extension PBObservedState: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _pendingRequests = source._pendingRequests
       _peers = source._peers
       _stages = source._stages
+      _memory = source._memory
     }
   }
 
@@ -1331,6 +1361,7 @@ nonisolated extension PBObservedState: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 16: try { try decoder.decodeSingularUInt64Field(value: &_storage._pendingRequests) }()
         case 17: try { try decoder.decodeRepeatedMessageField(value: &_storage._peers) }()
         case 18: try { try decoder.decodeRepeatedMessageField(value: &_storage._stages) }()
+        case 19: try { try decoder.decodeSingularMessageField(value: &_storage._memory) }()
         default: break
         }
       }
@@ -1397,6 +1428,9 @@ nonisolated extension PBObservedState: SwiftProtobuf.Message, SwiftProtobuf._Mes
       if !_storage._stages.isEmpty {
         try visitor.visitRepeatedMessageField(value: _storage._stages, fieldNumber: 18)
       }
+      try { if let v = _storage._memory {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1424,10 +1458,51 @@ nonisolated extension PBObservedState: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._pendingRequests != rhs_storage._pendingRequests {return false}
         if _storage._peers != rhs_storage._peers {return false}
         if _storage._stages != rhs_storage._stages {return false}
+        if _storage._memory != rhs_storage._memory {return false}
         return true
       }
       if !storagesAreEqual {return false}
     }
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension PBObservedMemory: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ObservedMemory"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}budget_bytes\0\u{3}used_bytes\0\u{3}full_uses\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.budgetBytes) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.usedBytes) }()
+      case 3: try { try decoder.decodeRepeatedStringField(value: &self.fullUses) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.budgetBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.budgetBytes, fieldNumber: 1)
+    }
+    if self.usedBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.usedBytes, fieldNumber: 2)
+    }
+    if !self.fullUses.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.fullUses, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: PBObservedMemory, rhs: PBObservedMemory) -> Bool {
+    if lhs.budgetBytes != rhs.budgetBytes {return false}
+    if lhs.usedBytes != rhs.usedBytes {return false}
+    if lhs.fullUses != rhs.fullUses {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
