@@ -212,6 +212,7 @@ final class Keyspace {
     struct Figures {
         var revision: Revision
         var compactRevision: Revision
+        var finishedCompactRevision: Revision
         var store: StoreFigures
         var watchers: Int
         var unwrittenBytes: Int
@@ -222,8 +223,9 @@ final class Keyspace {
             counters: store.counters, keys: store.keyCount, watchStreams: hub.streamCount,
             watchersBehind: hub.behindWatcherCount)
         return Figures(
-            revision: store.revision, compactRevision: store.compactRevision, store: figures,
-            watchers: hub.watcherCount, unwrittenBytes: store.pendingBytes)
+            revision: store.revision, compactRevision: store.compactRevision,
+            finishedCompactRevision: store.finishedCompactRevision, store: figures, watchers: hub.watcherCount,
+            unwrittenBytes: store.pendingBytes)
     }
 }
 

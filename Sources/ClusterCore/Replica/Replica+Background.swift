@@ -33,6 +33,8 @@ extension Replica {
         tokens.expire(at: now)
         leaseDuties.nextExpiry = leases.nextExpiry()
         serveDurableReads(at: now, into: &effects)
+        // The end of a long read frees a compaction's deletions without an event.
+        if options.usesJobs, keyspace?.store.hasReadyDeletions == true { markDirty(at: now) }
         if disk.commitInFlight == nil, let backendCommitDue,
            backendCommitDue <= now || store.pendingBytes >= options.backendCommitBytes || isStoreBehind
                || !reads.durable.isEmpty {

@@ -202,6 +202,7 @@ public final class Node: @unchecked Sendable {
         driver.diskThread = diskThread
         driver.backendThread = backendThread
         driver.sendToPeers = { peers.send($0) }
+        driver.peerQueueBytes = { peers.sendQueueBytes + peers.receiveQueueBytes + sender.bufferedBytes }
         peers.note = { [unowned driver] in driver.note($0) }
         driver.sendSnapshot = { [unowned driver] peer in
             guard let address = peers.address(of: peer) else { return driver.post(.snapshotSent(to: peer, succeeded: false)) }
@@ -344,6 +345,7 @@ public final class Node: @unchecked Sendable {
 
     private func stop(handingOver: Bool, because reason: NodeError?) async {
         guard begin(.stopping) else { return _ = try? await ended.get() }
+        driver.defragmenter.stop()
         if handingOver, let raft = status?.raft, raft.configuration.voters.count > 1 { await handOver() }
         for listener in listeners { await listener.close() }
         snapshots.stop()
@@ -363,6 +365,7 @@ public final class Node: @unchecked Sendable {
             self.driver.snapshotDesk?.stop()
             self.driver.applyThread.stop()
             self.driver.logReadThread?.stop()
+            self.driver.defragmenter.join()
             self.diskThread.stop(abandoning: false)
             self.backendThread.stop(abandoning: false)
         }
@@ -378,6 +381,7 @@ public final class Node: @unchecked Sendable {
     }
 
     private func abandon() async {
+        driver.defragmenter.stop()
         for listener in listeners { try? await listener.abort().get() }
         snapshots.stop()
         interruptDisk()
@@ -390,6 +394,7 @@ public final class Node: @unchecked Sendable {
             self.driver.snapshotDesk?.stop()
             self.driver.applyThread.stop()
             self.driver.logReadThread?.stop()
+            self.driver.defragmenter.join()
             self.diskThread.stop(abandoning: true)
             self.backendThread.stop(abandoning: true)
         }

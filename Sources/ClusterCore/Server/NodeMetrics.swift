@@ -13,7 +13,7 @@ public final class NodeMetrics: Sendable {
     public let hashByRevision = BucketHistogram(exponentialFrom: 0.01, factor: 2, count: 15)
     /// Copies of the store for clients that take a snapshot.
     public let backendSnapshot = BucketHistogram(exponentialFrom: 0.01, factor: 2, count: 17)
-    /// Requests to defragment. They take no time, because the store reuses its free pages.
+    /// Defragmentations that succeeded, without the wait for a compaction.
     let defragmentation = BucketHistogram(exponentialFrom: 0.1, factor: 2, count: 13)
     let lateHeartbeats = Atomic<UInt64>(0)
     /// The member's store, and one that arrives as a snapshot.

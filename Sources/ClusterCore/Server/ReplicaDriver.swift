@@ -14,6 +14,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     let identity: NodeIdentity
     let metrics: NodeMetrics
     let snapshotDesk: SnapshotDesk?
+    let defragmenter: Defragmenter
     let loop: any EventLoop
     let applyThread: ApplyThread
     private var memory: MemberMemory
@@ -55,6 +56,8 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     var backend: any Backend
     var sendToPeers: (([PeerMessage]) -> Void)!
     var sendSnapshot: ((MemberID) -> Void)!
+    /// The memory of the peers' queues and of snapshot transfers.
+    var peerQueueBytes: () -> Int = { 0 }
     /// A turn or a job that applies something may take so long.
     var slowApply = TimeSpan.milliseconds(100)
     /// nil: this member has seen an election, or is not to hasten the first one.
@@ -90,6 +93,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         self.clock = clock
         self.metrics = metrics
         self.logger = logger
+        defragmenter = Defragmenter(loop: loop, logger: logger)
         publisher = ObserverPublisher(life: life, membership: replica.memberList)
         applyThread = ApplyThread(name: "\(identity.name)-apply")
         memory = MemberMemory(budget)
@@ -170,6 +174,8 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         }
         return promise.futureResult
     }
+
+    func defragment(_ reply: @escaping Defragmenter.Reply) { onLoop { $0.defragmenter.request(on: $0, reply) } }
 
     private func onLoop(_ body: @escaping @Sendable (ReplicaDriver) -> Void) {
         if loop.inEventLoop { body(self) } else { loop.execute { body(self) } }
@@ -363,7 +369,8 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     /// One hop for each client loop with observers, when there is something to tell.
     private func tellObservers(at now: Instant) {
         guard publisher.isObserved else { return }
-        let all = publisher.news(replica.progress, at: now, wallMicroseconds: clock.wallMicroseconds(), stages: metrics.stages) { replica.status() }
+        let all = publisher.news(replica.progress, at: now, wallMicroseconds: clock.wallMicroseconds(),
+                                 stages: metrics.stages, budget: memory.budget) { replica.status() }
         for (number, news) in all {
             guard ports.indices.contains(Int(number)), let port = ports[Int(number)] else { continue }
             var delivery = ReplicaDelivery()
@@ -375,8 +382,8 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     /// One hop per client loop and turn.
     private func deliver() {
         guard !(effects.answers.isEmpty && effects.grants.isEmpty && effects.watch.isEmpty
-            && effects.leaderlessStreams.isEmpty
-                && effects.unreadAnswers.isEmpty && effects.overloadedStreams.isEmpty) else { return }
+                && effects.leaderlessStreams.isEmpty && effects.unreadAnswers.isEmpty
+                && effects.overloadedStreams.isEmpty) else { return }
         for unread in effects.unreadAnswers where deliveries.indices.contains(Int(unread.token.loop)) {
             deliveries[Int(unread.token.loop)].unreadAnswers.append(unread)
         }
@@ -459,6 +466,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         lastPublished = now
         isPublishDue = false
         publishesAtOnce = false
+        memory.countLog(replica.logBytes + peerQueueBytes())
         let status = replica.status()
         publishedStatus.withLockedValue { $0 = status }
     }
@@ -551,6 +559,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         precondition(isStopped, "a running driver needs its parts")
         sendToPeers = { _ in }
         sendSnapshot = { _ in }
+        peerQueueBytes = { 0 }
         observe = nil
         fail = { _ in }
         removed = {}
@@ -583,12 +592,24 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         if !isDone(self) { waitingForTurn.append(isDone) }
     }
 
+    var compactRevision: Revision { replica.compactRevision }
+
+    func hasFinishedCompaction(through revision: Revision) -> Bool { replica.finishedCompactRevision >= revision }
+
+    func backendWasDefragmented() {
+        replica.backendWasDefragmented(at: clock.now())
+        publishesAtOnce = true
+        publish(at: clock.now())
+        scheduleTurn()
+    }
+
     func wants(_ snapshot: SnapshotMetadata) -> Bool { replica.wants(snapshot) }
 
     /// On the loop, at rest.
     func install(_ snapshot: SnapshotMetadata, from peer: MemberID, state: ReplicaState, backend: any Backend,
                  reader: any BackendReader) {
         self.backend = backend
+        defragmenter.backendWasReplaced()
         replica.install(snapshot, from: peer, state: state, backend: backend, reader: reader, at: clock.now(), wall: clock.wall(), into: &effects)
         scheduleTurn()
     }

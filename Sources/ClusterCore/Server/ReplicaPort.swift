@@ -65,10 +65,13 @@ public protocol ReplicaPort: AnyObject, Sendable {
     var metrics: NodeMetrics { get }
     /// Where snapshots for clients are made; nil where there are no files.
     var snapshotDesk: SnapshotDesk? { get }
+    /// Gives the store's free space back, and then calls `reply` on any thread. By default there is nothing to do.
+    func defragment(_ reply: @escaping @Sendable (ServiceError?) -> Void)
 }
 
 extension ReplicaPort {
     public var snapshotDesk: SnapshotDesk? { nil }
+    public func defragment(_ reply: @escaping @Sendable (ServiceError?) -> Void) { reply(nil) }
 }
 
 /// A member that takes watch responses back, and sends them again later.

@@ -127,10 +127,7 @@ extension ClientLoop {
         // A stream without an end is not begun any more.
         if life.isDraining, case .observe = admission { return fail(place, .stopped) }
         switch admission {
-        case .defragment:
-            // The backend gives freed pages to later writes by itself, so there is nothing to rewrite.
-            port.metrics.defragmentation.record(nanoseconds: 0)
-            respond(place, [])
+        case .defragment: defragment(place)
         case .downgrade(let request): downgrade(request, place)
         case .observe(let call):
             setWork(place, .observe(call))

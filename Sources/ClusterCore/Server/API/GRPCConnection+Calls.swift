@@ -202,7 +202,6 @@ extension GRPCConnection {
             let fields = try numbers(raw)
             try ask(method, stream, head, .moveLeader(to: MemberID(fields.first)))
         case .defragment:
-            // The backend gives freed pages to later writes by itself, so there is nothing to rewrite.
             try ignored(raw)
             try ask(method, stream, head, .permission(.root), .admission(.defragment))
         case .snapshot:
