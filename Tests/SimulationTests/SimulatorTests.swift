@@ -15,6 +15,7 @@ import Testing
     @Test func everyPromiseIsKeptUnderEveryFault() { run(.swarm, 1...8, seconds: 20) }
     @Test func everyPromiseIsKeptInTheWorstMoments() { run(.ambush, 1...4, seconds: 15) }
     @Test func fiveNodesUnderLoadKeepEveryPromise() { run(.busy, 1...1, seconds: 15) }
+    @Test func longJobsCauseNoElection() { run(.heavy, 1...2, seconds: 20) }
     @Test func longLivesKeepEveryPromise() { run(.longhaul, 1...6, seconds: 3600) }
     @Test func anOnlyVotersOldDiskIsNotPutBack() { run(.longhaul, 204_543...204_543, seconds: 3600) }
 

@@ -116,7 +116,7 @@ public enum PlantedFault: String, CaseIterable, Sendable {
     case servesOldStateAfterRestart
     /// A watcher whose events came back unsent is not owed them again.
     case returnedEventsAreLost
-    /// A renewal overtakes an entry that ends its lease.
+    /// A renewal overtakes an entry that grants or ends its lease.
     case renewalsOvertakeRevocations
 
     /// The one that the process plants. Set before the first member starts; the simulator has one thread a cluster and one fault a process.

@@ -95,7 +95,7 @@ extension RunResult {
             "violation": text(violation?.invariant), "detail": text(violation?.detail), "replay": text(failure), "dials": text(dials),
             "calls": statistics.calls, "acknowledged": statistics.acknowledged, "unknown": statistics.unknown, "revisions": statistics.revisions,
             "faults": statistics.faults, "deaths": statistics.deaths, "snapshots": statistics.snapshots, "watch_events": statistics.watchEvents,
-            "rests": statistics.rests, "entries_read": statistics.entriesRead,
+            "rests": statistics.rests, "entries_read": statistics.entriesRead, "jobs": statistics.jobs,
         ]
         return "{" + object.sorted { $0.key < $1.key }.map { "\"\($0.key)\":\($0.value)" }.joined(separator: ",") + "}"
     }

@@ -19,6 +19,8 @@ public enum Profile: String, CaseIterable, Sendable {
     case clean
     /// One client writes at the leader and one reads, each without a pause, and the members are close to each other. The leader saves messages then.
     case sequential
+    /// No faults, but some entries take several election timeouts to apply. The first leader must stay.
+    case heavy
 }
 
 /// Everything that differs from run to run, drawn from the seed before the first event.
@@ -94,6 +96,8 @@ public struct Dials: Sendable {
     var advancesFirstElection = false
     /// As a real node does. A program that drives `Replica` itself does not.
     var servesFollowersFromLog = false
+    /// Jobs that take up to three election timeouts.
+    var longJobsPerMille = 0
 
     /// Per million, each node its own.
     public var maxDriftPPM: Int64 = 0
@@ -125,6 +129,9 @@ public struct Dials: Sendable {
             return chosen
         }
         switch profile {
+        case .heavy:
+            dials.nodes = among([3, 5])
+            dials.leaseKeepers = 2
         case .clean:
             dials.nodes = among([1, 3, 5])
         case .busy:
@@ -283,7 +290,7 @@ public struct Dials: Sendable {
             options.raft.keptEntries = min(options.raft.keptEntries, 20)
         }
         let peopled: Int64 = switch profile {
-        case .clean, .longhaul, .restarts, .sequential: 0
+        case .clean, .longhaul, .restarts, .sequential, .heavy: 0
         case .busy, .ambush, .calm: 25
         case .swarm: 30
         }
@@ -300,12 +307,14 @@ public struct Dials: Sendable {
         if profile != .ambush { (dials.shrinksSegments, dials.advancesFirstElection) = (number(0...3) > 0, number(0...3) > 0) }
         dials.options.raft.savesMessages = profile != .ambush
         if profile != .ambush { dials.drawLogLimits(using: &generator) }
+        if profile != .ambush { dials.drawJobs(using: &generator) }
         return dials
     }
 
     /// Whether nothing gets lost on its way but with a process: then every call has an answer as soon as that can be known.
     public var promisesAnswers: Bool {
         faults.isSubset(of: [.kill, .transfer, .compaction, .reset]) && lossPerMille == 0 && lostAnswersPerMille == 0
+            && longJobsPerMille == 0
     }
 
     /// The fault classes in a fixed order, for texts.

@@ -507,6 +507,7 @@ final class Nemesis {
               members.contains(where: { $0.process!.seen.role == .leader && $0.process!.seen.term == node.process!.seen.term }) else { return }
         simulation.stop(node, .kill)
         node.replaceDisk(image.disk)
+        node.shownRevision = 1
         node.stores = image.stores
         node.durable = image.durable
         var after = image.durable

@@ -98,6 +98,8 @@ extension PlantedFault {
         #if PLANTED_FAULTS
         switch self {
         case .foundersWaitForTimers: .clean
+        case .heartbeatsWaitForJobs, .returnedEventsAreLost, .renewalsOvertakeRevocations: .heavy
+        case .servesOldStateAfterRestart: .restarts
         case .trustsSilentNearestVoters, .keepsDeadlineOfSentNotices: .sequential
         default: nil
         }

@@ -61,15 +61,19 @@ final class SimulatedWatcher {
     enum Step {
         case connect
         case response(WatchResponse)
+        /// The client takes the next response from the outbox.
+        case read
         /// The stream is gone: node dead, or ended for want of a leader.
         case ended
         case leave
         case askProgress
     }
     let number: Int
-    fileprivate var serial = 0
-    fileprivate var stream = WatchStreamID(0)
-    fileprivate var node: SimulatedNode?
+    fileprivate(set) var serial = 0
+    fileprivate(set) var stream = WatchStreamID(0)
+    fileprivate(set) var node: SimulatedNode?
+    var outbox = WatchOutbox()
+    var isReadDue = false
     fileprivate var checker: WatchChecker?
     fileprivate var identity: Identity?
     fileprivate var messages = 0
@@ -79,7 +83,7 @@ final class SimulatedWatcher {
     /// Of its member, when it connected: it will be told at least that.
     fileprivate var opened: Int64 = 1
     /// How long it takes to work on a response.
-    fileprivate let consumption: ClosedRange<Int64>
+    let consumption: ClosedRange<Int64>
     init(number: Int, consumption: ClosedRange<Int64>) {
         self.number = number
         self.consumption = consumption
@@ -453,7 +457,14 @@ final class ClientWorld {
         guard watcher.serial == serial else { return }
         switch step {
         case .connect: connect(watcher, simulation)
-        case .response(let response): consume(watcher, response, simulation)
+        case .response(let response) where dials.options.usesJobs: arrive(response, for: watcher, simulation)
+        case .response(let response):
+            if let node = watcher.node {
+                let credit = ReplicaEvent.watch(watcher.stream, .delivered(responses: 1, bytes: response.backlogBytes))
+                simulation.schedule(.post(node, life: node.life, credit), after: 10_000)
+            }
+            consume(watcher, response, simulation)
+        case .read: readOutbox(watcher, simulation)
         case .ended: end(watcher, simulation, reconnectAfter: number(1_000_000...200_000_000))
         case .leave:
             if let node = watcher.node { simulation.schedule(.post(node, life: node.life, .watch(watcher.stream, .close)), after: 0) }
@@ -471,6 +482,7 @@ final class ClientWorld {
         let node = candidates[Int(generator.next() % UInt64(candidates.count))]
         watcher.serial += 1
         watcher.node = node
+        (watcher.outbox, watcher.isReadDue) = (WatchOutbox(), false)
         watcher.opened = node.process!.seen.revision
         watcher.lastArrival = simulation.time
         watcher.stream = WatchStreamID(nextStream)
@@ -508,7 +520,9 @@ final class ClientWorld {
     func watched(_ output: WatchOutput, by node: SimulatedNode, _ simulation: Simulation) {
         guard let (watcher, serial) = streams[output.stream.rawValue], watcher.serial == serial else { return }
         // One connection: in order.
-        watcher.lastArrival = max(watcher.lastArrival + 1, simulation.time + number(20_000...500_000)) + number(isQuiet ? 10_000...100_000 : watcher.consumption)
+        watcher.lastArrival = max(watcher.lastArrival + 1, simulation.time + number(20_000...500_000))
+        // With an outbox, the responses wait there.
+        if !dials.options.usesJobs { watcher.lastArrival += number(isQuiet ? 10_000...100_000 : watcher.consumption) }
         simulation.schedule(.watcher(watcher, serial: serial, .response(output.response)), after: watcher.lastArrival - simulation.time)
     }
 
@@ -517,9 +531,8 @@ final class ClientWorld {
         simulation.schedule(.watcher(watcher, serial: serial, .ended), after: max(watcher.lastArrival - simulation.time, 0) + 1)
     }
 
-    private func consume(_ watcher: SimulatedWatcher, _ response: WatchResponse, _ simulation: Simulation) {
+    func consume(_ watcher: SimulatedWatcher, _ response: WatchResponse, _ simulation: Simulation) {
         guard watcher.checker != nil, let node = watcher.node else { return }
-        simulation.schedule(.post(node, life: node.life, .watch(watcher.stream, .delivered(responses: 1, bytes: response.backlogBytes))), after: 10_000)
         let message: WatchRecord.Message
         if response.canceled {
             message = .cancelled(compactRevision: response.compactRevision.rawValue, reason: response.cancelReason)

@@ -183,7 +183,7 @@ extension Simulation {
             schedule(.post(transfer.from, life: transfer.fromLife, .snapshotSent(to: transfer.peer, succeeded: true)), after: network.transit(target.id, transfer.from.id))
             scheduleTurn(target, process)
         }
-        guard process.replica.isCommittingBackend else { return install() }
+        guard !process.replica.isAtRest else { return install() }
         process.waitingInstall = install
         // Looks after it: the target may die meanwhile.
         schedule(.transfer(transfer), after: 20_000_000)

@@ -63,6 +63,8 @@ final class SimulatedNode {
     var installedThrough: UInt64 = 0
     /// What its store holds at least: the oldest that it may still show to somebody.
     var lowestRevision: Int64 = 1
+    /// The newest revision that any of its processes has served.
+    var shownRevision: Int64 = 1
     /// The end of the log of its last process, written or not.
     var lastIndexAtEnd: UInt64 = 0
     /// A disk fault struck since the last start that worked.
@@ -110,6 +112,7 @@ final class SimulatedNode {
         installedThrough = 0
         lastIndexAtEnd = 0
         lowestRevision = 1
+        shownRevision = 1
     }
 
     /// A running member: the machine and what the shell around it keeps.
@@ -121,6 +124,8 @@ final class SimulatedNode {
         var storeNumber: UInt64
         var effects = ReplicaEffects()
         var mailbox: [ReplicaEvent] = []
+        var returned: [(stream: WatchStreamID, responses: ReturnedResponses)] = []
+        var hasJobRun = false
         var isTurnDue = false
         var timerAt: Moment = .max
         /// Only the latest timer counts.
@@ -132,7 +137,7 @@ final class SimulatedNode {
         var commitInFlight: BackendCommit?
         /// The revision that the commit in flight has at least.
         var commitRevision: Int64 = 1
-        /// A loaded snapshot that waits for the commit in flight.
+        /// A loaded snapshot that waits for the commit and the job in flight.
         var waitingInstall: (() -> Void)?
         /// Of the latest snapshot that it took over.
         var installed: UInt64 = 0

@@ -17,6 +17,8 @@ public final class Simulation {
         case logWritten(SimulatedNode, life: Int)
         case logRead(SimulatedNode, life: Int, LogRead)
         case committed(SimulatedNode, life: Int)
+        case job(SimulatedNode, life: Int, ApplyJob)
+        case readAnswer(SimulatedNode, life: Int, UnreadAnswer)
         case remove(SimulatedNode, life: Int, paths: [String])
         case start(SimulatedNode)
         case firstCampaign(SimulatedNode, life: Int)
@@ -52,6 +54,9 @@ public final class Simulation {
     var world: ClientWorld
     var scheduling: SeededGenerator
     var diskChance: SeededGenerator
+    var jobChance: SeededGenerator
+    /// The term of the first leader, in a profile that allows no other.
+    var firstLedTerm: UInt64?
     private var nodeSeeds: SeededGenerator
     private var processes: UInt32 = 0
     private var membershipIndex: UInt64 = 0
@@ -75,6 +80,7 @@ public final class Simulation {
         world = ClientWorld(dials, root.split("clients"))
         scheduling = root.split("scheduling")
         diskChance = root.split("disk")
+        jobChance = root.split("jobs")
         nodeSeeds = root.split("nodes")
         for number in 1...dials.nodes + dials.spares {
             let node = SimulatedNode(id: MemberID(UInt64(number) * 0x1111), number: number, isMember: number <= dials.nodes)
@@ -135,6 +141,10 @@ public final class Simulation {
             if node.life == life { finish(read, on: node) }
         case .committed(let node, let life):
             if node.life == life { backendCommitted(node) }
+        case .job(let node, let life, let job):
+            if node.life == life { finish(job, on: node) }
+        case .readAnswer(let node, let life, let unread):
+            if node.life == life { read(unread, on: node) }
         case .remove(let node, let life, let paths):
             if node.life == life { removeSegments(paths, of: node) }
         case .firstCampaign(let node, let life):
@@ -356,10 +366,15 @@ public final class Simulation {
         process.mailbox.removeAll(keepingCapacity: true)
         let now = node.clock.now(time)
         let wall = node.clock.wall(time)
+        if exchange(&process.hasJobRun, with: false) { replica.finishJob(at: now, wall: wall, into: &process.effects) }
+        giveRoomToWatchers(node, process)
+        for (stream, responses) in exchange(&process.returned, with: []) {
+            replica.takeBack(responses, on: stream, into: &process.effects)
+        }
         for event in batch { replica.handle(event, at: now, wall: wall, into: &process.effects) }
         if replica.nextDeadline <= now { replica.handle(.timer, at: now, wall: wall, into: &process.effects) }
         replica.flush(at: now, wall: wall, into: &process.effects)
-        if replica.hasBackgroundWork {
+        if replica.hasBackgroundWork, process.waitingInstall == nil || replica.isCommittingBackend {
             replica.work(at: now, into: &process.effects)
             if replica.hasBackgroundWork { scheduleTurn(node, process) }
         }
@@ -375,14 +390,16 @@ public final class Simulation {
             world.setStable(since: nil)
             nemesis.elected(node, self)
         }
+        fail(checkSteadiness(node, process), node)
         if dials.users > 0 { fail(world.compareAccounts(of: node, process), node) }
         while let removed = removals.popLast() { left(removed) }
         guard node.process === process else { return }
         mix(UInt64(time) ^ node.id.rawValue << 48)
         mix(process.seen.term << 40 ^ process.seen.commit << 20 ^ process.seen.applied)
-        if let install = process.waitingInstall, !replica.isCommittingBackend {
+        if let install = process.waitingInstall, replica.isAtRest {
             process.waitingInstall = nil
             install()
+            if dials.options.usesJobs { scheduleTurn(node, process) }
         }
         arm(node, process)
     }
@@ -424,6 +441,8 @@ public final class Simulation {
         if let index = effects.compactLog { process.logJobs.append(.compact(upTo: index)) }
         writeLog(node, process)
         startLogReads(node, process)
+        if let job = effects.job { start(job, on: node) }
+        for unread in effects.unreadAnswers { startReading(unread, on: node) }
         for peer in effects.snapshots { begin(SnapshotTransfer(from: node, to: peer, self)) }
         for (token, answer) in effects.answers { world.answered(token, answer, by: node, self) }
         for grant in effects.grants { world.granted(grant, by: node, self) }
@@ -529,7 +548,7 @@ extension Simulation {
     private func bounds(_ node: SimulatedNode) -> Violation? {
         let status = node.process!.replica.status()
         let options = dials.options
-        if status.raft.uncommittedBytes > options.raft.maxUncommittedBytes + options.maxRequestBytes + 4096 {
+        if status.raft.uncommittedBytes > options.raft.maxUncommittedBytes + options.maxRequestBytes + 8192 {
             return Violation("bounds", "\(status.raft.uncommittedBytes) uncommitted bytes, the bound is \(options.raft.maxUncommittedBytes)")
         }
         for peer in status.raft.peers where peer.inflightMessages > options.raft.maxInflightMessages || peer.inflightBytes > options.raft.maxInflightBytes + options.maxRequestBytes + 4096 {

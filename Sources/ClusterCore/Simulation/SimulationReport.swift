@@ -14,6 +14,8 @@ public struct Statistics: Sendable {
     public var snapshots = 0
     /// Entries that leaders read from their logs' files for followers.
     public var entriesRead = 0
+    /// Work that members did beside their loop.
+    public var jobs = 0
     public var failedTransfers = 0
     public var calls = 0
     public var acknowledged = 0
