@@ -47,6 +47,16 @@ import Testing
         #expect(ChaosTests.added(session).map(\.fault) == [.pause(session.model.cluster.members[1].id)])
     }
 
+    @Test func aNodesPageNamesTheUsesOfMemoryThatHaveNoRoom() throws {
+        var session = Scene.play(.node, Size(columns: 120, rows: 36))
+        let id = try #require(session.model.overlay as? NodePage).member
+        var sample = try #require(session.model.samples[id])
+        sample.atMicroseconds += 1
+        sample.memory?.fullUses = ["watch_events"]
+        session.tell(.samples([sample]))
+        #expect(session.screen.contains("no room for watch events"))
+    }
+
     @Test func directoriesOpenLazilyAndOnlyWhatIsSeenIsAsked() {
         var session = Session()
         session.tell(.cluster(session.model.cluster))

@@ -125,6 +125,7 @@ final class ClientCore: @unchecked Sendable {
     static let hasLeader = MetadataField("hasleader", "true")
     /// Of most calls.
     static let onlyHasLeader = [hasLeader]
+    static let oldState = MetadataField("quarterdeck-old-state", "true")
     static let paths: [[UInt8]] = MethodID.allCases.map { Array($0.path.utf8) }
 
     static func path(_ method: MethodID) -> [UInt8] { paths[Int(method.rawValue)] }

@@ -90,6 +90,9 @@ public struct ClientConfiguration: Sendable {
     package var resolver: (any Resolver & Sendable)?
     /// Leads connections to the endpoints through a tunnel. nil: this machine reaches them itself.
     package var route: (any ConnectionRoute)?
+    /// A Quarterdeck node that has restarted without a quorum answers, though its state may be older than it has shown.
+    /// For tools that show and repair members.
+    package var acceptsOldState = false
 
     /// A configuration with every other setting at its default.
     public init(endpoints: [Endpoint]) { self.endpoints = endpoints }

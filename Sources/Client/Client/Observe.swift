@@ -111,6 +111,18 @@ public struct ObservedState: Sendable, Hashable {
     public var peers: [Peer]
     /// Where requests spent their time.
     public var stages: [StageLatency]
+    /// nil: the node's version has no memory budget.
+    public var memory: Memory?
+
+    /// The memory budget of a node's queues and buffers.
+    public struct Memory: Hashable, Sendable {
+        /// What they may take together.
+        public var budgetBytes: Int
+        /// What they take.
+        public var usedBytes: Int
+        /// The uses that have reached their part, as `/metrics` names them.
+        public var fullUses: [String]
+    }
 }
 
 /// What a member tells, from one connection. Ends with an `EtcdError`: of `isUnimplemented` where the server is not one of ours, else
@@ -293,6 +305,9 @@ extension ObservedState {
         pendingRequests = Int(clamping: state.pendingRequests)
         peers = state.peers.map(Peer.init)
         stages = state.stages.compactMap(StageLatency.init)
+        guard state.hasMemory else { return }
+        memory = Memory(budgetBytes: Int(clamping: state.memory.budgetBytes),
+                        usedBytes: Int(clamping: state.memory.usedBytes), fullUses: state.memory.fullUses)
     }
 }
 

@@ -34,6 +34,13 @@ extension ConnectionOptions {
         return configuration(through: cluster)
     }
 
+    /// The same for the console and its tools, which must see a restarted member that has no quorum.
+    package func configurationForMembers() throws -> ClientConfiguration {
+        var configuration = try configuration()
+        configuration.acceptsOldState = true
+        return configuration
+    }
+
     /// Opens the tunnel that the endpoints ask for, if any. ssh may ask the person for a passphrase, so a command calls this before it draws anything, and before it
     /// takes signals: ^C ends it. Without a terminal, ssh fails instead.
     package func openTunnel() throws(CommandFailure) {

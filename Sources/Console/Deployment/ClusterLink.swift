@@ -26,7 +26,7 @@ struct ClusterLink: Sendable {
         do {
             // Those that the file names no more may be the only ones that answer.
             let former = record.members.filter { blueprint.member($0.name) == nil }.flatMap(\.clientURLs)
-            var configuration = try blueprint.connection(besides: former).configuration()
+            var configuration = try blueprint.connection(besides: former).configurationForMembers()
             configuration.route = route
             client = try EtcdClient(configuration: configuration)
             endpoints = try Dictionary(uniqueKeysWithValues: blueprint.members.map { ($0.name, try $0.clientURLs.map { try Endpoint($0) }) })

@@ -42,7 +42,7 @@ package final class ClusterCollector: Sendable {
     ///   - remark: hears why figures are missing, when the reason changes. One line.
     /// - Throws: `EtcdError` or `CommandFailure` for certificates that cannot be used.
     package init(_ connection: ConnectionOptions, prefixes: [[UInt8]] = [], interval: Duration = .seconds(60), remark: @escaping @Sendable (String) -> Void) throws {
-        var configuration = try connection.configuration()
+        var configuration = try connection.configurationForMembers()
         configuration.maximumAnswerBytes = SlowFigures.answerLimitBytes
         client = try EtcdClient(configuration: configuration)
         members = MemberProbe(client, limit: ClusterCollector.limit)

@@ -79,6 +79,10 @@ extension NodeSample {
             result.peers[place].inFlightBytes = peers[place].inFlightBytes.clamped(to: Bounds.bytes)
             result.peers[place].roundTripMicroseconds = peers[place].roundTripMicroseconds.map(count)
         }
+        result.memory = memory.map {
+            Memory(budgetBytes: $0.budgetBytes.clamped(to: Bounds.bytes),
+                   usedBytes: $0.usedBytes.clamped(to: Bounds.bytes), fullUses: Array($0.fullUses.prefix(16)))
+        }
         result.stages = stages.map { StageLatency(stage: $0.stage, histogram: $0.histogram.bounded) }
         return result
     }

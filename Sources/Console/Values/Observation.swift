@@ -79,6 +79,22 @@ public struct NodeSample: Hashable, Codable, Sendable {
     public var peers: [Peer]
     /// Time requests spent in each stage since the sample before.
     public var stages: [StageLatency]
+    /// nil: not reported, or not recorded.
+    public var memory: Memory?
+
+    /// The memory budget of a node's queues and buffers.
+    public struct Memory: Hashable, Codable, Sendable {
+        public var budgetBytes: Int
+        public var usedBytes: Int
+        /// The uses that have reached their part, as `/metrics` names them.
+        public var fullUses: [String]
+
+        public init(budgetBytes: Int, usedBytes: Int, fullUses: [String]) {
+            self.budgetBytes = budgetBytes
+            self.usedBytes = usedBytes
+            self.fullUses = fullUses
+        }
+    }
 
     public init(node: UInt64, atMicroseconds: Int64, role: MemberState.Role, term: UInt64, vote: UInt64 = 0, leader: UInt64 = 0, commit: UInt64 = 0, applied: UInt64 = 0, lastIndex: UInt64 = 0, durable: UInt64 = 0,
                 timerLeftMicroseconds: Int64? = nil, timerLengthMicroseconds: Int64? = nil, uncommittedBytes: Int = 0, unapplied: Int = 0, diskQueue: Int = 0, pendingRequests: Int = 0, peers: [Peer] = [], stages: [StageLatency] = []) {

@@ -26,7 +26,7 @@ package final class ClusterProbe: Sendable {
     /// - Throws: `CommandFailure` or `EtcdError` when the certificates cannot be used. Connects to nothing yet.
     package init(_ file: ClusterFile, name: String, password: String?) throws {
         let connection = try file.connection(password: password)
-        let configuration = try connection.configuration()
+        let configuration = try connection.configurationForMembers()
         client = try EtcdClient(configuration: configuration)
         members = MemberProbe(client, limit: ClusterProbe.limit)
         metricsEndpoints = connection.metricsEndpoints

@@ -40,7 +40,9 @@ package final class FlightRecorder {
             throw CommandFailure(description: "\(Paths.abbreviated(folder)) has the recording of \(other), and this is \(name). --to names another directory")
         }
         writer = try SegmentWriter(folder, limits: limits)
-        do { client = try EtcdClient(configuration: try connection.configuration()) } catch { throw CommandFailure(description: "\(error)") }
+        do {
+            client = try EtcdClient(configuration: try connection.configurationForMembers())
+        } catch { throw CommandFailure(description: "\(error)") }
         cluster = ClusterState(name: name, kind: .attached, mode: .readOnly)
         (self.connection, sources, self.say) = (connection, logs, say)
         (changes, lines) = (ConsoleChanges(listeningIn: folder), Lines(cluster))

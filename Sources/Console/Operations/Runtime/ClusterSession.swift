@@ -72,7 +72,7 @@ package final class ClusterSession: CommandRunner {
          logSources: [LogSource] = [], recording: RecordingFolder? = nil) throws {
         let configuration: ClientConfiguration
         do {
-            configuration = try connection.configuration()
+            configuration = try connection.configurationForMembers()
             client = try EtcdClient(configuration: configuration)
         } catch {
             throw CommandFailure(description: "\(error)")

@@ -173,7 +173,11 @@ extension NodeSample {
                   lastIndex: state.last.rawValue, durable: state.durable.rawValue, timerLeftMicroseconds: state.timerLeft.map { $0.nanoseconds / 1_000 },
                   timerLengthMicroseconds: state.timerLength.map { $0.nanoseconds / 1_000 }, uncommittedBytes: state.uncommittedBytes,
                   unapplied: state.unappliedEntries, diskQueue: state.diskQueue, pendingRequests: state.pendingRequests,
-                  peers: state.peers.map(Peer.init), stages: state.stages.map(StageLatency.init)).bounded
+                  peers: state.peers.map(Peer.init), stages: state.stages.map(StageLatency.init))
+        memory = state.memory.map {
+            Memory(budgetBytes: $0.budgetBytes, usedBytes: $0.usedBytes, fullUses: $0.fullUses)
+        }
+        self = bounded
     }
 
     /// Adds the histograms of the same stages.

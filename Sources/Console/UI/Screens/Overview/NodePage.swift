@@ -35,6 +35,13 @@ struct NodePage: Overlay {
         member = model.console.members.selected ?? member
     }
 
+    fileprivate static func describe(_ memory: NodeSample.Memory) -> [Span] {
+        let use = Span("\(Format.bytes(memory.usedBytes)) of \(Format.bytes(memory.budgetBytes)) in use", .text)
+        guard !memory.fullUses.isEmpty else { return [use] }
+        let names = memory.fullUses.map { String($0.map { $0 == "_" ? " " : $0 }) }
+        return [use, Span(", no room for \(names.joined(separator: ", "))", .warn)]
+    }
+
     func draw(_ canvas: inout Canvas, _ model: Model) { model.drawNodePage(member, scroll, &canvas) }
 }
 
@@ -55,6 +62,9 @@ extension Model {
         fact("last log index", member.lastIndex.map { Format.count($0) })
         if let lag = lag(of: member) { fact("lag", "\(Format.count(lag)) entries") }
         fact("database", member.dbSizeBytes.map { "\(Format.bytes(Int($0)))" + (member.dbSizeInUseBytes.map { ", \(Format.bytes(Int($0))) in use" } ?? "") })
+        if let sample = samples[id], isFresh(sample), let memory = sample.memory {
+            rows.append(("memory budget", NodePage.describe(memory)))
+        }
         fact("status round trip", member.latencyMicroseconds.map { Format.milliseconds($0) + " ms" })
         fact("log fsync p99", member.fsyncMicroseconds.map { (member.isFsyncBound == true ? "≤" : "") + Format.milliseconds($0) + " ms" })
         // Figures that only our own nodes report, where the screen has room for them.
