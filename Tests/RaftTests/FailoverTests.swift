@@ -210,8 +210,20 @@ import Testing
         #expect(!leader.effects.notes.contains { if case .transferStarted = $0 { true } else { false } })
         // One of them recovers: it is the heir.
         bench.stuck = [leader.core.id.rawValue, others[0]]
-        bench.run(for: beat * 3)
+        bench.run(for: T + beat * 3)
         #expect(leader.effects.notes.contains(.transferStarted(to: member(others[1]))))
+    }
+
+    @Test func aLeaderStaysWhenItsDiskFinishesShortlyAfterThoseOfTheOthers() {
+        let (bench, leader, _) = elected()
+        bench.stuck = [1, 2, 3]
+        bench.give(.propose(payloads: [[2]]), to: leader.core.id.rawValue)
+        bench.run(for: T / 2)
+        bench.stuck = [leader.core.id.rawValue]
+        bench.run(for: T / 2)
+        bench.stuck = []
+        bench.run(for: T * 2)
+        #expect(bench.leader === leader && leader.applied.map(\.payload).contains([2]))
     }
 
     @Test func busyDiskIsNotAStuckOne() {

@@ -12,6 +12,8 @@ struct PendingTicket: Sendable {
     var held: [Held]
     /// The value of `LogView.appendedBytes` when the write was given out.
     let appendedBytes: Int
+    /// When the leader first saw that a follower has these entries on disk.
+    var overtakenAt: Instant?
 }
 
 /// A promise waiting for the disk.

@@ -23,7 +23,12 @@ extension RaftCore {
             diskIsStuck = true
             effects.append(.note(.diskStuck(after: now - tickets[0].since)))
         }
-        guard role == .leader, diskIsStuck, lead.transfer == nil, let heir = heirWithBetterDisk(now) else { return }
+        guard role == .leader, lead.transfer == nil, let heir = heirWithBetterDisk(now) else { return }
+        let overtakenAt = tickets[0].overtakenAt ?? now
+        tickets[0].overtakenAt = overtakenAt
+        // Under load, members with equally slow disks finish shortly after each other. A handover would not help.
+        let margin = min((overtakenAt - tickets[0].since) * 3, options.electionTimeout)
+        guard diskIsStuck, now >= overtakenAt + margin || !options.comparesDiskWithHeirs else { return }
         onTransferLeadership(to: heir, now, &effects)
     }
 

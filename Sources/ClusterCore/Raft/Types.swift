@@ -384,6 +384,8 @@ public struct RaftOptions: Sendable {
     /// A lone read asks only the nearest majority, a follower does not acknowledge a message that only moves the commit index, and during a streak of
     /// writes the commit index travels with the next write.
     public var savesMessages = true
+    /// A leader with a stuck disk does not hand over to a follower whose disk was nearly as slow.
+    package var comparesDiskWithHeirs = true
     public init() {}
 }
 

@@ -306,6 +306,7 @@ public struct Dials: Sendable {
         // Lessons name seeds of `ambush`, so its runs stay as they are.
         if profile != .ambush { (dials.shrinksSegments, dials.advancesFirstElection) = (number(0...3) > 0, number(0...3) > 0) }
         dials.options.raft.savesMessages = profile != .ambush
+        dials.options.raft.comparesDiskWithHeirs = profile != .ambush
         if profile != .ambush { dials.drawLogLimits(using: &generator) }
         if profile != .ambush { dials.drawJobs(using: &generator) }
         return dials
