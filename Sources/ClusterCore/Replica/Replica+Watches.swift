@@ -58,10 +58,14 @@ extension Replica {
         if !isHalted { tellHub(.returned(returned), on: stream, into: &effects) }
     }
 
+    private static let bytesPerWaitingInput = 256
+
     /// Tells the hub how much memory its responses may take now.
     package func setRoomForWatchers(bytes: Int, large hasRoomForLargeResponse: Bool) {
         guard let hub = keyspace?.hub else { return }
-        (hub.roomBytes, hub.hasRoomForLargeResponse) = (bytes, hasRoomForLargeResponse)
+        // Each response causes an input. So these must not pile up while the hub goes on sending.
+        hub.roomBytes = bytes - watches.waiting.count * Replica.bytesPerWaitingInput
+        hub.hasRoomForLargeResponse = hasRoomForLargeResponse
     }
 
     /// Counts a request that has to wait. Past the limit it ends the stream and returns false.
@@ -101,6 +105,7 @@ extension Replica {
     private func nextWaitingWatchInput() -> (stream: WatchStreamID, input: WatchInput)? {
         guard let next = watches.waiting.popFirst() else { return nil }
         if case .request(let request, _) = next.input { watches.waitingBytes -= request.heldBytes }
+        if watches.waiting.isEmpty { watches.waiting = [] }
         return next
     }
 

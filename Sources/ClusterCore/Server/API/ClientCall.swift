@@ -169,11 +169,14 @@ final class KeepAliveCall {
     var running = 0
     var isHalfClosed = false
 
+    /// The memory of `entries` that the budget counts.
+    var chargedBytes = 0
+
     var waiting: Int { entries.count - head }
 
     func trim() {
         guard head == entries.count || head > 1_024 else { return }
-        entries.removeFirst(head)
+        if head == entries.count, entries.capacity > 64 { entries = [] } else { entries.removeFirst(head) }
         base += head
         next -= head
         head = 0

@@ -12,6 +12,8 @@ extension ClientLoop {
         var watchEvents: MemoryBudget.Meter
         var streams: MemoryBudget.Meter
         var requests: MemoryBudget.Meter
+        /// The renewals that are with the member.
+        var renewals = 0
         /// Set while this loop holds answers or events for its clients.
         var timer: Scheduled<Void>?
 

@@ -10,7 +10,7 @@ extension ClientLoop {
     /// Events that go to the member in one batch a turn.
     struct Outgoing {
         var events: [ReplicaEvent] = []
-        var returned: [(stream: WatchStreamID, responses: ReturnedResponses)] = []
+        var returning: [WatchCall] = []
         /// They wait until the member is back at the state that it has shown.
         var held: [ReplicaEvent] = []
         var isScheduled = false

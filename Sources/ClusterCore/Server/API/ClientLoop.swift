@@ -85,6 +85,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         var isStream = calls[place].method == .watch || calls[place].method == .leaseKeepAlive
         if isStream, case .renewal = calls[place].work { isStream = false }
         if isStream { memory.streams.add(sign * ClientLoop.bytesPerStream) }
+        if case .renewal = calls[place].work { memory.renewals += sign }
         memory.requests.add(sign * (calls[place].heldBytes + (isStream ? 0 : ClientLoop.bytesPerCall)))
     }
 
@@ -110,9 +111,12 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         scheduleOutgoing()
     }
 
-    func giveBack(_ responses: ReturnedResponses, on stream: WatchStreamID) {
-        guard !responses.isEmpty else { return }
-        outgoing.returned.append((stream, responses))
+    /// Lets `fill` add to the responses that a stream gives back. The member gets them as one event for each batch.
+    func giveBack(on call: WatchCall, _ fill: (inout ReturnedResponses) -> Void) {
+        let isListed = !call.returned.isEmpty
+        fill(&call.returned)
+        guard !isListed, !call.returned.isEmpty else { return }
+        outgoing.returning.append(call)
         scheduleOutgoing()
     }
 
@@ -143,8 +147,9 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
 
     func flushOutgoing() {
         outgoing.isScheduled = false
-        if !outgoing.returned.isEmpty, !life.isPaused {
-            (port as? any WatchReturnPort)?.takeBack(exchange(&outgoing.returned, with: []))
+        if !outgoing.returning.isEmpty, !life.isPaused {
+            let calls = exchange(&outgoing.returning, with: [])
+            (port as? any WatchReturnPort)?.takeBack(calls.map { ($0.id, exchange(&$0.returned, with: .init())) })
         }
         guard !outgoing.events.isEmpty, !life.isPaused else { return }
         guard !life.isClosed else {

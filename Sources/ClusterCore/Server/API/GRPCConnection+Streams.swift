@@ -25,8 +25,9 @@ extension GRPCConnection {
         if loop.budget.isFull(.answers), session.bufferedBytes(stream) > loop.bounds.stuckAnswerBytes {
             return reset(stream)
         }
-        let maxRunning = loop.budget.isFull(.requests) ? 1 : loop.bounds.maxRunningKeepAlives
-        while call.next < call.entries.count, call.running < maxRunning {
+        let bytes = call.entries.capacity * MemoryLayout<KeepAliveCall.Entry>.stride
+        loop.charge(parent, requestBytes: bytes - exchange(&call.chargedBytes, with: bytes))
+        while call.next < call.entries.count, call.running == 0 || mayRunAnother(call) {
             guard let place = loop.open(self, stream, .leaseKeepAlive, .renewal(call, place: call.base + call.next),
                                         requiresLeader: loop.requiresLeader(parent), credential: loop.credential(parent)) else {
                 return loop.fail(parent, .requestTooManyRequests)
@@ -41,6 +42,12 @@ extension GRPCConnection {
             loop.drop(parent, .ok)
             finish(stream, .ok, "")
         }
+    }
+
+    /// The calls of other clients wait behind the renewals that are with the member, so a loop sends few of them.
+    private func mayRunAnother(_ call: KeepAliveCall) -> Bool {
+        let most = loop.bounds.maxRunningKeepAlives
+        return call.running < most && loop.memory.renewals < 2 * most
     }
 
     // MARK: Observe

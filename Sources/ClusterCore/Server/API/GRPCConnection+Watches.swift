@@ -31,9 +31,7 @@ extension GRPCConnection {
         {
             return send(WatchOutbox.Next(whole: response), fits: true, on: call)
         }
-        var returned = ReturnedResponses()
-        call.outbox.add(response, returning: &returned)
-        loop.giveBack(returned, on: call.id)
+        loop.giveBack(on: call) { call.outbox.add(response, returning: &$0) }
         recount(call)
         markReady(call)
         guard !call.isListed else { return }
@@ -42,9 +40,7 @@ extension GRPCConnection {
     }
 
     func giveEventsBack(of call: WatchCall) {
-        var returned = ReturnedResponses()
-        call.outbox.giveBack(into: &returned)
-        loop.giveBack(returned, on: call.id)
+        loop.giveBack(on: call) { call.outbox.giveBack(into: &$0) }
         recount(call)
         markReady(call)
         loop.touch(self)

@@ -17,6 +17,8 @@ final class WatchCall {
     let id: WatchStreamID
     let stream: StreamID
     var outbox = WatchOutbox()
+    /// What goes back to the member with the loop's next batch.
+    var returned = ReturnedResponses()
     private var sent = Deque<Sent>()
     private var wireBytes = 0
     private(set) var pins = 0
