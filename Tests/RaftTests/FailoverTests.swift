@@ -226,6 +226,16 @@ import Testing
         #expect(bench.leader === leader && leader.applied.map(\.payload).contains([2]))
     }
 
+    @Test func aLeaderStaysWhenTheOtherDisksStallOneWriteLater() {
+        let (bench, leader, _) = elected()
+        bench.stuck = [leader.core.id.rawValue]
+        bench.give(.propose(payloads: [[2]]), to: leader.core.id.rawValue)
+        bench.stuck = [1, 2, 3]
+        bench.give(.propose(payloads: [[3]]), to: leader.core.id.rawValue)
+        bench.run(for: T * 2)
+        #expect(!leader.effects.notes.contains { if case .transferStarted = $0 { true } else { false } })
+    }
+
     @Test func busyDiskIsNotAStuckOne() {
         let single = Single()
         single.lead()

@@ -28,8 +28,16 @@ extension RaftCore {
         tickets[0].overtakenAt = overtakenAt
         // Under load, members with equally slow disks finish shortly after each other. A handover would not help.
         let margin = min((overtakenAt - tickets[0].since) * 3, options.electionTimeout)
-        guard diskIsStuck, now >= overtakenAt + margin || !options.comparesDiskWithHeirs else { return }
+        let isClearlyBetter = now >= overtakenAt + margin && keepsWriting(heir, now)
+        guard diskIsStuck, isClearlyBetter || !options.comparesDiskWithHeirs else { return }
         onTransferLeadership(to: heir, now, &effects)
+    }
+
+    /// Whether the heir also has the later entries, except the newest. Otherwise its disk has stalled one write later.
+    private func keepsWriting(_ heir: MemberID, _ now: Instant) -> Bool {
+        guard let i = lead.indexOfPeer(heir) else { return false }
+        let due = tickets.last { now - $0.since >= diskPatience / 2 }
+        return lead.peers[i].match >= due?.through.index ?? .zero
     }
 
     /// Who has on disk what this member's own could not write, so that all members on one slow disk do not pass leadership round. Asked
