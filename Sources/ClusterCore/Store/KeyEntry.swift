@@ -71,9 +71,9 @@ enum PrunedChanges {
 struct KeyEntry {
     /// 0: nothing recorded yet.
     private(set) var latestMain: Int64 = 0
-    /// Of the latest change; 0 when that is a tombstone.
-    private(set) var createRevision: Int64 = 0
-    private(set) var version: Int64 = 0
+    /// The create revision and the version. A tombstone has neither, and may keep its only older change here: a row
+    /// for each key would make a large deletion take half as much memory again.
+    private var numbers: (Int64, Int64) = (0, 0)
     private(set) var lease: Int64 = 0
     /// As in StoredChange; packed so that an entry takes 48 bytes.
     private var latestSubAndTombstone: UInt32 = 0
@@ -81,6 +81,15 @@ struct KeyEntry {
     private var older: ChangeRow?
 
     init() {}
+
+    /// Of the latest change; 0 when that is a tombstone.
+    var createRevision: Int64 { latestIsTombstone ? 0 : numbers.0 }
+    var version: Int64 { latestIsTombstone ? 0 : numbers.1 }
+    /// The only older change, if it is not in a row.
+    private var inlineOlder: StoredChange? {
+        guard olderCount == 1, older == nil else { return nil }
+        return StoredChange(main: numbers.0, subAndTombstone: UInt32(numbers.1))
+    }
 
     var latestIsTombstone: Bool { latestSubAndTombstone & 1 != 0 }
     var isLive: Bool { latestMain != 0 && !latestIsTombstone }
@@ -91,27 +100,35 @@ struct KeyEntry {
     func change(at position: Int) -> StoredChange {
         if position == Int(olderCount) { return latest }
         precondition(position < Int(olderCount), "change \(position) of \(changeCount)")
-        return older!.withUnsafeMutablePointerToElements { $0[position] }
+        return inlineOlder ?? older!.withUnsafeMutablePointerToElements { $0[position] }
     }
 
     /// Makes `change` the latest. Revisions only grow.
     mutating func record(_ change: StoredChange, createRevision: Int64, version: Int64, lease: Int64) {
+        var numbers = (createRevision, version)
         if latestMain != 0 {
             precondition(latest < change, "change \(change.id) recorded behind \(latest.id)")
-            // Most deleted keys never come back.
-            appendOlder(latest, firstCapacity: change.isTombstone ? 1 : 3)
+            if let first = inlineOlder {
+                olderCount = 0
+                appendOlder(first)
+            }
+            if change.isTombstone, olderCount == 0 {
+                numbers = (latestMain, Int64(latestSubAndTombstone))
+                olderCount = 1
+            } else {
+                appendOlder(latest)
+            }
         }
         latestMain = change.main
         latestSubAndTombstone = change.subAndTombstone
-        self.createRevision = createRevision
-        self.version = version
+        self.numbers = numbers
         self.lease = lease
     }
 
-    private mutating func appendOlder(_ change: StoredChange, firstCapacity: Int) {
+    private mutating func appendOlder(_ change: StoredChange) {
         let count = Int(olderCount)
         if older == nil {
-            older = ChangeRow.make(capacity: firstCapacity)
+            older = ChangeRow.make(capacity: 3)
         } else if count == older!.header {
             let grown = ChangeRow.make(capacity: count * 2 + 2)
             older!.withUnsafeMutablePointerToElements { source in
@@ -127,7 +144,7 @@ struct KeyEntry {
     func changeCount(through revision: Int64) -> Int {
         if latestMain == 0 { return 0 }
         if latestMain <= revision { return changeCount }
-        guard let older else { return 0 }
+        guard let older else { return inlineOlder.map { $0.main <= revision ? 1 : 0 } ?? 0 }
         return older.withUnsafeMutablePointerToElements { row in
             var low = 0
             var high = Int(olderCount)
@@ -173,7 +190,7 @@ struct KeyEntry {
             if keep { kept.append(change) } else { alsoDropped.append(change) }
         }
         if kept.count == through { return true }
-        if tail > 0 { dropped(.run(older!, 0..<UInt32(tail))) }
+        if tail > 0 { dropped(inlineOlder.map { .one($0) } ?? .run(older!, 0..<UInt32(tail))) }
         for change in alsoDropped { dropped(.one(change)) }
         if through == changeCount {
             // `newest` is the latest: it stays inline or the key goes.
