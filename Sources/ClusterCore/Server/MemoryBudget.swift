@@ -99,8 +99,11 @@ final class MemoryBudget: Sendable {
         return Figures(totalBytes: totalBytes, usedBytes: bytes, full: Use.allCases.filter(isFull))
     }
 
-    /// The right to make an answer beyond the part of all answers. false: another answer has it.
-    func takeOverdraft() -> Bool { !isOverdrawn.exchange(true, ordering: .relaxed) }
+    /// The changes of one large entry may exceed their part, and cannot wait. They use the overdraft's memory then.
+    var changesNeedOverdraft: Bool { -room(.unwritten) > limit(.unwritten) }
+
+    /// The right to make an answer beyond the part of all answers. false: it is in use.
+    func takeOverdraft() -> Bool { !changesNeedOverdraft && !isOverdrawn.exchange(true, ordering: .relaxed) }
     func returnOverdraft() { isOverdrawn.store(false, ordering: .relaxed) }
 
     /// Lowers the member's own limits to their parts.

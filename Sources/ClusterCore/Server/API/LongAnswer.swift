@@ -76,7 +76,8 @@ final class LongAnswer: Sendable {
         if !hasOverdraft.load(ordering: .relaxed), budget.takeOverdraft() {
             hasOverdraft.store(true, ordering: .relaxed)
         }
-        if hasOverdraft.load(ordering: .relaxed), -budget.room(.answers) <= budget.largestAnswerBytes { return .keep }
+        let fits = -budget.room(.answers) <= budget.largestAnswerBytes && !budget.changesNeedOverdraft
+        if hasOverdraft.load(ordering: .relaxed), fits { return .keep }
         stop = .noRoom
         return .stop
     }

@@ -74,6 +74,7 @@ public final class SnapshotDesk: @unchecked Sendable {
         }
         guard let path else { return completion(.failure(.stopped)) }
         startThread(name: "snapshot") { [self] in
+            LongReads.yieldToLoops()
             let result = make(backend, place, path) { isCancelled() || self.locked(\.hasEnded) }
             locked { desk in
                 desk.writing -= 1
