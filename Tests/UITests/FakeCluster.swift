@@ -402,7 +402,6 @@ extension Sample {
         for (index, member) in cluster.members.enumerated() where member.isUp {
             let commit = member.commit ?? 0
             var sample = NodeSample(node: member.id, atMicroseconds: at, role: member.role, term: 12, vote: id(2), leader: id(2), commit: commit, applied: member.applied ?? 0, lastIndex: commit + 4, durable: commit + (index == 4 ? 0 : 4))
-            sample.memory = NodeSample.Memory(budgetBytes: 341 << 20, usedBytes: 9 << 20, fullUses: [])
             if member.role == .leader {
                 sample.uncommittedBytes = 4_100
                 sample.pendingRequests = 9

@@ -50,11 +50,11 @@ import Testing
     @Test func aNodesPageNamesTheUsesOfMemoryThatHaveNoRoom() throws {
         var session = Scene.play(.node, Size(columns: 120, rows: 36))
         let id = try #require(session.model.overlay as? NodePage).member
-        var sample = try #require(session.model.samples[id])
-        sample.atMicroseconds += 1
-        sample.memory?.fullUses = ["watch_events"]
+        let now = session.model.now.milliseconds * 1_000
+        var sample = NodeSample(node: id, atMicroseconds: now, role: .follower, term: 12)
+        sample.memory = .init(budgetBytes: 341 << 20, usedBytes: 40 << 20, fullUses: ["watch_events"])
         session.tell(.samples([sample]))
-        #expect(session.screen.contains("no room for watch events"))
+        #expect(session.screen.contains("memory budget") && session.screen.contains("watch events"))
     }
 
     @Test func directoriesOpenLazilyAndOnlyWhatIsSeenIsAsked() {
