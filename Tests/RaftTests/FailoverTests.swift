@@ -236,6 +236,16 @@ import Testing
         #expect(!leader.effects.notes.contains { if case .transferStarted = $0 { true } else { false } })
     }
 
+    @Test func aLargeWriteGetsMoreTime() {
+        let (bench, leader, _) = elected()
+        bench.stuck = [leader.core.id.rawValue]
+        bench.give(.propose(payloads: [[UInt8](repeating: 2, count: 20 << 20)]), to: leader.core.id.rawValue)
+        bench.run(for: T * 2)
+        #expect(bench.leader === leader)
+        bench.run(for: T)
+        #expect(bench.leader !== leader)
+    }
+
     @Test func busyDiskIsNotAStuckOne() {
         let single = Single()
         single.lead()

@@ -28,9 +28,16 @@ extension RaftCore {
         tickets[0].overtakenAt = overtakenAt
         // Under load, members with equally slow disks finish shortly after each other. A handover would not help.
         let margin = min((overtakenAt - tickets[0].since) * 3, options.electionTimeout)
-        let isClearlyBetter = now >= overtakenAt + margin && keepsWriting(heir, now)
+        let earliest = max(overtakenAt + margin, tickets[0].since + diskPatience + timeForLargeWrites)
+        let isClearlyBetter = now >= earliest && keepsWriting(heir, now)
         guard diskIsStuck, isClearlyBetter || !options.comparesDiskWithHeirs else { return }
         onTransferLeadership(to: heir, now, &effects)
+    }
+
+    /// A healthy but busy disk may take 100 ms for each MiB.
+    private var timeForLargeWrites: TimeSpan {
+        let mebibytes = Int64((log.appendedBytes - writtenBytes) >> 20)
+        return min(.milliseconds(100 * mebibytes), options.electionTimeout * 2)
     }
 
     /// Whether the heir also has the later entries, except the newest. Otherwise its disk has stalled one write later.
