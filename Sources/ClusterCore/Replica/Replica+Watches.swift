@@ -63,7 +63,7 @@ extension Replica {
     /// Tells the hub how much memory its responses may take now.
     package func setRoomForWatchers(bytes: Int, large hasRoomForLargeResponse: Bool) {
         guard let hub = keyspace?.hub else { return }
-        // Each response causes an input. So these must not pile up while the hub goes on sending.
+        // Each response causes an input. So these must not pile up while the hub continues to send.
         hub.roomBytes = bytes - watches.waiting.count * Replica.bytesPerWaitingInput
         hub.hasRoomForLargeResponse = hasRoomForLargeResponse
     }
@@ -127,9 +127,8 @@ extension Replica {
     }
 
     func startCatchUpJob(at now: Instant, into effects: inout ReplicaEffects) {
-        // Writes wait for the job, so it takes about a millisecond.
-        let budget =
-            options.usesJobs ? WatchCatchUpBudget(revisions: 2_000, bytes: 1 << 20, passes: 4) : WatchCatchUpBudget()
+        // Writes wait for the job, so it is short. Fewer bytes would cut responses that etcd sends whole.
+        let budget = options.usesJobs ? WatchCatchUpBudget(revisions: 2_000, passes: 4) : WatchCatchUpBudget()
         runJob(at: now, into: &effects) { keyspace in
             Result { () throws(ServiceError) in
                 var outputs: [WatchOutput] = []
