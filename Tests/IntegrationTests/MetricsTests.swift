@@ -302,7 +302,8 @@ extension Integration {
             ]
             try await withServers(3) { cluster in
                 for node in cluster.nodes {
-                    _ = try await cluster.client.status(of: node.endpoint)
+                    // Two members elect the leader, and the third may still be starting.
+                    try await eventually(node.name) { (try? await cluster.client.status(of: node.endpoint)) != nil }
                     try await eventually("every series at \(node.name)") {
                         let page = try await Self.page(node.clientPort).all
                         let roundTrips = page.filter { $0.key.hasPrefix("etcd_network_peer_round_trip_time_seconds_count{To=") && $0.value > 1 }
