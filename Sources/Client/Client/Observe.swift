@@ -116,9 +116,9 @@ public struct ObservedState: Sendable, Hashable {
 
     /// The memory budget of a node's queues and buffers.
     public struct Memory: Hashable, Sendable {
-        /// What they may take together.
+        /// Their limit, in bytes.
         public var budgetBytes: Int
-        /// What they take.
+        /// Their current use, in bytes.
         public var usedBytes: Int
         /// The uses that have reached their part, as `/metrics` names them.
         public var fullUses: [String]

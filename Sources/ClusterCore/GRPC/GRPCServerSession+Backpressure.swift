@@ -1,6 +1,6 @@
 import CQuarterdeckNghttp2
 
-// What a server needs to hold little for clients that do not read.
+// These calls let a server limit the memory of clients that do not read.
 extension GRPCServerSession {
     /// A stream with bytes that its client does not take.
     package struct Stalled {

@@ -22,7 +22,7 @@ struct AccountChange {
 
     /// Whether the caller may make the change is judged when the entry is applied.
     init(_ entry: Entry, on auth: AuthStore) {
-        guard let header = entry.commandHeader else { preconditionFailure("entry \(entry.index) is no command") }
+        guard let header = entry.commandHeader else { preconditionFailure("entry \(entry.index) is not a command") }
         self.auth = auth
         do throws(DecodingFault) {
             if header.kind == .roleGrantPermission {
@@ -55,7 +55,7 @@ extension AuthStore {
         case .roleDelete: try deleteRole(RoleName(names.first), into: &writes)
         case .roleRevokePermission:
             try revokePermission(key: names.second, rangeEnd: names.third, from: RoleName(names.first), into: &writes)
-        default: preconditionFailure("\(kind) is no change of roles")
+        default: preconditionFailure("\(kind) is not a change of roles")
         }
     }
 }

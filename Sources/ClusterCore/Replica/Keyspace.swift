@@ -28,7 +28,7 @@ final class Keyspace {
         reader.release()
     }
 
-    /// Takes the state of a leader's snapshot. The watchers go on from where they were.
+    /// Takes the state of a leader's snapshot. The watchers keep their positions.
     /// - Returns: the state before. Freeing it takes long.
     func replace(
         store: KeyValueStore, leaseKeys: LeaseKeys, reader: any BackendReader, into outputs: inout [WatchOutput]
@@ -110,7 +110,7 @@ final class Keyspace {
         }
     }
 
-    /// Applies a write, folds what it changed into `stateHash`, and tells the watchers.
+    /// Applies a write, folds what it changed into `stateHash`, and notifies the watchers.
     func apply(
         _ write: Write, _ rules: Rules, stateHash: inout StateHash, into outputs: inout [WatchOutput]
     ) -> Applied {
@@ -208,7 +208,7 @@ final class Keyspace {
 
     // MARK: Figures
 
-    /// What the member reports of its keys. The last one stands while a job has them.
+    /// The member's figures for its keys. During a job it reports those from before the job.
     struct Figures {
         var revision: Revision
         var compactRevision: Revision

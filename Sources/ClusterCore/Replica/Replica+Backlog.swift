@@ -142,7 +142,7 @@ extension Replica {
             // The rules change.
             if command.endsLease { break }
         }
-        // It was the promotion that needed the job, and leadership is lost meanwhile.
+        // The job was for the promotion, and the member has lost leadership since.
         guard !commands.isEmpty else { return }
         let (rules, hash, limit) = (rules, stateHash, options.stepsPerTurn)
         runJob(at: now, into: &effects) { keyspace in

@@ -16,8 +16,8 @@ package final class ApplyJob: @unchecked Sendable {
 }
 
 // The member's loop does a bounded amount of work in a turn, and never reads the backend. All other work on the keys
-// is a job. One job runs at a time, and no entry is applied meanwhile. Consensus, proposals, renewals, status and
-// reads of the state before the job go on.
+// is a job. One job runs at a time, and no entry is applied during it. Consensus, proposals, renewals, status and
+// reads of the state before the job continue.
 extension Replica {
     typealias Completion = (Replica, Instant, inout ReplicaEffects) -> Void
 

@@ -103,7 +103,7 @@ extension Replica {
 
     // MARK: Renewals while entries wait
 
-    /// What the entries of the backlog do to leases and to rights.
+    /// The backlog's changes of leases and of rights.
     struct LeaseChanges {
         /// The last entry that was looked at.
         var through = LogIndex.zero
@@ -142,7 +142,7 @@ extension Replica {
     }
 }
 
-/// What the leader says of a lease. `remainingSeconds` -1: it does not exist.
+/// A lease as the leader reports it. `remainingSeconds` -1: it does not exist.
 struct LeaseState {
     var lease: LeaseID
     var remainingSeconds: Int64 = -1

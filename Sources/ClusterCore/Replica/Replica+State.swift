@@ -194,7 +194,7 @@ extension Replica {
         case members(RequestToken)
         case renew(LeaseID, Asker)
         case leaseState(LeaseID, wantsKeys: Bool, Asker)
-        /// The leader has told the time of a lease, and this member adds the keys.
+        /// The leader has sent the time of a lease, and this member adds the keys.
         case leaseKeys(LeaseState, RequestToken, Caller?)
         /// A request whose token this member may not have heard of yet.
         case request(RequestToken, Request, Credential)

@@ -8,7 +8,7 @@ struct MemberMemory {
     private var watchers: MemoryBudget.Meter
     private var log: MemoryBudget.Meter
     private var largeResponse: MemoryBudget.Meter
-    /// Watchers may be waiting for room. No event tells the member when there is some, so it has to look.
+    /// Watchers may be waiting for room. No event reports free room, so the member checks with a timer.
     private(set) var keepsWatchersWaiting = false
 
     init(_ budget: MemoryBudget) {

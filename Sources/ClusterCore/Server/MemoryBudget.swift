@@ -140,7 +140,7 @@ final class MemoryBudget: Sendable {
         deinit { resize(to: 0) }
     }
 
-    /// One thread's count of one use. It tells the budget in steps, so that small calls cost no atomic operation.
+    /// One thread's count of one use. It updates the budget in steps, so that small calls cost no atomic operation.
     struct Meter {
         static let stepBytes = 64 << 10
 

@@ -20,7 +20,7 @@ enum MemoryLimit {
     }
 
     /// The lowest limit of the process's group and the groups above it, in version 2 or 1 of cgroups. A container sees
-    /// its own group at the root, whatever path it is told.
+    /// its own group at the root, whatever path the file names.
     /// - Parameter membership: the text of `/proc/self/cgroup`.
     static func ofControlGroups(_ membership: String, _ read: (String) -> String?) -> Int {
         var lowest = Int.max

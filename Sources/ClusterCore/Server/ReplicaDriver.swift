@@ -19,7 +19,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     let applyThread: ApplyThread
     private var memory: MemberMemory
     private var pace = TurnPace()
-    /// The client loops were told that the member is not behind itself.
+    /// The client loops know that the member is not behind itself.
     private var isBack: Bool
     private let clock: any NodeClock
     private let logger: Logger

@@ -4,13 +4,13 @@ import Base
 package struct AnswerBuffer {
     package enum Verdict {
         case keep
-        /// Frees the parts and only counts from here on: the client is told the size of what it asked for.
+        /// Frees the parts and then only counts, so that the error can name the answer's size.
         case count
         /// The read throws `AnswerBuffer.stopped`.
         case stop
     }
 
-    /// The error of a read that the owner stopped. The owner knows why, and tells the client that.
+    /// The error of a read that the owner stopped. The owner knows why, and reports that to the client.
     package static let stopped = ServiceError(.resourceExhausted, "the answer was stopped")
 
     /// The place of a message's length.

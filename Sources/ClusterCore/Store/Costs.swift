@@ -1,6 +1,6 @@
 import Base
 
-// What a request will cost, from the index alone. A step is one index entry that is visited or changed. Each estimate
+// The cost of a request, from the index alone. A step is one index entry that is visited or changed. Each estimate
 // stops at its limit, so it costs no more than the work that it allows.
 
 extension StoreSnapshot {

@@ -6,7 +6,7 @@ package enum WriteRequest: Sendable {
     case deleteRange(DeleteRangeRequest)
     case txn(TxnRequest)
 
-    /// What the request counts against the quota, in bytes.
+    /// The bytes that the request counts against the quota.
     package var quotaCost: Int {
         switch self {
         case .put(let request): request.quotaCost
@@ -80,7 +80,7 @@ extension KeyValueStore {
         /// The answer needs values or ranges.
         var hasReads = false
         var hasChanges: Bool { sub > 0 }
-        /// What a sub-response's header shows and a range reads at.
+        /// The revision of a sub-response's header, and of a range.
         var visibleRevision: Revision { hasChanges ? main : Revision(main.rawValue - 1) }
         mutating func next(tombstone: Bool) -> StoredChange {
             defer { sub += 1 }

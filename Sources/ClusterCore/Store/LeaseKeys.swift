@@ -1,6 +1,6 @@
 import Base
 
-/// The keys that are attached to leases. It changes with the keys, so whoever applies writes owns it.
+/// The keys that are attached to leases. It changes with the keys, so the thread that applies writes owns it.
 package struct LeaseKeys: Sendable {
     // Neither is walked where the order could reach an output.
     private var keysOfLease: [LeaseID: Set<Key>] = [:]

@@ -45,8 +45,7 @@ struct LargeResponse {
     }
 }
 
-// The hub makes one large response at a time, in steps. Streams that need one are parked meanwhile, and the others
-// go on.
+// The hub makes one large response at a time, in steps. Only the streams that need one wait for it.
 extension WatchHub {
     /// The memory of the large response that is being made.
     package var largeResponseBytes: Int { large?.bytes ?? 0 }

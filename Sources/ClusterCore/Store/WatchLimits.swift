@@ -17,7 +17,7 @@ public struct WatchLimits: Hashable, Sendable {
     package var eventsPerRevision = 8_192
     /// A revision whose events take more memory than this is encoded in steps, once for all watchers of its range.
     package var largeRevisionBytes = 4 << 20
-    /// The largest response to one revision. A watcher that needs a larger one is cancelled, and is told why.
+    /// The largest response to one revision. A watcher that needs a larger one is cancelled with that reason.
     package var maxRevisionBytes = Int(Int32.max)
     public init() {}
 }

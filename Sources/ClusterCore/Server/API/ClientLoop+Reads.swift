@@ -93,7 +93,7 @@ extension ClientLoop {
         probe.finish(nil)
     }
 
-    /// Every member evaluates the compares of a write, and no later write is applied meanwhile.
+    /// Every member evaluates the compares of a write, and all later writes wait for that.
     /// These take about a second.
     private static let maxCompareSteps = 128 << 20
 

@@ -42,7 +42,7 @@ extension ClientLoop {
         /// The long answer that is being made, and the reads that are next.
         var long: LongAnswer?
         var turns = Deque<Turn>()
-        /// What the answers of this delivery have taken so far.
+        /// The cost of this delivery's answers so far.
         var steps = 0
         var bytes = 0
     }

@@ -104,7 +104,7 @@ extension GRPCConnection {
         loop.touch(self)
     }
 
-    /// Tells the member what has left, so that it goes on with streams that were behind.
+    /// Credits the member with the sent responses, so that it resumes streams that were behind.
     func settleWatches() {
         for call in exchange(&watches.toSettle, with: []) {
             call.isTouched = false
@@ -120,7 +120,7 @@ extension GRPCConnection {
         }
     }
 
-    /// The stream ends. What it has not sent counts as an answer from here on.
+    /// The stream ends. Its unsent bytes now count as an answer.
     func close(_ call: WatchCall) {
         loop.watches.pinned -= call.pins
         call.close()

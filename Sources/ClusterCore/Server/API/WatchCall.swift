@@ -17,7 +17,7 @@ final class WatchCall {
     let id: WatchStreamID
     let stream: StreamID
     var outbox = WatchOutbox()
-    /// What goes back to the member with the loop's next batch.
+    /// The responses that go back to the member with the loop's next batch.
     var returned = ReturnedResponses()
     private var sent = Deque<Sent>()
     private var wireBytes = 0

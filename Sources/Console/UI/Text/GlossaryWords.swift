@@ -83,7 +83,7 @@ extension Glossary {
             "Committed entries that the member has not applied yet. A few are normal under load; if the number grows, its disk, its processor or its link is too slow.",
         "last log index": "The number of the newest entry in the member's log. It may not be committed yet, and a new leader may replace it then.",
         "memory budget": "The memory for a node's queues and buffers: answers, watch events, requests and the log. "
-            + "The keys are not in it. When a use has no room, its calls wait or are refused.",
+            + "When one of these has no room, its calls wait or are refused.",
         "durable index": "The newest entry that the member has safely on disk. Only such entries count when the leader looks for a majority.",
         "in flight | IN FLIGHT":
             "Messages with entries that the leader has sent to this member and that are not answered yet, and their bytes. Many of them speak for a slow link, or a slow disk at the other end.",
