@@ -58,7 +58,8 @@ extension GRPCConnection {
                     markReady(call)
                     break
                 }
-                guard let next = call.outbox.next(room: room) else {
+                // etcd does not cut a response at the window. One at a time may stay whole here, too.
+                guard let next = call.outbox.next(room: loop.watches.pinned == 0 ? .max : room) else {
                     if call.outbox.takeHeldCredit() { loop.post(.watch(call.id, .delivered(responses: 1, bytes: 0))) }
                     break
                 }
