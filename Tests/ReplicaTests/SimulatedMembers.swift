@@ -36,6 +36,7 @@ final class SimulatedMembers {
         case persisted(MemberID, life: Int, PersistBatch)
         case committed(MemberID, life: Int, BackendCommit)
         case snapshot(from: MemberID, to: MemberID)
+        case job(MemberID, life: Int, ApplyJob, isSide: Bool)
     }
     private var queue: [(at: Instant, order: Int, event: Event)] = []
     private var order = 0
@@ -47,6 +48,9 @@ final class SimulatedMembers {
     private let configureOne: (MemberID, inout ReplicaOptions) -> Void
     let cluster = ClusterID(0xc1)
     var lossPercent = 0
+    /// With `usesJobs`: how long each job and each side job takes.
+    var jobTime = TimeSpan.milliseconds(1)
+    var sideJobTime = TimeSpan.milliseconds(1)
     var cuts: Set<[MemberID]> = []
     /// Sees every member after each of its turns.
     var afterTurn: (Host) -> Void = { _ in }
@@ -208,16 +212,30 @@ final class SimulatedMembers {
             schedule(.zero, .turn(id, life: life, .backendCommitted(commit.token, member.backend.size)))
         case .snapshot(let from, let to):
             if let receiver = member(to) { install(from: self[from], to: receiver) }
+        case .job(let id, let life, let job, let isSide):
+            guard self[id].replica != nil, self[id].life == life else { return }
+            job.run()
+            turn(self[id]) { replica, effects in
+                guard isSide else { return replica.finishJob(at: now, wall: wall, into: &effects) }
+                replica.finishSideJob(at: now, into: &effects)
+            }
         }
     }
 
     private func turn(_ member: Host, _ event: ReplicaEvent) {
+        turn(member) { $0.handle(event, at: now, wall: wall, into: &$1) }
+    }
+
+    private func turn(_ member: Host, _ input: (Replica, inout ReplicaEffects) -> Void) {
         let replica = member.replica!
         var effects = ReplicaEffects()
-        replica.handle(event, at: now, wall: wall, into: &effects)
+        input(replica, &effects)
         if replica.nextDeadline <= now { replica.handle(.timer, at: now, wall: wall, into: &effects) }
         replica.flush(at: now, wall: wall, into: &effects)
-        while replica.hasBackgroundWork { replica.work(at: now, into: &effects) }
+        while replica.hasBackgroundWork {
+            replica.work(at: now, into: &effects)
+            if options.usesJobs { replica.flush(at: now, wall: wall, into: &effects) }
+        }
         carryOut(effects, of: member)
         afterTurn(member)
         if member.wasRemoved, !replica.isCommittingBackend { return stopRemoved(member) }
@@ -230,6 +248,8 @@ final class SimulatedMembers {
             member.diskBusyUntil = max(now, member.diskBusyUntil) + .microseconds(Int64.random(in: 100...3000, using: &generator))
             schedule(member.diskBusyUntil - now, .persisted(member.id, life: member.life, batch))
         }
+        if let job = effects.job { schedule(jobTime, .job(member.id, life: member.life, job, isSide: false)) }
+        if let job = effects.sideJob { schedule(sideJobTime, .job(member.id, life: member.life, job, isSide: true)) }
         for message in effects.messages { deliver(message) }
         for (token, answer) in effects.answers { member.answers[token] = answer }
         for grant in effects.grants {

@@ -3,7 +3,7 @@ import DequeModule
 import Store
 
 /// Work of a member that takes long or may wait for the disk. Its owner runs it on another thread, and then calls
-/// `Replica.finishJob` on the member's loop.
+/// `Replica.finishJob` or `finishSideJob` on the member's loop.
 ///
 /// `@unchecked Sendable`: it has the only reference to what it changes, until it is finished.
 package final class ApplyJob: @unchecked Sendable {
@@ -25,6 +25,11 @@ extension Replica {
         var running: RunningJob?
         /// Jobs that answer requests, oldest first.
         var waiting = Deque<WaitingJob>()
+        /// The next of them waits until this entry is applied. A queue of long ones would otherwise starve the writes.
+        var yieldsThrough = LogIndex.zero
+        var runsForRequest = false
+        /// Completes the side job that runs.
+        var side: Completion?
         /// The kinds take turns, so that none starves.
         var nextKind = 0
         /// A commit of the backend that ended while a job had the store.
@@ -73,6 +78,28 @@ extension Replica {
         effects.job = ApplyJob { result.value = keyspace.readingBackend(work) }
     }
 
+    /// Runs `work` on a third thread, beside jobs and the loop. It must use neither the replica nor the keyspace.
+    /// One side job runs at a time.
+    func runSideJob<Result>(
+        at now: Instant, into effects: inout ReplicaEffects, _ work: @escaping () -> Result,
+        then complete: @escaping (Replica, Result, Instant, inout ReplicaEffects) -> Void
+    ) {
+        precondition(jobs.side == nil, "a second side job")
+        guard options.usesJobs else { return complete(self, work(), now, &effects) }
+        let result = Slot<Result>()
+        jobs.side = { replica, now, effects in
+            guard let value = result.value.take() else { preconditionFailure("a side job was finished before it ran") }
+            complete(replica, value, now, &effects)
+        }
+        effects.sideJob = ApplyJob { result.value = work() }
+    }
+
+    /// The job of `ReplicaEffects.sideJob` has run. Call `flush` afterwards.
+    package func finishSideJob(at now: Instant, into effects: inout ReplicaEffects) {
+        guard let complete = jobs.side.take() else { preconditionFailure("no side job runs") }
+        if !isHalted { complete(self, now, &effects) }
+    }
+
     /// Starts a job for a request when its turn comes.
     func queueJob(
         for token: RequestToken?, at now: Instant, into effects: inout ReplicaEffects, _ start: @escaping Completion
@@ -85,12 +112,13 @@ extension Replica {
     }
 
     /// Clients' requests that wait for a job. Each takes about 200 bytes.
-    private static let maxWaitingJobs = 65_536
+    static let maxWaitingJobs = 65_536
 
     /// The job of `ReplicaEffects.job` has run. Call `flush` afterwards.
     package func finishJob(at now: Instant, wall: WallTime, into effects: inout ReplicaEffects) {
         guard let job = jobs.running.take() else { preconditionFailure("no job runs") }
         keyspace = job.keyspace
+        if exchange(&jobs.runsForRequest, with: false) { jobs.yieldsThrough = raft.commit }
         let took = now - job.since
         if took > options.raft.heartbeatInterval {
             delayExpiries(afterJobOf: took, at: now)
@@ -104,8 +132,12 @@ extension Replica {
         if !isHalted { takeWaitingWatchInputs(into: &effects) }
     }
 
+    private var mayStartWaitingJob: Bool {
+        !jobs.waiting.isEmpty && (applied.index >= jobs.yieldsThrough || backlog.entries.isEmpty || isStoreBehind)
+    }
+
     var hasJobToStart: Bool {
-        !jobs.waiting.isEmpty || !watches.waiting.isEmpty || hub.hasCatchUpWork || backlog.needsJob && !isStoreBehind
+        mayStartWaitingJob || !watches.waiting.isEmpty || hub.hasCatchUpWork || backlog.needsJob && !isStoreBehind
     }
 
     func startNextJob(at now: Instant, into effects: inout ReplicaEffects) {
@@ -114,7 +146,10 @@ extension Replica {
             switch jobs.nextKind {
             case 0: if backlog.needsJob, !isStoreBehind, !isRemoved { startApplyJob(at: now, into: &effects) }
             case 1: if !watches.waiting.isEmpty { startWatchInputJob(at: now, into: &effects) }
-            case 2: jobs.waiting.popFirst()?.start(self, now, &effects)
+            case 2:
+                guard mayStartWaitingJob else { continue }
+                jobs.waiting.popFirst()?.start(self, now, &effects)
+                jobs.runsForRequest = jobs.running != nil
             default: if hub.hasCatchUpWork { startCatchUpJob(at: now, into: &effects) }
             }
         }

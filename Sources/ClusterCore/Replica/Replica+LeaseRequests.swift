@@ -3,7 +3,7 @@ import QuarterdeckAuth
 import Raft
 import Store
 
-// Requests about leases whose cost grows with the leases or their keys, and renewals while entries wait.
+// The list of all leases, the rights to renew one, and renewals while entries wait.
 extension Replica {
     // MARK: Lists
 
@@ -31,57 +31,7 @@ extension Replica {
         }
     }
 
-    // MARK: Keys of a lease
-
-    /// Runs `work` at once if the lease has few keys and no job has them, and otherwise as a job.
-    private func withKeys<Result>(
-        of lease: LeaseID, for token: RequestToken?, at now: Instant, into effects: inout ReplicaEffects,
-        _ work: @escaping (LeaseKeys) -> Result,
-        then complete: @escaping (Replica, Result, Instant, inout ReplicaEffects) -> Void
-    ) {
-        if let keyspace, leaseDuties.steps + keyspace.leaseKeys.count(of: lease) <= options.stepsPerTurn {
-            leaseDuties.steps += keyspace.leaseKeys.count(of: lease)
-            return complete(self, work(keyspace.leaseKeys), now, &effects)
-        }
-        queueJob(for: token, at: now, into: &effects) { replica, now, effects in
-            replica.runJob(at: now, into: &effects, { work($0.leaseKeys) }, then: complete)
-        }
-    }
-
-    /// Tells the time that the leader has for a lease, and the keys that this member has for it. A client gets them
-    /// only if it may read them all.
-    func answerLeaseState(
-        _ state: LeaseState, wantsKeys: Bool, to asker: Asker, at now: Instant, into effects: inout ReplicaEffects
-    ) {
-        guard wantsKeys, state.remainingSeconds >= 0 else { return send(state, keys: [], to: asker, into: &effects) }
-        let auth = auth
-        withKeys(of: state.lease, for: asker.token, at: now, into: &effects) { leaseKeys in
-            Result { () throws(ServiceError) in
-                let keys = leaseKeys.sortedKeys(of: state.lease)
-                if case .client(_, let caller) = asker { try auth.requireRead(ofAll: keys, by: caller) }
-                return keys.map(\.bytes)
-            }
-        } then: { replica, result, _, effects in
-            switch result {
-            case .success(let keys): replica.send(state, keys: keys, to: asker, into: &effects)
-            case .failure(let error): if let token = asker.token { effects.answers.append((token, .failed(error))) }
-            }
-        }
-    }
-
-    private func send(_ state: LeaseState, keys: [[UInt8]], to asker: Asker, into effects: inout ReplicaEffects) {
-        let (remaining, granted) = (state.remainingSeconds, state.grantedSeconds)
-        switch asker {
-        case .client(let token, _):
-            let answer = Answer.leaseState(
-                state.lease, remainingSeconds: remaining, grantedSeconds: granted, keys: keys)
-            effects.answers.append((token, answer))
-        case .peer(let peer, let number):
-            send(
-                .leaseState(number: number, remainingSeconds: remaining, grantedSeconds: granted, keys: keys), to: peer,
-                into: &effects)
-        }
-    }
+    // MARK: Rights to renew
 
     /// Whoever keeps a lease alive keeps its keys alive, and so must be allowed to write them.
     func ifMayRenew(
@@ -90,15 +40,34 @@ extension Replica {
     ) {
         guard !auth.isRoot(caller) else { return renew(self, now, &effects) }
         let auth = auth
-        withKeys(of: lease, for: token, at: now, into: &effects) { leaseKeys in
+        let check = { (leaseKeys: LeaseKeys) in
             Result { () throws(ServiceError) in
                 try auth.requireUser(caller)
                 try auth.requireWrite(ofAll: leaseKeys.unorderedKeys(of: lease), by: caller)
             }
-        } then: { replica, result, now, effects in
-            guard case .failure(let error) = result else { return renew(replica, now, &effects) }
-            effects.answers.append((token, .failed(error)))
         }
+        func complete(
+            _ replica: Replica, _ result: Result<Void, ServiceError>, _ now: Instant,
+            _ out: inout ReplicaEffects
+        ) {
+            guard case .failure(let error) = result else { return renew(replica, now, &out) }
+            out.answers.append((token, .failed(error)))
+        }
+        if let leaseKeys = keysWithinTurn(of: lease) {
+            return complete(self, check(leaseKeys), now, &effects)
+        }
+        queueJob(for: token, at: now, into: &effects) { replica, now, effects in
+            replica.runJob(at: now, into: &effects, { check($0.leaseKeys) }, then: complete)
+        }
+    }
+
+    /// The keys of all leases, if no job has them and this turn still has the steps to go through those of `lease`.
+    func keysWithinTurn(of lease: LeaseID) -> LeaseKeys? {
+        guard let keys = keyspace?.leaseKeys, leaseDuties.steps + keys.count(of: lease) <= options.stepsPerTurn else {
+            return nil
+        }
+        leaseDuties.steps += keys.count(of: lease)
+        return keys
     }
 
     // MARK: Renewals while entries wait
@@ -173,7 +142,7 @@ extension Replica.LeaseChanges {
 
 extension AuthStore {
     /// Root may, whatever its token's revision.
-    fileprivate func requireRead(ofAll keys: [Key], by caller: Caller?) throws(ServiceError) {
+    func requireRead(ofAll keys: [Key], by caller: Caller?) throws(ServiceError) {
         guard !keys.isEmpty, !isRoot(caller) else { return }
         for key in keys { try requireRead(.single(key), by: caller) }
     }

@@ -306,10 +306,11 @@ extension Replica {
         leadership.questions = [:]
         for move in leadership.moves { effects.answers.append((move.token, .failed(.stopped))) }
         leadership.moves = []
-        for token in jobs.waiting.compactMap(\.token) + leaseDuties.listers.map(\.token) {
+        let listers = leaseDuties.listers.map(\.token) + leaseKeyLists.waiting.compactMap(\.asker.token)
+        for token in jobs.waiting.compactMap(\.token) + listers {
             effects.answers.append((token, .failed(.stopped)))
         }
-        (jobs.waiting, leaseDuties.listers) = ([], [])
+        (jobs.waiting, leaseDuties.listers, leaseKeyLists.waiting) = ([], [], [])
     }
 
     /// Messages of a member that was removed count for nothing, and it is told. The leader that has just removed itself is heard out: it hands

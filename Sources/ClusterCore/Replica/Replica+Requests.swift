@@ -93,7 +93,8 @@ extension Replica {
                 return effects.answers.append((token, .failed(.noSpace)))
             }
             let isBlocked = backlog.blockedSince.map { now - $0 > options.raft.electionTimeout } ?? false
-            if isBlocked || proposals.unproposedBytes > options.maxWaitingBytes {
+            let reserve = body.count <= Command.smallBytes ? options.maxWaitingBytes / 2 : 0
+            if isBlocked || proposals.unproposedBytes - reserve > options.maxWaitingBytes {
                 return effects.answers.append((token, .failed(.requestTooManyRequests)))
             }
         }

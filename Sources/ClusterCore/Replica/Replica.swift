@@ -49,6 +49,7 @@ public final class Replica {
     var reads = Reads()
     var leadership: Leadership
     var leaseDuties = LeaseDuties()
+    var leaseKeyLists = LeaseKeyLists()
     var changes = MembershipChanges()
     var disk: DiskState
     var spaceAlarm = SpaceAlarm()

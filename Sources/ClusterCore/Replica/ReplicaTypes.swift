@@ -256,6 +256,7 @@ public struct ReplicaEffects: Sendable {
     public var notes: [ReplicaNote] = []
     // Only with `ReplicaOptions.usesJobs`:
     package var job: ApplyJob?
+    package var sideJob: ApplyJob?
     package var unreadAnswers: [UnreadAnswer] = []
     package var discarded: [Discarded] = []
     /// Watch streams that end with "too many requests": their requests come faster than the member takes them.
@@ -274,6 +275,7 @@ public struct ReplicaEffects: Sendable {
         snapshots.clear()
         notes.clear()
         job = nil
+        sideJob = nil
         unreadAnswers.clear()
         discarded.clear()
         overloadedStreams.clear()

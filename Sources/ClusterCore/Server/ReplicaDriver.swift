@@ -37,6 +37,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         var arrivals: [RequestArrival] = []
         var returned: [(stream: WatchStreamID, responses: ReturnedResponses)] = []
         var hasJobRun = false
+        var hasSideJobRun = false
         var isTurnDue = false
     }
     private let mailbox = NIOLockedValueBox(Mailbox())
@@ -209,6 +210,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     private func turn() {
         var returned: [(stream: WatchStreamID, responses: ReturnedResponses)] = []
         var hasJobRun = false
+        var hasSideJobRun = false
         let (events, arrivals) = mailbox.withLockedValue { box in
             box.isTurnDue = false
             if isPaused || isStopped { return ([ReplicaEvent](), [RequestArrival]()) }
@@ -217,6 +219,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
             if !box.arrivals.isEmpty { box.arrivals.removeAll(keepingCapacity: true) }
             swap(&returned, &box.returned)
             swap(&hasJobRun, &box.hasJobRun)
+            swap(&hasSideJobRun, &box.hasSideJobRun)
             return batch
         }
         guard !isPaused, !isStopped else { return }
@@ -227,6 +230,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         let appliedBefore = replica.progress.applied
         let began = SystemClock().now()
         if hasJobRun { replica.finishJob(at: now, wall: wall, into: &effects) }
+        if hasSideJobRun { replica.finishSideJob(at: now, into: &effects) }
         memory.giveRoom(to: replica, after: effects.watch)
         for (stream, responses) in returned { replica.takeBack(responses, on: stream, into: &effects) }
         for event in events { replica.handle(event, at: now, wall: wall, into: &effects) }
@@ -291,6 +295,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
             jobBegan = SystemClock().now()
             applyThread.run(job) { self.fillMailbox { $0.hasJobRun = true } }
         }
+        if let job = effects.sideJob { applyThread.runBeside(job) { self.fillMailbox { $0.hasSideJobRun = true } } }
         for discarded in effects.discarded { applyThread.free(discarded) }
         // Without new entries the messages mostly carry the commit index, and the answer to a write should not wait for that.
         let answersFirst = effects.persist.isEmpty && effects.notes.isEmpty && !effects.answers.isEmpty

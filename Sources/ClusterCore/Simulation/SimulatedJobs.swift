@@ -39,6 +39,17 @@ extension Simulation {
         scheduleTurn(node, process)
     }
 
+    func startSideJob(_ job: ApplyJob, on node: SimulatedNode) {
+        schedule(.sideJob(node, life: node.life, job), after: Int64.random(in: 10_000...5_000_000, using: &jobChance))
+    }
+
+    func finishSideJob(_ job: ApplyJob, on node: SimulatedNode) {
+        guard let process = node.process else { return }
+        job.run()
+        process.hasSideJobRun = true
+        scheduleTurn(node, process)
+    }
+
     /// As `MemberMemory`: now and then the budget has no room for watch events.
     func giveRoomToWatchers(_ node: SimulatedNode, _ process: SimulatedNode.Process) {
         guard dials.options.usesJobs else { return }

@@ -126,6 +126,7 @@ final class SimulatedNode {
         var mailbox: [ReplicaEvent] = []
         var returned: [(stream: WatchStreamID, responses: ReturnedResponses)] = []
         var hasJobRun = false
+        var hasSideJobRun = false
         var isTurnDue = false
         var timerAt: Moment = .max
         /// Only the latest timer counts.

@@ -18,6 +18,7 @@ public final class Simulation {
         case logRead(SimulatedNode, life: Int, LogRead)
         case committed(SimulatedNode, life: Int)
         case job(SimulatedNode, life: Int, ApplyJob)
+        case sideJob(SimulatedNode, life: Int, ApplyJob)
         case readAnswer(SimulatedNode, life: Int, UnreadAnswer)
         case remove(SimulatedNode, life: Int, paths: [String])
         case start(SimulatedNode)
@@ -143,6 +144,8 @@ public final class Simulation {
             if node.life == life { backendCommitted(node) }
         case .job(let node, let life, let job):
             if node.life == life { finish(job, on: node) }
+        case .sideJob(let node, let life, let job):
+            if node.life == life { finishSideJob(job, on: node) }
         case .readAnswer(let node, let life, let unread):
             if node.life == life { read(unread, on: node) }
         case .remove(let node, let life, let paths):
@@ -367,6 +370,7 @@ public final class Simulation {
         let now = node.clock.now(time)
         let wall = node.clock.wall(time)
         if exchange(&process.hasJobRun, with: false) { replica.finishJob(at: now, wall: wall, into: &process.effects) }
+        if exchange(&process.hasSideJobRun, with: false) { replica.finishSideJob(at: now, into: &process.effects) }
         giveRoomToWatchers(node, process)
         for (stream, responses) in exchange(&process.returned, with: []) {
             replica.takeBack(responses, on: stream, into: &process.effects)
@@ -442,6 +446,7 @@ public final class Simulation {
         writeLog(node, process)
         startLogReads(node, process)
         if let job = effects.job { start(job, on: node) }
+        if let job = effects.sideJob { startSideJob(job, on: node) }
         for unread in effects.unreadAnswers { startReading(unread, on: node) }
         for peer in effects.snapshots { begin(SnapshotTransfer(from: node, to: peer, self)) }
         for (token, answer) in effects.answers { world.answered(token, answer, by: node, self) }

@@ -14,7 +14,7 @@ extension ClientLoop {
     private static let bytesPerDelivery = 4 * shortBytes
     /// A small answer is sent although the budget is full, so that clients that do not read cannot stop the others.
     private static let smallSteps = 16
-    private static let smallBytes = Command.smallBytes
+    static let smallBytes = Command.smallBytes
     /// The reads that wait for their turn with their snapshot. Further ones are asked again later.
     private static let maxTurns = 16
 

@@ -243,6 +243,10 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         case .leaseRenewed(_, let ttl):
             if case .renewal(let call, let index) = calls[place].work { return renewed(place, call, index, .success(ttl)) }
         case .leaseState(let lease, let remaining, let granted, let keys):
+            // Hundreds of calls may share one list, and even adding up its size takes milliseconds.
+            if keys.count > ClientLoop.smallBytes, budget.isFull(.answers) {
+                return fail(place, .requestTooManyRequests)
+            }
             return respond(place, about: keys.reduce(0) { $0 + $1.count + 4 }) {
                 ResponseMessage.leaseTimeToLive(self.header(), lease: lease, remaining: remaining, granted: granted, keys: keys, into: &$0)
             }
