@@ -1,0 +1,173 @@
+"""Generates the case of a seed. The Swift tests read the same cases through `trouble --list`."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+Fault = dict[str, Any]
+Item = TypeVar("Item")
+
+# The number of tickets that each kind has in the draw. Links have the most variants.
+WEIGHTS = {
+    "links": 7,
+    "down": 2,
+    "hang": 2,
+    "crash-loop": 2,
+    "lag": 3,
+    "old-data": 2,
+    "other-data": 2,
+    "new-cluster": 2,
+    "force-new-cluster": 2,
+    "expired": 6,
+    "unreachable": 4,
+    "full": 1,
+}
+# A member can have only one of these faults.
+MEMBER_FAULTS = {"down", "hang", "crash-loop", "lag", "old-data", "other-data", "new-cluster", "force-new-cluster"}
+REPEATABLE = {"down", "hang", "unreachable"}
+# --force-new-cluster ends the other members, so most other faults would have no effect.
+COMPATIBLE_WITH_FORCE = {"force-new-cluster", "unreachable", "full"}
+
+
+@dataclass(frozen=True)
+class Case:
+    """A cluster and its faults. Members are numbered from 0, learners last. Member 0 leads when the faults begin."""
+
+    seed: int
+    engine: str
+    voters: int
+    learners: int
+    tls: bool
+    busy: bool
+    endpoints: str
+    faults: list[Fault]
+
+    @property
+    def size(self) -> int:
+        return self.voters + self.learners
+
+    def faults_of(self, *kinds: str) -> list[Fault]:
+        return [fault for fault in self.faults if fault["kind"] in kinds]
+
+    def members_with(self, *kinds: str) -> set[int]:
+        return {fault["member"] for fault in self.faults_of(*kinds)}
+
+    @property
+    def cluster_is_intact(self) -> bool:
+        """True if every fault is between the operator and the cluster."""
+        return self.faults == self.faults_of("unreachable")
+
+
+class Random:
+    """SplitMix64. Python's own generator does not promise the same choices in every version."""
+
+    MASK = (1 << 64) - 1
+
+    def __init__(self, seed: int) -> None:
+        self.state = seed & self.MASK
+
+    def below(self, limit: int) -> int:
+        self.state = (self.state + 0x9E3779B97F4A7C15) & self.MASK
+        value = self.state
+        value = (value ^ value >> 30) * 0xBF58476D1CE4E5B9 & self.MASK
+        value = (value ^ value >> 27) * 0x94D049BB133111EB & self.MASK
+        return (value ^ value >> 31) % limit
+
+    def chance(self, percent: int) -> bool:
+        return self.below(100) < percent
+
+    def pick(self, items: Sequence[Item]) -> Item:
+        return items[self.below(len(items))]
+
+
+def generate(seed: int) -> Case:
+    random = Random(seed)
+    case = Case(
+        seed=seed,
+        engine=random.pick(["etcd", "etcd", "etcd", "quarterdeck", "quarterdeck"]),
+        voters=random.pick([1, 3, 3, 3, 3, 3, 5, 5]),
+        learners=int(random.chance(25)),
+        tls=random.chance(50),
+        busy=random.chance(50),
+        endpoints=random.pick(["all", "all", "all", "one", "balancer"]),
+        faults=[],
+    )
+    count = random.pick([0, 1, 1, 1, 2] if case.size == 1 else [0, 0, 1, 1, 1, 1, 1, 2, 2, 2])
+    tickets = [kind for kind, weight in WEIGHTS.items() for _ in range(weight)]
+    while len(case.faults) < count:
+        kind = random.pick(tickets)
+        if not is_possible(kind, case):
+            continue
+        fault = draw_fault(kind, case, random)
+        if all(are_compatible(fault, other, case.engine) for other in case.faults):
+            case.faults.append(fault)
+    return case
+
+
+def is_possible(kind: str, case: Case) -> bool:
+    if kind in ("links", "lag"):
+        return case.size > 1
+    if kind in ("old-data", "other-data", "new-cluster", "force-new-cluster"):
+        return case.voters > 1
+    return case.tls or kind != "expired"
+
+
+def are_compatible(first: Fault, second: Fault, engine: str) -> bool:
+    kinds = {first["kind"], second["kind"]}
+    same_member = first.get("member") == second.get("member")
+    if len(kinds) == 1:
+        return kinds <= REPEATABLE and not same_member
+    if "force-new-cluster" in kinds:
+        return kinds <= COMPATIBLE_WITH_FORCE
+    if engine == "quarterdeck" and "lag" in kinds and kinds & {"old-data", "other-data"}:
+        # Our engine stops a member whose data differ. Then there may be no quorum for the writes that make the lag.
+        return False
+    return not (kinds <= MEMBER_FAULTS and same_member)
+
+
+def draw_fault(kind: str, case: Case, random: Random) -> Fault:
+    if kind == "full":
+        return {"kind": kind}
+    if kind == "links":
+        how = random.pick(["drop", "reset"])
+        level = random.pick(["packets", "connections"])
+        return {"kind": kind, "how": how, "level": level, "cuts": draw_cuts(case.size, random)}
+    if kind == "expired":
+        port = random.pick(["peer", "peer", "client"])
+        everyone = list(range(case.size))
+        some = [member for member in everyone if random.chance(50)]
+        one = [random.below(case.size)]
+        return {"kind": kind, "port": port, "members": random.pick([everyone, one, some or one])}
+    if kind == "lag":
+        # The leader cannot be behind.
+        return {"kind": kind, "member": 1 + random.below(case.size - 1)}
+    if kind in ("old-data", "other-data", "force-new-cluster"):
+        # A restore creates only voters, and a learner cannot lead a cluster of its own data.
+        return {"kind": kind, "member": random.below(case.voters)}
+    fault: Fault = {"kind": kind, "member": random.below(case.size)}
+    if kind == "crash-loop":
+        fault["period_seconds"] = 4 + random.below(5)
+    if kind == "unreachable":
+        fault["how"] = random.pick(["drop", "reset"])
+    return fault
+
+
+def draw_cuts(size: int, random: Random) -> list[list[int]]:
+    """Returns a matrix that is not empty. The well-known shapes are more likely than they would be by chance."""
+    pairs = [(source, target) for source in range(size) for target in range(size) if source != target]
+    chosen = random.pick(pairs)
+    member = chosen[0]
+    side = {other for other in range(size) if random.chance(50)}
+    shapes = [
+        [chosen],
+        [chosen, (chosen[1], chosen[0])],
+        [pair for pair in pairs if member in pair],
+        [pair for pair in pairs if pair[0] == member],
+        [pair for pair in pairs if pair[1] == member],
+        [pair for pair in pairs if member not in pair],
+        [pair for pair in pairs if 0 not in pair],
+        [pair for pair in pairs if (pair[0] in side) != (pair[1] in side)],
+        [pair for pair in pairs if random.chance(20)],
+        [pair for pair in pairs if random.chance(45)],
+    ]
+    return [list(pair) for pair in sorted(random.pick(shapes) or [chosen])]
