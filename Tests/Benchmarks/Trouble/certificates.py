@@ -1,0 +1,86 @@
+"""Issues the certificates of a case with openssl."""
+
+import ssl
+import time
+from functools import cache
+from pathlib import Path
+
+from . import network
+from .programs import run
+from .sandbox import WORK
+from .words import name
+
+DIRECTORY = WORK / "certificates"
+AUTHORITY = DIRECTORY / "ca.pem"
+OPERATOR = DIRECTORY / "operator.pem"
+# All certificates share one key, so replacing a certificate is a single rename.
+KEY = DIRECTORY / "key.pem"
+DAY_SECONDS = 86400
+LONG_LIFE_SECONDS = 3650 * DAY_SECONDS
+NEW_KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"]
+CONFIGURATION = """
+[ca]
+default_ca = authority
+[authority]
+certificate = ca.pem
+private_key = ca-key.pem
+database = index.txt
+new_certs_dir = .
+rand_serial = yes
+unique_subject = no
+default_md = sha256
+policy = policy
+[policy]
+commonName = supplied
+"""
+
+
+def path(member: int, port: str) -> Path:
+    """The certificate that a member presents on its "client" or "peer" port."""
+    return DIRECTORY / f"{name(member)}-{port}.pem"
+
+
+def openssl(*arguments: str) -> None:
+    run(["openssl", *arguments], directory=DIRECTORY)
+
+
+def create_authority() -> None:
+    DIRECTORY.mkdir()
+    (DIRECTORY / "ca.cnf").write_text(CONFIGURATION)
+    (DIRECTORY / "index.txt").touch()
+    openssl("req", "-x509", *NEW_KEY, "-keyout", "ca-key.pem", "-out", "ca.pem", "-days", "7300", "-subj", "/CN=ca")
+    openssl("req", *NEW_KEY, "-keyout", str(KEY), "-out", "request.pem", "-subj", "/CN=request")
+    KEY.chmod(0o644)
+    # As in real life, peer ports do not accept the operator's certificate from the operator's address.
+    issue(OPERATOR, [network.ROUTER], time.time() + LONG_LIFE_SECONDS)
+
+
+def issue_for_member(member: int, port: str, life_seconds: float = LONG_LIFE_SECONDS) -> None:
+    addresses = [network.address(member)] + ([network.BALANCER] if port == "client" else [])
+    issue(path(member, port), addresses, time.time() + life_seconds)
+
+
+def issue(target: Path, addresses: list[str], end: float) -> None:
+    alternatives = ",".join(f"IP:{address}" for address in addresses)
+    extensions = f"subjectAltName={alternatives}\nextendedKeyUsage=serverAuth,clientAuth\n"
+    (DIRECTORY / "extensions.cnf").write_text(extensions)
+    arguments = ["-config", "ca.cnf", "-extfile", "extensions.cnf", "-in", "request.pem", "-out", "new.pem"]
+    dates = ["-startdate", timestamp(time.time() - DAY_SECONDS), "-enddate", timestamp(end)]
+    openssl("ca", "-batch", "-notext", "-subj", f"/CN={target.stem}", *arguments, *dates)
+    (DIRECTORY / "new.pem").replace(target)
+
+
+def timestamp(moment: float) -> str:
+    return time.strftime("%Y%m%d%H%M%SZ", time.gmtime(moment))
+
+
+@cache
+def client_context(verify: bool) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_verify_locations(AUTHORITY)
+    context.load_cert_chain(OPERATOR, KEY)
+    context.set_alpn_protocols(["h2"])
+    if not verify:
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
+    return context

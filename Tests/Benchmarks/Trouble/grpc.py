@@ -1,0 +1,117 @@
+"""A minimal gRPC client.
+
+etcd's JSON gateway is not an option: it dials its own client port, so it stops working with an expired certificate.
+This client does not decode response headers. A call has succeeded if a response message arrived.
+"""
+
+import socket
+import ssl
+import struct
+
+DATA, HEADERS, RESET, SETTINGS, PING, WINDOW_UPDATE = 0, 1, 3, 4, 6, 8
+END_STREAM, ACK, END_HEADERS = 1, 1, 4
+PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
+INITIAL_WINDOW_SETTING = 4
+DEFAULT_WINDOW_BYTES = 65535
+RECEIVE_WINDOW_BYTES = 1 << 30
+FRAME_BYTES = 16384
+# A request must fit the default window of its stream, because only the connection's window is tracked.
+MAX_REQUEST_BYTES = 60000
+
+
+class Refused(OSError):
+    """The server answered a call with an error."""
+
+
+def frame(kind: int, flags: int, stream: int, payload: bytes = b"") -> bytes:
+    return len(payload).to_bytes(3, "big") + struct.pack(">BBI", kind, flags, stream) + payload
+
+
+def literal_header(name: str, value: str) -> bytes:
+    return bytes([0, len(name)]) + name.encode() + bytes([len(value)]) + value.encode()
+
+
+class Connection:
+    """One HTTP/2 connection, confined to one thread. Every failure is an OSError."""
+
+    def __init__(self, host: str, port: int, context: ssl.SSLContext | None, timeout_seconds: float) -> None:
+        self.socket = socket.create_connection((host, port), timeout_seconds)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if context:
+            self.socket = context.wrap_socket(self.socket, server_hostname=host)
+        self.reader = self.socket.makefile("rb")
+        self.scheme = "https" if context else "http"
+        self.authority = f"{host}:{port}"
+        self.next_stream = 1
+        self.send_window_bytes = DEFAULT_WINDOW_BYTES
+        self.open_streams: set[int] = set()
+        self.bodies: dict[int, bytearray] = {}
+        settings = frame(SETTINGS, 0, 0, struct.pack(">HI", INITIAL_WINDOW_SETTING, RECEIVE_WINDOW_BYTES))
+        self.socket.sendall(PREFACE + settings + frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", RECEIVE_WINDOW_BYTES)))
+
+    def close(self) -> None:
+        self.reader.close()
+        self.socket.close()
+
+    def call(self, method: str, requests: list[bytes]) -> list[bytes]:
+        """Makes one concurrent call for each request. Returns the response messages of all of them."""
+        streams = [self.send(method, request) for request in requests]
+        while self.open_streams:
+            self.receive_frame()
+        messages = []
+        for body in [self.bodies.pop(stream) for stream in streams]:
+            if not body:
+                raise Refused(f"{method} was refused")
+            while body:
+                end = 5 + int.from_bytes(body[1:5], "big")
+                messages.append(bytes(body[5:end]))
+                del body[:end]
+        return messages
+
+    def send(self, method: str, request: bytes) -> int:
+        assert len(request) <= MAX_REQUEST_BYTES, len(request)
+        stream = self.next_stream
+        self.next_stream += 2
+        self.open_streams.add(stream)
+        self.bodies[stream] = bytearray()
+        headers = {
+            ":method": "POST",
+            ":scheme": self.scheme,
+            ":path": f"/etcdserverpb.{method}",
+            ":authority": self.authority,
+            "content-type": "application/grpc",
+            "te": "trailers",
+        }
+        output = frame(HEADERS, END_HEADERS, stream, b"".join(literal_header(*item) for item in headers.items()))
+        body = struct.pack(">BI", 0, len(request)) + request
+        while body:
+            if self.send_window_bytes == 0:
+                self.socket.sendall(output)
+                output = b""
+                self.receive_frame()
+                continue
+            chunk = body[:min(FRAME_BYTES, self.send_window_bytes)]
+            body = body[len(chunk):]
+            self.send_window_bytes -= len(chunk)
+            output += frame(DATA, 0 if body else END_STREAM, stream, chunk)
+        self.socket.sendall(output)
+        return stream
+
+    def receive_frame(self) -> None:
+        header = self.read(9)
+        kind, flags, stream = struct.unpack(">BBI", header[3:])
+        payload = self.read(int.from_bytes(header[:3], "big"))
+        if kind == DATA:
+            self.bodies[stream] += payload
+        elif kind == WINDOW_UPDATE and stream == 0:
+            self.send_window_bytes += int.from_bytes(payload, "big")
+        elif kind in (SETTINGS, PING) and not flags & ACK:
+            self.socket.sendall(frame(kind, ACK, 0, payload if kind == PING else b""))
+        if kind == RESET or (kind in (DATA, HEADERS) and flags & END_STREAM):
+            self.open_streams.discard(stream)
+
+    def read(self, count: int) -> bytes:
+        data = self.reader.read(count)
+        if len(data) < count:
+            raise ConnectionResetError("the server closed the connection")
+        return data

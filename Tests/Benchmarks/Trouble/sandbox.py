@@ -1,0 +1,43 @@
+"""Gives each case its own network, mount and process namespaces.
+
+The case's Python process is process 1 there. When it ends, for whatever reason, the kernel ends all its processes
+and frees its networks and files. So nothing needs cleaning up, and all cases can use the same addresses and paths.
+"""
+
+import os
+from pathlib import Path
+
+from .programs import run
+from .waiting import SetupError
+
+# The case also ends if the campaign is killed.
+ENTER = ["setpriv", "--pdeathsig=KILL", "unshare", "--net", "--mount", "--pid", "--mount-proc", "--kill-child"]
+WORK = Path("/run/trouble")
+DATA = WORK / "data"
+LOGS = WORK / "logs"
+HOME = WORK / "home"
+ENVIRONMENT = {
+    "PATH": os.environ.get("PATH", os.defpath),
+    "HOME": str(HOME),
+    "TMPDIR": str(HOME),
+    "LANG": "C.UTF-8",
+    "SHELL": "/bin/sh",
+}
+
+
+def prepare(engine: str) -> None:
+    """Mounts the private file systems. The private /run also holds the names of `ip netns`."""
+    if os.getpid() != 1:
+        raise SetupError("a case must run in its own namespaces")
+    # The operator's variables, such as ETCDCTL_ENDPOINTS and XDG_CONFIG_HOME, must not reach the programs.
+    os.environ.clear()
+    os.environ.update(ENVIRONMENT)
+    os.umask(0)
+    run(["mount", "-t", "tmpfs", "trouble", "/run"])
+    for directory in (DATA, LOGS, HOME):
+        directory.mkdir(parents=True)
+    if engine == "etcd":
+        # etcd preallocates 128 MB of WAL for each member. ramfs has no fallocate, so the files stay sparse.
+        run(["mount", "-t", "ramfs", "-o", "mode=777", "trouble", str(DATA)])
+    os.umask(0o022)
+    os.chdir(HOME)
