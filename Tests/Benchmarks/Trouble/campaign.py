@@ -1,0 +1,56 @@
+"""Runs cases side by side, each in its own process and namespaces."""
+
+import pickle
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from pathlib import Path
+
+from . import sandbox
+from .cases import Case
+from .programs import Programs
+from .result import Result
+
+# A case takes about a minute, and a few if the judge has to rebuild its cluster several times.
+CASE_LIMIT_SECONDS = 900
+# Founding a cluster is the busiest part of a case, so cases do not begin at the same moment.
+START_GAP_SECONDS = 1
+
+
+def run_cases(cases: list[Case], programs: Programs, jobs: int, keep: Path | None) -> Iterator[Result]:
+    """Yields the results as they come. Cases that are running end with this process."""
+    gate = threading.Lock()
+
+    def run_in_turn(case: Case) -> Result:
+        with gate:
+            time.sleep(START_GAP_SECONDS)
+        started = time.monotonic()
+        result = run_case(case, programs, keep)
+        result.seconds = time.monotonic() - started
+        return result
+
+    pool = ThreadPoolExecutor(jobs)
+    for future in as_completed([pool.submit(run_in_turn, case) for case in cases]):
+        yield future.result()
+
+
+def run_case(case: Case, programs: Programs, keep: Path | None) -> Result:
+    try:
+        process = subprocess.run(
+            [*sandbox.ENTER, sys.executable, "-m", f"{__package__}.trial"],
+            input=pickle.dumps((case, programs, keep)),
+            cwd=Path(__file__).parents[1],
+            capture_output=True,
+            timeout=CASE_LIMIT_SECONDS,
+            start_new_session=True,
+            check=False,
+        )
+    except subprocess.TimeoutExpired:
+        return Result(case, error=f"it did not end within {CASE_LIMIT_SECONDS} s")
+    if process.returncode:
+        return Result(case, error=f"it ended with {process.returncode}: {process.stderr.decode().strip()[-1500:]}")
+    result: Result = pickle.loads(process.stdout)
+    return result

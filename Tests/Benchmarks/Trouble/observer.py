@@ -1,0 +1,50 @@
+"""Watches the members' processes and terms while the outlets are asked. It changes nothing."""
+
+import threading
+from functools import partial
+
+from .cluster import Cluster
+from .member import Member
+
+INTERVAL_SECONDS = 0.5
+
+
+class Observer:
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.stopping = threading.Event()
+        # Each list is written only by the thread of its member, and holds the changes in their order.
+        self.pids: list[list[int]] = [[member.pid] for member in cluster.members]
+        self.terms: list[list[int]] = [[] for _ in cluster.members]
+        for member in cluster.members:
+            cluster.in_background(partial(self.watch, member))
+
+    def watch(self, member: Member) -> None:
+        pids = self.pids[member.number]
+        terms = self.terms[member.number]
+        while not self.stopping.is_set() and not self.cluster.closing.is_set():
+            pid = member.pid
+            status = member.client.status(seconds=1)
+            if self.stopping.is_set():
+                return
+            if pid != pids[-1]:
+                pids.append(pid)
+            # A member that is cut off raises its term all the time. That is a steady state, so only terms with
+            # a leader count.
+            if status and status.leader_id and [status.term] != terms[-1:]:
+                terms.append(status.term)
+            self.stopping.wait(INTERVAL_SECONDS)
+
+    def stop(self) -> None:
+        self.stopping.set()
+
+    def stayed_up(self, member: Member) -> bool:
+        return member.is_running and self.pids[member.number] == [member.pid]
+
+    def elections(self, member: Member) -> int:
+        return max(0, len(self.terms[member.number]) - 1)
+
+    @property
+    def saw_changes(self) -> bool:
+        """True if outlets may have seen different states because they looked at different moments."""
+        return any(len(changes) > 1 for changes in self.pids + self.terms)

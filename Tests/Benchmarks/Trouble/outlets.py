@@ -1,0 +1,96 @@
+"""Asks all outlets at the same time, as an ordinary user on the operator's machine."""
+
+import subprocess
+import time
+from collections.abc import Callable
+
+from . import answers, certificates, network
+from .answers import Answer
+from .cluster import Cluster
+from .programs import Programs, run
+from .sandbox import HOME, LOGS
+from .waiting import SetupError, concurrently, eventually
+
+CONSOLE_SECONDS = 12
+# The outlets need about ten seconds. One that needs longer than this hangs.
+LIMIT_SECONDS = 60
+
+
+def connection_flags(cluster: Cluster) -> list[str]:
+    case = cluster.case
+    urls = [member.client_url for member in cluster.members]
+    balancer = urls[0].replace(network.address(0), network.BALANCER)
+    endpoints = {"all": urls, "one": urls[:1], "balancer": [balancer]}[case.endpoints]
+    flags = ["--endpoints", ",".join(endpoints)]
+    if case.tls:
+        flags += ["--cacert", str(certificates.AUTHORITY)]
+        flags += ["--cert", str(certificates.OPERATOR)]
+        flags += ["--key", str(certificates.KEY)]
+    return flags
+
+
+class Outlets:
+    def __init__(self, cluster: Cluster, programs: Programs) -> None:
+        self.flags = connection_flags(cluster)
+        self.quarterdeck = programs.quarterdeck
+        self.prefix = [*network.on_host("operator"), *programs.as_user]
+        self.tmux = [*self.prefix, "tmux", "-u", "-f", "/dev/null", "-S", str(HOME / "tmux")]
+        run([*self.prefix, self.quarterdeck, "clusters", "add", "trouble", *self.flags])
+
+    def ask(self) -> list[Answer]:
+        recorder = self.start("record", ["record", "--to", str(HOME / "recording"), *self.flags])
+        questions: dict[str, Callable[[], Answer]] = {
+            "console": self.console,
+            "attach": lambda: answers.from_attach(*self.once("attach", "--alerts", "--json", *self.flags)),
+            "clusters": lambda: answers.from_clusters(*self.once("clusters", "--alerts", "--json")),
+            "exporter": lambda: answers.from_exporter(*self.once("exporter", "--once", *self.flags)),
+        }
+        replies = concurrently(lambda outlet: guarded(outlet, questions[outlet]), questions)
+        recorded = stop_recorder(recorder)
+        return answers.comparable(replies + ([recorded] if recorded else []))
+
+    def start(self, outlet: str, arguments: list[str]) -> subprocess.Popen[bytes]:
+        with open(LOGS / f"{outlet}.out", "wb") as output, open(LOGS / f"{outlet}.err", "wb") as errors:
+            command = [*self.prefix, self.quarterdeck, *arguments]
+            return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=errors)
+
+    def once(self, outlet: str, *arguments: str) -> tuple[str, int]:
+        """Returns the output and the exit status of a subcommand."""
+        process = self.start(outlet, [outlet, *arguments])
+        try:
+            process.wait(LIMIT_SECONDS)
+        finally:
+            process.kill()
+        return (LOGS / f"{outlet}.out").read_text(), process.returncode
+
+    def console(self) -> Answer:
+        run([*self.tmux, "new-session", "-d", "-x", "200", "-y", "60", self.quarterdeck, "attach", *self.flags])
+        time.sleep(CONSOLE_SECONDS)
+        screens = []
+
+        def is_decided() -> bool:
+            screens.append(run([*self.tmux, "capture-pane", "-p"]))
+            return not answers.is_undecided(screens[-1])
+
+        eventually(is_decided, LIMIT_SECONDS - CONSOLE_SECONDS)
+        run([*self.tmux, "kill-server"])
+        (LOGS / "console.out").write_text(screens[-1])
+        return answers.from_console(screens[-1])
+
+
+def guarded(outlet: str, question: Callable[[], Answer]) -> Answer:
+    try:
+        return question()
+    except subprocess.TimeoutExpired:
+        return Answer(outlet, answers.BROKEN, f"It did not end within {LIMIT_SECONDS} s.")
+    except (SetupError, ValueError, LookupError, TypeError) as error:
+        return Answer(outlet, answers.BROKEN, f"Its output cannot be read: {error!r}")
+
+
+def stop_recorder(recorder: subprocess.Popen[bytes]) -> Answer | None:
+    if recorder.poll() is not None:
+        return Answer("record", answers.BROKEN, f"It ended by itself, with {recorder.returncode}.")
+    recorder.terminate()
+    eventually(lambda: recorder.poll() is not None, 5)
+    recorder.kill()
+    return answers.from_record((LOGS / "record.out").read_text() + (LOGS / "record.err").read_text())

@@ -1,0 +1,106 @@
+"""Runs one case inside its namespaces. It reads its arguments from standard input and writes the result, pickled."""
+
+import os
+import pickle
+import shutil
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+from . import certificates, network, sandbox
+from .cases import Case
+from .cluster import Cluster
+from .failover import Failover
+from .faults import apply_faults
+from .judge import Finding, judge
+from .observer import Observer
+from .outlets import Outlets
+from .programs import Programs
+from .result import Result
+from .scoring import score
+from .waiting import SetupError, sleep_until
+from .writer import Writer
+
+# etcd notices a dropped peer stream after 5 s.
+FAULT_SECONDS = 10
+# A member that has only just started looks like one that crashed.
+UPTIME_SECONDS = 15
+
+
+class Trial:
+    def __init__(self, case: Case, programs: Programs) -> None:
+        self.case = case
+        self.programs = programs
+        sandbox.prepare(case.engine)
+        network.create(case.size)
+        if case.tls:
+            certificates.create_authority()
+        if case.endpoints == "balancer":
+            start_balancer(case)
+        self.cluster = Cluster(case, programs)
+
+    def run(self) -> Result:
+        outlets = Outlets(self.cluster, self.programs)
+        writer = self.build(UPTIME_SECONDS)
+        observer = Observer(self.cluster)
+        answers = outlets.ask()
+        observer.stop()
+        writer.stop()
+        judgement = judge(self.cluster, observer)
+        failover = Failover(self.cluster, judgement, self.rebuild)
+        attempts: dict[frozenset[int], Finding | None] = {}
+
+        def may_fail(victims: frozenset[int]) -> Finding | None:
+            if victims not in attempts:
+                attempts[victims] = failover.check(victims)
+            return attempts[victims]
+
+        result = Result(self.case, answers=answers, saw_changes=observer.saw_changes)
+        if self.case.cluster_is_intact and judgement.findings:
+            result.error = "the cluster has no fault but is not healthy; the machine may be overloaded"
+        else:
+            result.score = score(self.case, answers, judgement, may_fail, observer.saw_changes)
+        result.findings = [finding.text for finding in [*judgement.findings, *attempts.values()] if finding]
+        return result
+
+    def build(self, uptime_seconds: float) -> Writer:
+        """Returns when the faults have been in effect for long enough."""
+        self.cluster.found()
+        apply_faults(self.cluster)
+        writer = Writer(self.cluster)
+        looping = self.case.members_with("crash-loop")
+        starts = [member.started for member in self.cluster.members if member.number not in looping]
+        sleep_until(max(time.monotonic() + FAULT_SECONDS, max(starts, default=0) + uptime_seconds))
+        return writer
+
+    def rebuild(self) -> Cluster:
+        self.cluster.close()
+        self.cluster = Cluster(self.case, self.programs)
+        self.build(uptime_seconds=0).stop()
+        return self.cluster
+
+
+def start_balancer(case: Case) -> None:
+    program = [sys.executable, "-I", "-S", str(Path(__file__).with_name("balancer.py")), str(network.CLIENT_PORT)]
+    backends = [network.address(voter) for voter in range(case.voters)]
+    with open(sandbox.LOGS / "balancer.log", "wb") as log:
+        subprocess.Popen([*network.on_host("balancer"), *program, *backends], stdout=log, stderr=log)
+
+
+def main() -> None:
+    case, programs, keep = pickle.load(sys.stdin.buffer)
+    try:
+        result = Trial(case, programs).run()
+    except SetupError as error:
+        result = Result(case, error=str(error))
+    if keep and sandbox.LOGS.exists():
+        shutil.copytree(sandbox.LOGS, keep / str(case.seed), dirs_exist_ok=True, copy_function=shutil.copyfile)
+    pickle.dump(result, sys.stdout.buffer)
+    sys.stdout.flush()
+    # This is process 1, so the kernel ends the members. Python need not wait for its threads.
+    os._exit(0)
+
+
+if __name__ == "__main__":
+    main()
