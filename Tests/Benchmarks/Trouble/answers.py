@@ -64,7 +64,8 @@ def from_sentence(outlet: str, status: str, sentence: str) -> Answer:
     elif counted := re.search(r"\b(none|any one|any two|\d+ more) may fail", sentence.lower()):
         words = {"none": 0, "any one": 1, "any two": 2}
         answer.spare = words[counted[1]] if counted[1] in words else int(counted[1].split()[0])
-    unchecked = sentence.partition("Not checked:")[2].lower()
+    # The reasons in parentheses and the sentences that follow do not name claims.
+    unchecked = re.sub(r"\([^)]*\)", "", sentence.partition("Not checked:")[2]).partition(". ")[0].lower()
     answer.not_checked = {claim for claim, pattern in CLAIM_WORDS.items() if re.search(pattern, unchecked)}
     return answer
 
@@ -141,7 +142,7 @@ def true_samples(output: str, metric: str) -> list[dict[str, str]]:
 
 
 def from_exporter(output: str, exit_status: int) -> Answer:
-    if exit_status < 0 or not samples(output, "member_up"):
+    if not samples(output, "member_up"):
         raise ValueError(f"it ended with {exit_status} and did not print the members")
     everything = true_samples(output, "problem")
     problems = [problem for problem in everything if problem["problem"] != IGNORED_RULE]

@@ -1,5 +1,6 @@
 """Runs cases side by side, each in its own process and namespaces."""
 
+import os
 import pickle
 import subprocess
 import sys
@@ -13,21 +14,40 @@ from . import sandbox
 from .cases import Case
 from .programs import Programs
 from .result import Result
+from .waiting import sleep_until
 
 # A case takes about a minute, and a few if the judge has to rebuild its cluster several times.
 CASE_LIMIT_SECONDS = 900
-# Founding a cluster is the busiest part of a case, so cases do not begin at the same moment.
-START_GAP_SECONDS = 1
+# A case needs about 6.5 s of processor time, most of it while the outlets run. Cases that begin at even
+# intervals do not reach that phase together.
+START_GAP_SECONDS = 7.5 / (os.cpu_count() or 1)
+# Only a case that saw an overloaded machine is run again, at the end and with fewer jobs.
+MAX_ATTEMPTS = 3
 
 
 def run_cases(cases: list[Case], programs: Programs, jobs: int, keep: Path | None) -> Iterator[Result]:
     """Yields the results as they come. Cases that are running end with this process."""
+    for attempt in range(1, MAX_ATTEMPTS + 1):
+        postponed = []
+        for result in run_round(cases, programs, jobs, keep):
+            result.attempts = attempt
+            if result.was_overloaded and attempt < MAX_ATTEMPTS:
+                postponed.append(result.case)
+            else:
+                yield result
+        cases = postponed
+        jobs = max(1, jobs // 3)
+
+
+def run_round(cases: list[Case], programs: Programs, jobs: int, keep: Path | None) -> Iterator[Result]:
     gate = threading.Lock()
+    started_last = -START_GAP_SECONDS
 
     def run_in_turn(case: Case) -> Result:
+        nonlocal started_last
         with gate:
-            time.sleep(START_GAP_SECONDS)
-        started = time.monotonic()
+            sleep_until(started_last + START_GAP_SECONDS)
+            started = started_last = time.monotonic()
         result = run_case(case, programs, keep)
         result.seconds = time.monotonic() - started
         return result

@@ -61,7 +61,7 @@ def force_new_cluster(cluster: Cluster, fault: Fault) -> None:
     member = cluster.members[fault["member"]]
     member.kill()
     member.start("--force-new-cluster")
-    require(lambda: member.client.peer_urls() == {member.peer_url}, f"{member.name} to be the only member")
+    require(lambda: member.client.peer_urls() == frozenset({member.peer_url}), f"{member.name} to be alone")
 
 
 def expired(cluster: Cluster, fault: Fault) -> None:

@@ -110,10 +110,11 @@ def try_service(member: Member, voters: list[Member]) -> Service:
 
 
 def minority(values: Mapping[Member, object]) -> list[Member]:
-    """The members whose value differs from the most common one. Members without a value do not count."""
+    """The members whose value differs from the most common one; all of them in a tie. None does not count."""
     known = {member: value for member, value in values.items() if value is not None}
-    common = [value for value, _ in Counter(known.values()).most_common(1)]
-    return [member for member, value in known.items() if value not in common]
+    ranking = Counter(known.values()).most_common(2)
+    is_tie = len(ranking) == 2 and ranking[0][1] == ranking[1][1]
+    return [member for member, value in known.items() if is_tie or value != ranking[0][0]]
 
 
 def cluster_ids(members: list[Member]) -> dict[Member, int]:

@@ -25,11 +25,13 @@ EXAMPLES = """examples:
   Tests/Benchmarks/trouble --list --seeds 1-5000
 
 The exit status is 1 if a seed fails or cannot be set up, and 2 if the campaign cannot begin."""
-CI_SEEDS = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]
-# A case mostly waits. Ten of them keep a core busy for less than half of the time.
-JOBS_PER_CORE = 10
+# Our engine: hang and down, unreachable, no fault, lag, force-new-cluster.
+# etcd: expired peer certificates, new-cluster, crash-loop, links, old-data.
+CI_SEEDS = [9, 14, 20, 42, 67, 29, 44, 47, 64, 77]
+# A case mostly waits. With more of them, the outlets run into their timeouts.
+JOBS_PER_CORE = 7
 # A case needs up to 500 MB.
-MAX_DEFAULT_JOBS = 20
+MAX_DEFAULT_JOBS = 28
 
 
 def seed_range(text: str) -> list[int]:

@@ -74,8 +74,7 @@ class Member:
         return flags
 
     def start(self, *extra_flags: str) -> None:
-        # Members get a higher priority, so that a loaded machine does not cause elections.
-        prefix = ["nice", "-n", "-5", *network.on_host(self.name), *self.programs.as_user]
+        prefix = [*network.on_host(self.name), *self.programs.as_user]
         flags = [*self.identity_flags(), *self.server_flags(), *extra_flags]
         command = [*prefix, *self.programs.server(self.case.engine), *flags]
         with open(LOGS / f"{self.name}.log", "ab") as log:

@@ -1,12 +1,15 @@
 """Watches the members' processes and terms while the outlets are asked. It changes nothing."""
 
 import threading
+import time
 from functools import partial
 
 from .cluster import Cluster
 from .member import Member
 
-INTERVAL_SECONDS = 0.5
+INTERVAL_SECONDS = 1
+# A member reports its status within milliseconds. The outlets' shortest timeout is a second.
+SLOW_SECONDS = 0.9
 
 
 class Observer:
@@ -16,6 +19,7 @@ class Observer:
         # Each list is written only by the thread of its member, and holds the changes in their order.
         self.pids: list[list[int]] = [[member.pid] for member in cluster.members]
         self.terms: list[list[int]] = [[] for _ in cluster.members]
+        self.slowest_seconds = [0.0 for _ in cluster.members]
         for member in cluster.members:
             cluster.in_background(partial(self.watch, member))
 
@@ -24,9 +28,12 @@ class Observer:
         terms = self.terms[member.number]
         while not self.stopping.is_set() and not self.cluster.closing.is_set():
             pid = member.pid
-            status = member.client.status(seconds=1)
+            asked = time.monotonic()
+            status = member.client.status(seconds=2)
             if self.stopping.is_set():
                 return
+            if status:
+                self.slowest_seconds[member.number] = max(self.slowest_seconds[member.number], time.monotonic() - asked)
             if pid != pids[-1]:
                 pids.append(pid)
             # A member that is cut off raises its term all the time. That is a steady state, so only terms with
@@ -43,6 +50,12 @@ class Observer:
 
     def elections(self, member: Member) -> int:
         return max(0, len(self.terms[member.number]) - 1)
+
+    @property
+    def saw_overload(self) -> bool:
+        """True if the machine was so slow that the outlets may have run into their timeouts."""
+        steady = [member for member in self.cluster.members if self.stayed_up(member)]
+        return any(self.slowest_seconds[member.number] > SLOW_SECONDS for member in steady)
 
     @property
     def saw_changes(self) -> bool:

@@ -1,5 +1,6 @@
 """Asks all outlets at the same time, as an ordinary user on the operator's machine."""
 
+import signal
 import subprocess
 import time
 from collections.abc import Callable
@@ -14,6 +15,10 @@ from .waiting import SetupError, concurrently, eventually
 CONSOLE_SECONDS = 12
 # The outlets need about ten seconds. One that needs longer than this hangs.
 LIMIT_SECONDS = 60
+
+
+class Crash(Exception):
+    """A signal ended an outlet."""
 
 
 def connection_flags(cluster: Cluster) -> list[str]:
@@ -61,6 +66,8 @@ class Outlets:
             process.wait(LIMIT_SECONDS)
         finally:
             process.kill()
+        if process.returncode < 0:
+            raise Crash(signal.Signals(-process.returncode).name)
         return (LOGS / f"{outlet}.out").read_text(), process.returncode
 
     def console(self) -> Answer:
@@ -81,6 +88,8 @@ class Outlets:
 def guarded(outlet: str, question: Callable[[], Answer]) -> Answer:
     try:
         return question()
+    except Crash as crash:
+        return Answer(outlet, answers.BROKEN, f"It crashed with {crash}.")
     except subprocess.TimeoutExpired:
         return Answer(outlet, answers.BROKEN, f"It did not end within {LIMIT_SECONDS} s.")
     except (SetupError, ValueError, LookupError, TypeError) as error:

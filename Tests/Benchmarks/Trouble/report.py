@@ -42,6 +42,8 @@ def print_result(result: Result, verbose: bool) -> None:
         parts.append("judge: " + "; ".join((result.findings or ["found nothing"]) + changes))
     elif result.answers:
         parts.append("/".join(sorted({answer.status for answer in result.answers})))
+    if result.attempts > 1:
+        parts.append(f"run {result.attempts} times because of overload")
     mark = "FAIL" if result.failed else "pass"
     lines = [" | ".join([f"{result.case.seed:4} {mark} {result.seconds:3.0f} s  {describe(result.case)}", *parts])]
     for answer in result.answers if verbose else []:

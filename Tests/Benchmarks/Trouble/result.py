@@ -12,6 +12,8 @@ class Result:
     case: Case
     # Why the case could not be set up. Such a case is not scored.
     error: str = ""
+    was_overloaded: bool = False
+    attempts: int = 1
     answers: list[Answer] = field(default_factory=list)
     findings: list[str] = field(default_factory=list)
     saw_changes: bool = False

@@ -22,6 +22,8 @@ ENVIRONMENT = {
     "TMPDIR": str(HOME),
     "LANG": "C.UTF-8",
     "SHELL": "/bin/sh",
+    # An idle etcd spends much of its time on waking threads.
+    "GOMAXPROCS": "1",
 }
 
 
@@ -32,6 +34,8 @@ def prepare(engine: str) -> None:
     # The operator's variables, such as ETCDCTL_ENDPOINTS and XDG_CONFIG_HOME, must not reach the programs.
     os.environ.clear()
     os.environ.update(ENVIRONMENT)
+    # Other work on the machine, such as a build, must not cause elections and timeouts.
+    os.nice(-10)
     os.umask(0)
     run(["mount", "-t", "tmpfs", "trouble", "/run"])
     for directory in (DATA, LOGS, HOME):

@@ -68,8 +68,9 @@ def some_endpoint_answers(case: Case) -> bool:
 
 def disagreement(answers: list[Answer], judgement: Judgement, saw_changes: bool) -> str:
     statuses = {answer.status for answer in answers}
-    if BROKEN in statuses:
-        return "an outlet is broken"
+    for answer in answers:
+        if answer.status == BROKEN:
+            return f"{answer.outlet} is broken. {answer.sentence}"
     if saw_changes and "ok" not in statuses:
         return ""
     if statuses & {"warning", "critical"}:

@@ -47,6 +47,9 @@ class Trial:
         answers = outlets.ask()
         observer.stop()
         writer.stop()
+        if observer.saw_overload:
+            error = "a member needed a second for its status; the machine is overloaded"
+            return Result(self.case, error=error, was_overloaded=True)
         judgement = judge(self.cluster, observer)
         failover = Failover(self.cluster, judgement, self.rebuild)
         attempts: dict[frozenset[int], Finding | None] = {}
