@@ -13,6 +13,8 @@ from .sandbox import HOME, LOGS
 from .waiting import SetupError, concurrently, eventually
 
 CONSOLE_SECONDS = 12
+# Five programs that begin their TLS handshakes at once miss their timeouts on a loaded machine.
+START_DELAY_SECONDS = {"console": 0.5, "attach": 1.5, "clusters": 3, "exporter": 4.5}
 # The outlets need about ten seconds. One that needs longer than this hangs.
 LIMIT_SECONDS = 60
 
@@ -86,6 +88,7 @@ class Outlets:
 
 
 def guarded(outlet: str, question: Callable[[], Answer]) -> Answer:
+    time.sleep(START_DELAY_SECONDS[outlet])
     try:
         return question()
     except Crash as crash:

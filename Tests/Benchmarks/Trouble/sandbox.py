@@ -5,6 +5,8 @@ and frees its networks and files. So nothing needs cleaning up, and all cases ca
 """
 
 import os
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from .programs import run
@@ -45,3 +47,19 @@ def prepare(engine: str) -> None:
         run(["mount", "-t", "ramfs", "-o", "mode=777", "trouble", str(DATA)])
     os.umask(0o022)
     os.chdir(HOME)
+
+
+@contextmanager
+def precedence() -> Iterator[None]:
+    """Lets this case run before the other cases. Linux shares the processors between sessions, and each is one."""
+    set_session_nice(-15)
+    try:
+        yield
+    finally:
+        set_session_nice(0)
+
+
+def set_session_nice(value: int) -> None:
+    # A kernel without autogroups does not have the file.
+    with suppress(OSError):
+        Path("/proc/self/autogroup").write_text(str(value))

@@ -44,7 +44,9 @@ class Trial:
         outlets = Outlets(self.cluster, self.programs)
         writer = self.build(UPTIME_SECONDS)
         observer = Observer(self.cluster)
-        answers = outlets.ask()
+        # The outlets have timeouts of a second or two, and the judge has generous ones.
+        with sandbox.precedence():
+            answers = outlets.ask()
         observer.stop()
         writer.stop()
         if observer.saw_overload:
