@@ -29,6 +29,7 @@ extension ClientLoop {
     static let bytesPerCall = 512
     static let bytesPerStream = 2 << 10
     /// A connection with no more calls than this may use a reserve as large as the part itself, for small requests.
+    /// Any other may use half of it for small calls, since a light client has many of those open when writes are slow.
     private static let fewCalls = 16
     /// `ClientBounds.stalledTimeout` is this many looks.
     private static let stalledLooks = 16
@@ -37,7 +38,9 @@ extension ClientLoop {
     @inline(__always)
     func admits(_ use: MemoryBudget.Use, bytes: Int, calls: Int) -> Bool {
         let room = budget.room(use)
-        return room > 0 || calls <= ClientLoop.fewCalls && bytes <= Command.smallBytes && -room < budget.limit(use)
+        guard room <= 0 else { return true }
+        let reserve = calls <= ClientLoop.fewCalls ? budget.limit(use) : use == .requests ? budget.limit(use) / 2 : 0
+        return bytes <= Command.smallBytes && -room < reserve
     }
 
     /// The call holds its request until it ends.
