@@ -85,6 +85,8 @@ public final class PeerCounters: Sendable {
     /// Of probes, which all members send to each other.
     public let roundTrip = BucketHistogram(exponentialFrom: 0.0001, factor: 2, count: 16)
     public let isConnected = Atomic<Bool>(false)
+    /// The peer has stopped answering probes. A connection whose packets are dropped stays open for many minutes.
+    let isSilent = Atomic<Bool>(false)
     public let disconnections = Atomic<UInt64>(0)
     public let snapshotsSent = Atomic<UInt64>(0)
     public let snapshotsFailed = Atomic<UInt64>(0)

@@ -141,7 +141,8 @@ struct MetricsText {
         if !known.isEmpty {
             describe("etcd_network_active_peers", "The current number of active peer connections.", "gauge")
             for peer in known {
-                let isActive = peer.counters.isConnected.load(ordering: .relaxed)
+                let isSilent = peer.counters.isSilent.load(ordering: .relaxed)
+                let isActive = peer.counters.isConnected.load(ordering: .relaxed) && !isSilent
                 line("etcd_network_active_peers", "Local=\"\(identity.member)\",Remote=\"\(peer.id)\"", isActive ? "1" : "0")
             }
         }

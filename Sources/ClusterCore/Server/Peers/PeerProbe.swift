@@ -40,15 +40,22 @@ struct RoundTripMeter {
 
     private var number: UInt16 = 0
     private var sentAt = NIODeadline.uptimeNanoseconds(0)
+    /// Questions since the last answer. nil: the peer has never answered. It may run a version without probes.
+    private var unanswered: Int?
+
+    /// No answer for five seconds, which is etcd's read timeout for its peers.
+    var isSilent: Bool { unanswered ?? 0 >= 5 }
 
     mutating func ask(at now: NIODeadline) -> PeerFrame.Probe {
         number &+= 1
         sentAt = now
+        unanswered? += 1
         return .question(number)
     }
 
     /// How long it took. nil: an answer to an earlier question, or the second one to this.
     mutating func answered(_ number: UInt16, at now: NIODeadline) -> TimeAmount? {
+        unanswered = 0
         guard number == self.number else { return nil }
         forget()
         return now - sentAt

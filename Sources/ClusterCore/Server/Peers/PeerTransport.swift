@@ -526,7 +526,10 @@ private final class PeerLink {
 
     private func sendProbe() {
         guard channel != nil, !hasEnded, transport.mayConnect else { return }
-        if !transport.isPaused { send(meter.ask(at: .now())) }
+        if !transport.isPaused {
+            counters.isSilent.store(meter.isSilent, ordering: .relaxed)
+            send(meter.ask(at: .now()))
+        }
         let this = UncheckedBox(self)
         let transport = transport
         probeTimer = transport.loop.scheduleTask(in: RoundTripMeter.interval) {
@@ -541,6 +544,7 @@ private final class PeerLink {
     }
 
     func returned(_ number: UInt16) {
+        counters.isSilent.store(false, ordering: .relaxed)
         if let time = meter.answered(number, at: .now()) { counters.roundTrip.record(nanoseconds: time.nanoseconds) }
     }
 
