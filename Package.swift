@@ -171,7 +171,7 @@ let package = Package(
         .executableTarget(name: "quarterdeck", dependencies: [
             "QuarterdeckPlatform", "Base", "Client", "Replica", "Server", "CQuarterdeckAllocator", "CQuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckHTTP", "QuarterdeckConnections", "QuarterdeckNode", "QuarterdeckValues",
             "QuarterdeckTransfer", "QuarterdeckPlayground", "QuarterdeckOperations", "QuarterdeckCtl", "QuarterdeckUI", "QuarterdeckTerminal", "QuarterdeckBackup", "QuarterdeckDeployment", "QuarterdeckProcfile", "QuarterdeckExporter", "QuarterdeckSimulation",
-            "QuarterdeckIncidents",
+            "QuarterdeckIncidents", "CQuarterdeckOpenSSL",
             ofConsole("ArgumentParser", "swift-argument-parser"),
         ], path: "Sources/Console/App", linkerSettings: [
             // A node makes and frees many small things: with this a write takes a quarter less processor time than with glibc's allocator. The program asks for it before libc.

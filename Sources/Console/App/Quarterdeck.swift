@@ -1,4 +1,5 @@
 import ArgumentParser
+import CQuarterdeckOpenSSL
 import Base
 import QuarterdeckCtl
 import QuarterdeckNode
@@ -23,6 +24,8 @@ struct Quarterdeck: ParsableCommand {
     /// Parses and runs. Errors are one line on standard error, and a status that is not 0: 64 for a bad command line, else 1.
     static func start() -> Never {
         Descriptor.reserveStandardStreams()
+        // OpenSSL would free its locks at exit, while an event loop may still be in a handshake.
+        OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil)
         // As `etcdctl` or `etcdutl`, by a link: then nothing here is this program's own.
         if let tool = Ctl.tool(namedBy: CommandLine.arguments.first ?? "") { tool.run(Ctl.arguments(behind: 1)) }
         let arguments = Array(CommandLine.arguments.dropFirst())
