@@ -85,6 +85,8 @@ extension BackupCommand {
             let (coding, reached) = (try place.coding(), try cluster.reach())
             let work = CommandTask(signals: SignalInbox.install())
             let client = try reached.client(), log = BackupCommand.log(json: json)
+            // The service keeps all endpoints, and asks them again before each full backup.
+            _ = try work.run { try await client.requireOneCluster() }
             let service = BackupService(ClusterLink(client: client, name: reached.name), to: place.target, coding: coding, options: options, log: log)
             let address = metrics.flatMap { HTTPListener.Address($0) }
             try work.run {
@@ -131,7 +133,7 @@ extension BackupCommand {
             options.workFolder = workDirectory
             let (coding, reached, target) = (try place.coding(), try cluster.reach(), place.target)
             let work = CommandTask(signals: SignalInbox.install())
-            let client = try reached.client()
+            let client = try reached.checkedClient(work)
             let log = BackupLog { _, text in Quarterdeck.complain(text) }
             let service = BackupService(ClusterLink(client: client, name: reached.name), to: target, coding: coding, options: options, log: log)
             let result = try work.run {

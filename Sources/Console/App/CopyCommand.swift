@@ -32,7 +32,7 @@ struct CopyCommand: ParsableCommand {
         let order = try write.order(ranges)
         let from = try ReachedCluster.find(try sourceFlags.flags(source), environment: [:]), to = try ReachedCluster.find(try destinationFlags.flags(destination), environment: [:])
         let work = CommandTask(signals: SignalInbox.install())
-        let (reader, client) = (try from.client(), try to.client())
+        let (reader, client) = (try from.checkedClient(work), try to.checkedClient(work))
         let isSame = try work.run {
             let here = try await reader.status().header.clusterID
             let there = try await client.status().header.clusterID

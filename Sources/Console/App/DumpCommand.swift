@@ -66,7 +66,7 @@ struct DumpCommand: ParsableCommand {
         guard !ranges.isEmpty else { throw ValidationError("--from and --before: no key is between them") }
         let cluster = try target.reach()
         let work = CommandTask(signals: SignalInbox.install())
-        let client = try cluster.client()
+        let client = try cluster.checkedClient(work)
         var dump = ClusterDump(ranges: ranges)
         dump.needsOneRevision = oneRevision
         if let revision { dump.revision = Revision(revision) }

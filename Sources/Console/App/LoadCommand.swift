@@ -63,7 +63,8 @@ struct LoadCommand: ParsableCommand {
         let ranges = words.isEmpty ? reading.head?.ranges : KeySelection.bounds(words.map(\.range))
         if write.removes { try checkRemoval(input, reading, ranges) }
         let selection = KeySelection.chosen(words)
-        var run = TransferRun(work: work, client: try cluster.client(), cluster: cluster, flags: write, source: input.name, order: try write.order(ranges ?? [])) { writer in
+        let client = try cluster.checkedClient(work)
+        var run = TransferRun(work: work, client: client, cluster: cluster, flags: write, source: input.name, order: try write.order(ranges ?? [])) { writer in
             do {
                 let records = try input.records()
                 while var record = try records.next() {

@@ -49,11 +49,23 @@ struct ReachedCluster: Sendable {
     }
 
     /// For reading and writing many keys.
-    func client() throws -> EtcdClient {
+    func client(of endpoints: [Endpoint]? = nil) throws -> EtcdClient {
         do {
             var configuration = try options.configuration()
+            configuration.endpoints = endpoints ?? configuration.endpoints
             configuration.maximumAnswerBytes = KeyPages.answerLimitBytes
             return try EtcdClient(configuration: configuration)
         } catch { throw CommandFailure(description: "\(error)") }
+    }
+
+    /// Asks every endpoint first, and refuses two clusters. The client leaves out the endpoints that did not answer,
+    /// since they may belong to another one.
+    func checkedClient(_ work: CommandTask) throws -> EtcdClient {
+        let all = try client()
+        let identity = try work.run { try await all.requireOneCluster() }
+        guard let identity, !identity.unanswered.isEmpty else { return all }
+        let places = Format.list(identity.unanswered.map(\.text))
+        Quarterdeck.complain("\(places) did not answer, and will not be used")
+        return try client(of: identity.endpoints)
     }
 }

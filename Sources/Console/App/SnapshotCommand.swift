@@ -28,15 +28,19 @@ extension SnapshotCommand {
 
         func run() throws {
             let options = try connection.options(environment: ProcessInfo.processInfo.environment)
-            guard options.endpoints.count == 1 else {
-                throw CommandFailure(description: "snapshot must be requested to one selected node, not multiple: \(options.endpoints.joined(separator: ", "))", status: 64)
-            }
             let configuration: ClientConfiguration
             let client: EtcdClient
             do {
                 configuration = try options.configuration()
                 client = try EtcdClient(configuration: configuration)
             } catch { throw CommandFailure(description: "\(error)") }
+            // One endpoint may be a load balancer in front of two clusters.
+            _ = try waiting { try await client.requireOneCluster() }
+            guard options.endpoints.count == 1 else {
+                let endpoints = options.endpoints.joined(separator: ", ")
+                let reason = "snapshot must be requested to one selected node, not multiple: \(endpoints)"
+                throw CommandFailure(description: reason, status: 64)
+            }
             // As etcdctl: no end to the time that it may take, unless it was given.
             let hasTimeout = connection.commandTimeout != nil || ProcessInfo.processInfo.environment["ETCDCTL_COMMAND_TIMEOUT"]?.isEmpty == false
             let timeout = hasTimeout ? configuration.requestTimeout : nil

@@ -5,12 +5,17 @@ import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
 import Server
+import Synchronization
 
 /// The cluster that is backed up.
 package struct ClusterLink: Sendable {
     package let client: EtcdClient
     /// As the person calls it.
     package let name: String
+    private let known = Known()
+
+    /// The cluster that all endpoints have led to when they were last asked.
+    private final class Known: Sendable { let cluster = Mutex<ClusterID?>(nil) }
 
     package init(client: EtcdClient, name: String) {
         self.client = client
@@ -20,7 +25,18 @@ package struct ClusterLink: Sendable {
     /// Who it is, and its newest revision.
     func position() async throws -> (cluster: UInt64, revision: Int64) {
         let header = try await client.range(RangeQuery(.single(Key([0])), countOnly: true)).header
+        // A new timeline needs a cluster that was replaced as a whole, not one endpoint that leads elsewhere.
+        if known.cluster.withLock({ $0 != header.clusterID }) {
+            try await requireAllEndpoints(at: header.clusterID)
+            known.cluster.withLock { $0 = header.clusterID }
+        }
         return (header.clusterID.rawValue, header.revision.rawValue)
+    }
+
+    private func requireAllEndpoints(at cluster: ClusterID?) async throws {
+        guard let found = try await client.requireOneCluster()?.id, let cluster, found != cluster else { return }
+        let (old, new) = (Format.hex(cluster.rawValue), Format.hex(found.rawValue))
+        throw CommandFailure(description: "cluster \(old) has answered, and now cluster \(new) does")
     }
 
     /// A member that has a revision: rather a follower, since a snapshot costs a member some time.
@@ -35,7 +51,11 @@ package struct ClusterLink: Sendable {
                     found.append((endpoint, status))
                 } catch { failure = error }
             }
-            let able = found.filter { $0.status.header.revision.rawValue >= revision }
+            let cluster = known.cluster.withLock { $0 }
+            let able = found.filter {
+                let header = $0.status.header
+                return header.revision.rawValue >= revision && (cluster == nil || header.clusterID == cluster)
+            }
             if let best = able.first(where: { $0.status.header.memberID != $0.status.leader && !$0.status.isLearner }) ?? able.first { return (best.endpoint, best.status.version) }
             if !found.isEmpty { failure = CommandFailure(description: "no member has revision \(revision) yet") }
             try await Task.sleep(for: .milliseconds(500))
@@ -56,6 +76,7 @@ package struct ClusterLink: Sendable {
 
     /// - Parameter revision: the snapshot has this one at least.
     func snapshot(atLeast revision: Int64, to path: String, progress: (UInt64, UInt64) -> Void) async throws -> Snapshot {
+        try await requireAllEndpoints(at: known.cluster.withLock { $0 })
         let (endpoint, version) = try await member(with: revision)
         let file = try FileSink(path, replaces: true)
         var hash = SnapshotDigest(), written: UInt64 = 0, at: Moment?

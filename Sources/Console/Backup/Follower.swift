@@ -119,13 +119,20 @@ final class Follower: Sendable {
     }
 
     private func follow() async throws {
-        let start = state.withLock(\.draft.next)
+        let (start, cluster) = state.withLock { ($0.draft.next, $0.draft.timeline.cluster) }
         let stream = link.client.watch(WatchQuery(.from(Key([0])), startRevision: Revision(start)))
         defer { stream.cancel() }
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await self.keepAsking() }
             group.addTask {
-                for try await batch in stream { await self.received(batch) }
+                for try await batch in stream {
+                    // The watch may have reconnected to an endpoint that leads to another cluster by now.
+                    guard batch.events.isEmpty || batch.header.clusterID.rawValue == cluster else {
+                        let id = Hexadecimal.text(batch.header.clusterID.rawValue, digits: 16)
+                        throw WentBack(reason: "another cluster answers now, with ID \(id)")
+                    }
+                    await self.received(batch)
+                }
                 if !Task.isCancelled { throw CommandFailure(description: "the watch ended") }
             }
             defer { group.cancelAll() }

@@ -1,0 +1,24 @@
+import Client
+import QuarterdeckSystem
+
+extension EtcdClient {
+    /// `checkOneCluster` for commands.
+    /// - Returns: nil if no endpoint answers. The command's own first call then waits for one, and reports the failure.
+    /// - Throws: `CommandFailure` that names the clusters.
+    @discardableResult
+    package func requireOneCluster() async throws -> ClusterIdentity? {
+        do {
+            return try await checkOneCluster()
+        } catch let mismatch as ClusterMismatch {
+            throw CommandFailure(mismatch)
+        } catch is EtcdError {
+            return nil
+        }
+    }
+}
+
+extension CommandFailure {
+    package init(_ mismatch: ClusterMismatch) {
+        self.init(description: "\(mismatch). Give the endpoints of one cluster only")
+    }
+}

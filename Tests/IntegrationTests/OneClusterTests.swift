@@ -1,0 +1,83 @@
+import Base
+import Client
+import Foundation
+import QuarterdeckTestSupport
+import Testing
+
+extension Integration {
+    /// Commands and the library, with endpoints of two clusters.
+    @Suite(.serialized) struct OneClusterTests {
+        private func run(_ arguments: [String], _ scratch: Scratch) async throws -> (status: Int32, errors: String) {
+            let home = [
+                "HOME": scratch.path, "XDG_CONFIG_HOME": scratch.file("config"),
+                "XDG_STATE_HOME": scratch.file("state"),
+            ]
+            let process = try ChildProcess([quarterdeck] + arguments, environment: home, in: scratch)
+            let status = try await process.exit()
+            return (status, process.errors)
+        }
+
+        @Test func commandsRefuseTwoClustersAndNameBoth() async throws {
+            try await withServers { ours in
+                try await withRealEtcd { etcd, scratch in
+                    let other = try EtcdClient(endpoints: [etcd])
+                    let first = try await ours.client.put("kept", "1").header.clusterID
+                    let second = try await other.status().header.clusterID
+                    let both = "\(ours.endpoints[0]),\(etcd)"
+                    let (input, output) = (scratch.file("in.jsonl"), scratch.file("out"))
+                    try #require(
+                        try await run(["dump", "--endpoints", ours.endpoints[0], "-o", input], scratch).status == 0)
+                    let commands = [
+                        ["dump", "--endpoints", both, "-o", output], ["load", input, "--endpoints", both, "--yes"],
+                        ["copy", both, etcd, "--yes"], ["copy", ours.endpoints[0], both, "--yes"],
+                        ["backup", "now", "--to", output, "--endpoints", both],
+                        ["backup", "run", "--to", output, "--endpoints", both],
+                        ["snapshot", "save", output, "--endpoints", both],
+                    ]
+                    for command in commands {
+                        let (status, errors) = try await run(command, scratch)
+                        let namesBoth = [first, second].allSatisfy { errors.contains(String($0.rawValue, radix: 16)) }
+                        #expect(status == 1 && namesBoth, "\(command): \(errors)")
+                        #expect(!FileManager.default.fileExists(atPath: output), "\(command)")
+                    }
+                    #expect(try await other.get("kept") == nil)
+                    await other.close()
+                }
+            }
+        }
+
+        @Test func anEndpointThatDoesNotAnswerIsLeftOut() async throws {
+            try await withServers { cluster in
+                let dead = "127.0.0.1:\(try Ports.free()[0])"
+                let client = try EtcdClient(endpoints: [dead] + cluster.endpoints)
+                let identity = try await client.checkOneCluster()
+                #expect(
+                    identity.unanswered.map(\.text) == [dead] && identity.endpoints.map(\.text) == cluster.endpoints)
+                await client.close()
+                try await cluster.client.put("a", "1")
+                let (status, errors) = try await run(
+                    ["dump", "--endpoints", "\(dead),\(cluster.endpoints[0])"], cluster.scratch)
+                #expect(status == 0 && errors.contains("\(dead) did not answer, and will not be used"), "\(errors)")
+            }
+        }
+
+        @Test func aProgramContinuesAfterItsClusterWasReplaced() async throws {
+            try await withServers { cluster in
+                let node = cluster.nodes[0]
+                let before = try await cluster.client.checkOneCluster().id
+                try await node.kill()
+                let peer = "http://127.0.0.1:\(node.peerPort)"
+                let successor = ServeNode(
+                    name: "next", clientPort: node.clientPort, peerPort: node.peerPort, initialCluster: "next=\(peer)",
+                    extra: ["--initial-cluster-token", "restored"], in: cluster.scratch)
+                try successor.start()
+                let header = try await cluster.client.range(
+                    RangeQuery(.single(Key("a"))), options: CallOptions(timeout: .seconds(30))
+                ).header
+                let after = try await cluster.client.checkOneCluster().id
+                try await successor.kill()
+                #expect(after != before && after == header.clusterID)
+            }
+        }
+    }
+}
