@@ -92,6 +92,19 @@ import Testing
         #expect(night.cause(at: 725) == "clock n2")
     }
 
+    @Test func aFirewallThatRefusesOnlyTheRecorderEndsNoProcess() {
+        let night = night { night in
+            let since = night.now
+            night.cluster.members[1].health = .down(since: since, reason: "connection refused")
+            night.add(.cluster(night.cluster))
+            night.cluster.members[1].health = .unreachable(since: since, reason: "connection refused")
+            night.cluster.members[0].peers = [PeerContact(id: 2, isConnected: true, quietMilliseconds: 0, at: since)]
+            night.add(.cluster(night.cluster))
+            night.cluster.members[1].health = .up
+        }
+        #expect(!night.history.past(folder: nil).incidents.contains { $0.title.contains("did not run") })
+    }
+
     @Test func aMemberThatIsDownForHoursIsOneIncident() {
         let night = night { night in
             night.cluster.members[0].health = .down(since: night.now, reason: "connection refused")

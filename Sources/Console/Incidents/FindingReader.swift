@@ -17,11 +17,14 @@ struct FindingReader {
     private var list = FindingList()
     /// The places in `list` of the states that hold now.
     private var open: Set<Int> = []
+    /// The places of findings that later evidence has disproved.
+    private var retracted: Set<Int> = []
     private var cluster: ClusterState?
     private var terms: [UInt64: Finding] = [:]
 
     var findings: [Finding] {
-        let lasting = list.all.filter { $0.kind != .cutOff || $0.until - $0.from >= FindingReader.shortestCutMilliseconds || !$0.isOver }
+        let standing = list.all.indices.filter { !retracted.contains($0) }.map { list.all[$0] }
+        let lasting = standing.filter { $0.kind != .cutOff || $0.until - $0.from >= FindingReader.shortestCutMilliseconds || !$0.isOver }
         return (lasting + terms.sorted { $0.key < $1.key }.map(\.value)).byStart
     }
 
@@ -100,6 +103,16 @@ struct FindingReader {
     }
 
     private mutating func compare(_ state: ClusterState, with before: ClusterState, at now: Moment) {
+        for (member, old) in zip(state.members, before.members) where member.id == old.id {
+            // It refused the recorder's connections, and its peers have shown since then that it ran all the time.
+            guard case .down(let since, _) = old.health, case .unreachable(since, _) = member.health else { continue }
+            retracted.formUnion(
+                open.filter { place in
+                    let finding = list.all[place]
+                    let isOfMember = finding.kind == .down && finding.member == member.name
+                    return isOfMember || finding.kind == .noLeader && finding.from >= since
+                })
+        }
         for member in state.members {
             // The reported start of one process varies by a second.
             guard let start = member.startedAt, let old = before.members.first(where: { $0.id == member.id })?.startedAt, start - old > 2_000 else { continue }
