@@ -64,8 +64,7 @@ import Testing
         let client = try EtcdClient(configuration: configuration)
         let endpoint = configuration.endpoints[0]
         #expect(try await client.get("who", options: CallOptions(endpoint: endpoint))?.valueText == "here")
-        let dates = await CertificateDates(configuration).read([("n1", endpoint)])
-        #expect(dates.map(\.subject) == ["n1's certificate", "the CA certificate \(certificates.authority)"])
+        #expect(await CertificateDates(configuration).read(at: endpoint, subject: "n1") != nil)
         await client.close()
         try await server.stop()
     }

@@ -1,6 +1,7 @@
 import Client
 import Foundation
-import QuarterdeckConnections
+@testable import QuarterdeckConnections
+import QuarterdeckValues
 import QuarterdeckTestSupport
 import Testing
 
@@ -12,14 +13,25 @@ import Testing
         try await server.start(host: "127.0.0.1", tls: certificates)
         var configuration = quick(try Endpoint("https://127.0.0.1:\(server.port)"))
         configuration.tls = .init(caFile: certificates.authority)
-        let dates = CertificateDates(configuration), members = [(name: "n1", endpoint: configuration.endpoints[0])]
-        let known = await dates.read(members)
+        let dates = CertificateDates(configuration)
+        let port = CertificateChecks.Port(
+            member: 1, topic: .clientCertificates, endpoint: configuration.endpoints[0], subject: "n1's certificate")
+        var checks = CertificateChecks()
+        func read() async -> [AlertSample.Certificate] {
+            checks.take(await dates.read(at: port.endpoint, subject: port.subject), from: port, at: Clock.now())
+            checks.take(own: dates.ofFiles(), at: Clock.now())
+            return checks.certificates
+        }
+        let known = await read()
         #expect(known.count == 2)
 
         try await server.stop()
-        #expect(await dates.read(members) == known)
+        #expect(await read() == known)
         try FileManager.default.removeItem(atPath: certificates.authority)
-        #expect(await dates.read(members) == known)
-        #expect(await dates.read([]).map(\.subject) == ["the CA certificate \(certificates.authority)"], "a removed member is forgotten")
+        #expect(await read() == known)
+        var round = RoundChecks()
+        checks.check([], into: &round)
+        let left = checks.certificates.map(\.subject)
+        #expect(left == ["the CA certificate \(certificates.authority)"], "a removed member is forgotten")
     }
 }

@@ -64,7 +64,6 @@ import Testing
             return survey.cluster.verdict(at: Self.at(milliseconds))[3]
         }
         #expect(round(0)?.state == .unknown)
-        #expect(survey.witnesses(at: Self.at(0)).map(\.member) == [2])
         #expect(round(1_000, Self.page(connected: 1, received: 100))?.state == .unknown, "one page has no past")
         #expect(round(2_000, Self.page(connected: 1, received: 200))?.state == .unreachable)
         #expect(round(2_000)?.report == "n2 receives data from it")

@@ -75,7 +75,7 @@ private final class Watched {
         try await watched.wait("the two others") { watched.cluster.members.count(where: \.isUnreachable) == 2 }
         #expect(watched.cluster.members.map(\.isUp) == [false, true, false])
         guard case .unreachable(_, let reason) = watched.cluster.members[0].health else { return }
-        #expect(reason.hasPrefix("another member answers at"))
+        #expect(reason == "its address belongs to another cluster")
         await watched.end()
     }
 

@@ -11,6 +11,7 @@ import Testing
     private static func cluster(_ connection: ConnectionState = .connected) -> ClusterState {
         var state = ClusterState(
             name: "c", kind: .attached, connection: connection, members: (1...2).map { MemberState(id: $0, name: "n\($0)", endpoint: "h:\($0)", role: .follower, health: .up) })
+        state.members[0].term = 4
         state.members[1].health = .unreachable(since: at(0), reason: "no route")
         (state.members[0].dbSizeBytes, state.members[0].quotaBytes) = (960, 1_000)
         return state
@@ -29,10 +30,13 @@ import Testing
         let elected = ClusterEvent(
             id: 7, at: Self.at(2), kind: .elected(leader: "n1", previous: "n2", fromTerm: 1, term: 2, unavailableMilliseconds: nil, toleranceMilliseconds: nil))
         watch.receive(.events([elected]), at: Self.at(0))
+        var later = Self.cluster()
+        later.members[0].term = 7
+        watch.receive(.cluster(later), at: Self.at(0))
         // Told again when more is known of it.
         watch.receive(.events([elected]), at: Self.at(0))
-        watch.close(at: Self.at(10), certificates: [])
-        watch.close(at: Self.at(20), certificates: [])
+        watch.close(at: Self.at(10))
+        watch.close(at: Self.at(20))
         #expect(watch.window.count == 2 && watch.window.map(\.spanMilliseconds) == [10_000, 10_000])
         let row = watch.window[0]
         #expect(row.elections == 1 && row.members[0].fsync?.total == 3 && row.members[0].failedProposals == 6 && row.members[0].leaderChanges == 3)
@@ -44,11 +48,50 @@ import Testing
     @Test func nothingIsSaidOfAClusterThatDoesNotAnswerAndMemoryIsBounded() {
         var watch = AlertWatch(now: Self.at(0))
         watch.receive(.cluster(Self.cluster()), at: Self.at(0))
-        for second in 1...10_000 { watch.close(at: Self.at(Int64(second) * 10), certificates: []) }
+        for second in 1...10_000 { watch.close(at: Self.at(Int64(second) * 10)) }
         #expect(watch.window.count == 127)
         watch.receive(.cluster(Self.cluster(.lost(since: Self.at(0), reason: "refused"))), at: Self.at(0))
-        watch.close(at: Self.at(100_010), certificates: [])
+        watch.close(at: Self.at(100_010))
         #expect(watch.window.isEmpty)
+    }
+
+    /// The alerts after four elections in two minutes, each a second after `cause`.
+    private static func alerts(afterElectionsWith cause: ClusterEvent.Kind, termsEach: UInt64 = 1) -> [Alert.Rule] {
+        var watch = AlertWatch(now: at(0))
+        var state = cluster()
+        (state.members[1].health, state.members[0].dbSizeBytes) = (.up, 10)
+        for round in UInt64(1)...4 {
+            let second = Int64(round) * 30
+            watch.receive(.cluster(state), at: at(second - 10))
+            watch.close(at: at(second - 10))
+            watch.receive(.events([ClusterEvent(id: 2 * round, at: at(second), kind: cause)]), at: at(second))
+            if termsEach > 0 {
+                let election = ClusterEvent.Kind.elected(
+                    leader: "n1", previous: "n2", fromTerm: nil, term: 4 + round, unavailableMilliseconds: nil,
+                    toleranceMilliseconds: nil)
+                let event = ClusterEvent(id: 2 * round + 1, at: at(second), kind: election)
+                watch.receive(.events([event]), at: at(second + 1))
+            }
+            state.members[0].term = 4 + round * termsEach
+            watch.receive(.cluster(state), at: at(second + 1))
+            let sample = MetricsSample(node: 1, at: at(second + 2), spanMilliseconds: 1_000, leaderChanges: 2)
+            watch.receive(.metrics([sample]), at: at(second + 2))
+            watch.close(at: at(second + 5))
+        }
+        return AlertRules.alerts(in: watch.window).map(\.rule)
+    }
+
+    @Test func electionsThatTheUserHasCausedAreNoAlert() {
+        func death(byYou: Bool) -> ClusterEvent.Kind {
+            .memberDown(member: "n2", reason: "", byYou: byYou, wasLeader: true)
+        }
+        #expect(Self.alerts(afterElectionsWith: death(byYou: false)) == [.leaderChanges])
+        #expect(Self.alerts(afterElectionsWith: death(byYou: true)).isEmpty)
+        #expect(Self.alerts(afterElectionsWith: .transferRequested(from: "n2", to: "n1")).isEmpty)
+    }
+
+    @Test func aLeaderThatAMemberFindsAgainIsNoLeaderChange() {
+        #expect(Self.alerts(afterElectionsWith: .memberUp(member: "n1", afterMilliseconds: 1), termsEach: 0).isEmpty)
     }
 
     @Test func alertsAreRecorded() throws {

@@ -27,7 +27,7 @@ import Testing
         session.press(KeyPress("A"))
         #expect(session.screen.contains("quarterdeck apply is at work on the members") && session.acts.isEmpty)
         session.tell(.members(.deployment(nil)))
-        #expect(session.screen.contains("Nothing is wrong"))
+        #expect(session.screen.contains("✓ one cluster"))
     }
 
     @Test func oneThatWasKilledSaysHowToGoOn() {
@@ -35,6 +35,6 @@ import Testing
         session.tell(.members(.deployment(progress(session, .interrupted))))
         #expect(session.screen.contains("quarterdeck apply /etc/shop.yaml continues from here") && session.screen.contains("interrupted"))
         session.press(KeyPress(.tab), KeyPress(.enter))
-        #expect(session.screen.contains("Nothing is wrong"), "\(session.screen)")
+        #expect(session.screen.contains("✓ one cluster"), "\(session.screen)")
     }
 }

@@ -297,9 +297,26 @@ enum Sample {
             if kind == .playground { member.fsyncMicroseconds = 900 + 150 * index }
             member.startedAt = now.advanced(byMilliseconds: -7_860_000)
             member.sampledAt = now
+            member.quotaBytes = 2 << 30
             state.members.append(member)
         }
+        state.checks = checks(of: state.members, at: now)
         return state
+    }
+
+    /// Every check holds. The round does not get old, since no collector makes a next one in these tests.
+    static func checks(of members: [MemberState], at now: Moment) -> ClusterChecks {
+        let names = Format.list(members.map(\.name))
+        let evidence: [(Check.Topic, String)] = [
+            (.clusters, "\(names) answer for cluster ef37ad9dc622a7c4"),
+            (.revisions, "\(names) agree at revision 48,213"),
+            (.hashes, "the same hash at revision 48,213"), (.reads, "\(names) served a linearizable read"),
+            (.progress, "\(members.count) keep up"),
+            (.links, "both ends report each of \(members.count * (members.count - 1) / 2) links"),
+            (.peerCertificates, "the members do not use TLS"),
+        ]
+        let list = evidence.map { Check($0, .holds, members.map(\.id), $1, at: now) }
+        return ClusterChecks(at: now.advanced(byMilliseconds: 86_400_000), list: list)
     }
 
     static func fill(_ cluster: inout FakeCluster) {

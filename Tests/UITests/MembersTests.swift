@@ -42,6 +42,10 @@ enum MembersScene: String, CaseIterable {
         func kill(_ index: Int) {
             state.members[index].health = .down(since: now.advanced(byMilliseconds: -7_500_000), reason: "connection refused")
             state.members[index].role = .unknown
+            // The leader has lost it, too. The report stays current for the whole scene.
+            let later = now.advanced(byMilliseconds: 3_600_000)
+            let contact = PeerContact(id: Sample.id(index), isConnected: false, quietMilliseconds: nil, at: later)
+            state.members[2].peers = [contact]
         }
         switch self {
         case .sound: break
@@ -173,7 +177,7 @@ extension Session {
         session.press(KeyPress("6"))
         #expect(session.screen.contains("done  Esc puts it away"))
         session.press(.escape)
-        #expect(session.screen.contains("Nothing is wrong"))
+        #expect(session.screen.contains("✓ room, no alarm"))
     }
 
     @Test func aMissingRightIsNamedAndStopsTheSteps() {

@@ -27,7 +27,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ or $labels.cluster $labels.instance $labels.job }}: no quorum"
-          description: Too few voting members work together. Writes wait. Start the missing members again; if their data are lost, restore a snapshot.
+          description: Too few voting members work together. Writes wait. Start the missing members again, or look at the network and the peer certificates.
 
       - alert: etcdNoLeader
         expr: |
@@ -50,7 +50,7 @@ groups:
           description: >-
             {{ with printf "quarterdeck_voters_working{job=%q,instance=%q}" $labels.job $labels.instance | query }}{{ . | first | value }} voting members work{{ end }}
             {{- with printf "quarterdeck_voters_needed{job=%q,instance=%q}" $labels.job $labels.instance | query }}, {{ . | first | value }} are needed. {{ end -}}
-            Start it again. If its data are lost, remove it and add it anew.
+            Look at its process, and at the network and firewall in front of it.
 
       # One missing member of three has an alert of its own.
       - alert: quarterdeckNoSpareMember
@@ -71,6 +71,45 @@ groups:
         annotations:
           summary: "{{ or $labels.cluster $labels.instance $labels.job }}: one more failure stops all writes"
           description: Just enough voting members work together. Start the missing ones, or remove those that never will.
+
+      - alert: quarterdeckTwoClusters
+        expr: quarterdeck_problem{problem="quarterdeckTwoClusters"}
+        annotations:
+          summary: "{{ or $labels.cluster $labels.instance }}: the endpoints lead to two clusters"
+          description: Clients get different data from each. quarterdeck attach names both.
+
+      - alert: quarterdeckUnknownEndpoint
+        expr: quarterdeck_problem{problem="quarterdeckUnknownEndpoint"}
+        for: 1m
+        annotations:
+          summary: "{{ or $labels.cluster $labels.instance }}: an endpoint belongs to no member"
+          description: Correct the endpoints, or find out why the cluster has lost that member.
+
+      - alert: quarterdeckDataDiffer
+        expr: quarterdeck_problem{problem="quarterdeckDataDiffer"}
+        annotations:
+          summary: "{{ or $labels.cluster $labels.instance }}: the members' data differ"
+          description: Clients get different answers from them. quarterdeck attach shows which one differs.
+
+      - alert: quarterdeckMemberNotServing
+        expr: quarterdeck_problem{problem="quarterdeckMemberNotServing"}
+        for: 1m
+        annotations:
+          summary: "{{ $labels.subject }} does not serve linearizable reads"
+          description: Look at its disk, and at its links to the leader.
+
+      - alert: quarterdeckLinkDown
+        expr: quarterdeck_problem{problem="quarterdeckLinkDown"}
+        for: 1m
+        annotations:
+          summary: "{{ $labels.subject }} have no connection"
+          description: The next election may fail. Look at the network, the firewall and the peer certificates.
+
+      - alert: quarterdeckMemberRestarts
+        expr: quarterdeck_problem{problem="quarterdeckMemberRestarts"}
+        annotations:
+          summary: "{{ $labels.subject }} restarts again and again"
+          description: Read its log to see why it ends.
 
       - alert: quarterdeckMembersUnseen
         expr: |

@@ -5,7 +5,6 @@ import QuarterdeckOperations
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckValues
-import Synchronization
 
 /// What happens when an alert begins and ends.
 struct AlertHookFlags: ParsableArguments {
@@ -22,7 +21,11 @@ struct AlertHookFlags: ParsableArguments {
 struct AlertFlags: ParsableArguments {
     @Flag(name: .customLong("alerts"), help: "No console: look for some seconds and print a line for each alert. Ends with 0 (none), 1 (warnings), 2 (critical) or 3 (not known).")
     var isReport = false
-    @Option(name: .customLong("for"), help: ArgumentHelp("With --alerts: how long to look, such as 5m. (default: 10s)", valueName: "time"))
+    @Option(
+        name: .customLong("for"),
+        help: ArgumentHelp(
+            "With --alerts: how long to look, such as 5m. (default: 10s, and up to 20s while a claim is open)",
+            valueName: "time"))
     var span: GoDuration?
     @Flag(help: "With --alerts: one JSON document.")
     var json = false
@@ -60,18 +63,17 @@ struct AlertsReport {
         var notes: [String]
         /// Why something could not be looked at.
         var unknown: [String]
+        var claims: [Health.ClaimLine]
+        /// The voters of which each may fail alone.
+        var mayFail: [String]
     }
 
     func run() throws {
         let session = opened.runner
         session.start()
         let (cluster, signal) = watch()
-        let found = Mutex<[Alert]>([]), flag = Completion()
+        let health = cluster.health(at: Clock.now()), alerts = session.alerts.report(), flag = Completion()
         Task.detached {
-            if signal == nil {
-                let alerts = await session.alerts.report()
-                found.withLock { $0 = alerts }
-            }
             await session.stop()
             flag.complete()
         }
@@ -80,17 +82,23 @@ struct AlertsReport {
             if signals.take().contains(where: \.asksToEnd) { throw ExitCode(130) }
         }
         if let signal { throw ExitCode(signal == .terminate ? 143 : 130) }
-        try tell(found.withLock { $0 }, cluster)
+        try tell(AlertsReport.merged(alerts, health), cluster, health)
     }
 
-    /// From the first answer on, for the time that was asked for. One that gives none gets that time, too.
+    /// From the first answer on, for the time that was asked for. A cluster that gives none gets that time, too.
+    /// Without `--for` it looks longer while a claim is open.
     private func watch() -> (ClusterState, ProcessSignal?) {
         let span = flags.span?.nanoseconds ?? AlertsReport.standardNanoseconds
+        let limit = flags.span?.nanoseconds ?? OneTimeCheck.limitMilliseconds * 1_000_000
         var cluster = opened.cluster
         var start = Clock.monotonicNanoseconds()
         var hasAnswered = false
-        while case let left = start + span - Clock.monotonicNanoseconds(), left > 0 {
-            _ = qd_wait([opened.mailbox.descriptor, signals.descriptor], 2, left)
+        var check = OneTimeCheck()
+        while true {
+            let isDecided = check.isDecided(cluster, at: Clock.now()) || !hasAnswered
+            let left = start + (isDecided ? span : limit) - Clock.monotonicNanoseconds()
+            guard left > 0 else { return (cluster, nil) }
+            _ = qd_wait([opened.mailbox.descriptor, signals.descriptor], 2, min(left, 250_000_000))
             if let signal = signals.take().first(where: \.asksToEnd) { return (cluster, signal) }
             for case .cluster(let state) in opened.mailbox.take() { cluster = state }
             if !hasAnswered, cluster.connection == .connected, !cluster.members.isEmpty {
@@ -98,10 +106,24 @@ struct AlertsReport {
                 start = Clock.monotonicNanoseconds()
             }
         }
-        return (cluster, nil)
     }
 
-    private func tell(_ alerts: [Alert], _ cluster: ClusterState) throws {
+    /// The problems of the last moment, and the alerts of the rules that look at the whole time. The worst first.
+    private static func merged(_ alerts: [Alert], _ health: Health) -> [Alert] {
+        let present = health.problems.compactMap { problem -> Alert? in
+            guard problem.severity > .note, let rule = problem.kind.rule else { return nil }
+            let since = alerts.first { $0.rule == rule && $0.subject == problem.subject }?.since ?? problem.since
+            // An election that has just begun is not a reason for an alert.
+            if problem.kind == .noLeader, since == nil { return nil }
+            return Alert(
+                rule, problem.severity == .critical ? .critical : .warning, subject: problem.subject,
+                since: since ?? health.at, reason: problem.cause, remedy: problem.remedy)
+        }
+        let all = present + alerts.filter { !$0.rule.isSeenAtOnce && !present.contains(where: $0.isSame) }
+        return all.filter { $0.severity == .critical } + all.filter { $0.severity != .critical }
+    }
+
+    private func tell(_ alerts: [Alert], _ cluster: ClusterState, _ health: Health) throws {
         var unknown: [String] = []
         switch cluster.connection {
         case .connected: if let failure = cluster.metricsFailure { unknown.append("disks, quota and proposals: /metrics cannot be read: \(failure)") }
@@ -110,7 +132,7 @@ struct AlertsReport {
         case .refused(_, let reason): unknown.append("the cluster: it does not accept the login: \(reason)")
         }
         let isKnown = cluster.connection == .connected
-        let notes = cluster.problems(at: Clock.now()).filter { isKnown && $0.severity == .note }.map { "\($0.cause) \($0.remedy)" }
+        let notes = health.problems.filter { isKnown && $0.severity == .note }.map { "\($0.cause) \($0.remedy)" }
         let status = !isKnown ? "unknown" : alerts.first?.severity.rawValue ?? "ok"
         if flags.json {
             let lines = alerts.map {
@@ -118,11 +140,19 @@ struct AlertsReport {
             }
             let encoder = JSONEncoder()
             encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-            AlertsReport.say(String(decoding: try encoder.encode(Document(cluster: cluster.name, status: status, alerts: lines, notes: notes, unknown: unknown)), as: UTF8.self))
+            let document = Document(
+                cluster: cluster.name, status: status, alerts: lines, notes: notes, unknown: unknown,
+                claims: health.claimLines, mayFail: health.mayFail)
+            AlertsReport.say(String(decoding: try encoder.encode(document), as: UTF8.self))
         } else {
             for alert in alerts { AlertsReport.say("\(alert.severity.rawValue.padded(8))  \(alert.rule.rawValue)  \(alert.reason) \(alert.remedy)") }
             for note in notes { Quarterdeck.complain("note: \(note)") }
             for reason in unknown { Quarterdeck.complain("not known: \(reason)") }
+            for (label, isOpen) in [("not checked", false), ("left open", true)] where isKnown {
+                for clause in Gap.clauses(health.gaps.filter { $0.isOpen == isOpen }) {
+                    Quarterdeck.complain("\(label): \(clause)")
+                }
+            }
         }
         if !isKnown { throw ExitCode(AlertsReport.unknownStatus) }
         switch alerts.first?.severity {

@@ -55,7 +55,7 @@ struct ApplyCommand: ParsableCommand {
         let application = try Application(blueprint, path: Paths.expanded(file), options: options, limit: limit, route: route) { try await PasswordCommand.run($0) }
         if delete { return try end(application, work) }
         let plan = try work.run { application.plan(try await application.look()) }
-        if isLooking { return try tell(plan, of: blueprint) }
+        if isLooking { return try tell(plan, of: blueprint, application.health) }
         if let obstacle = plan.obstacle { throw CommandFailure(description: "\(blueprint.name): \(obstacle)") }
         if !plan.steps.isEmpty, !isAgreed { try ask(plan, of: blueprint, work) }
         try perform(plan, application, work)
@@ -133,8 +133,9 @@ struct ApplyCommand: ParsableCommand {
     }
 
     /// For `--dry-run` and `--status`.
-    private func tell(_ plan: ApplyPlan, of blueprint: Blueprint) throws {
+    private func tell(_ plan: ApplyPlan, of blueprint: Blueprint, _ health: Health?) throws {
         let isDone = plan.steps.isEmpty && plan.obstacle == nil
+        defer { warn(health) }
         if json {
             let steps = plan.steps.map { ApplyCommand.step($0) }
             try Say.json(Summary(cluster: blueprint.name, endpoints: blueprint.members.flatMap(\.clientURLs), isDone: isDone, steps: steps, obstacle: plan.obstacle))
@@ -146,6 +147,13 @@ struct ApplyCommand: ParsableCommand {
             if let obstacle = plan.obstacle { Say.out("\(plan.steps.isEmpty ? "\(blueprint.name): " : "  then it cannot go on: ")\(obstacle)") }
         }
         if status ? !isDone : plan.obstacle != nil { throw ExitCode(1) }
+    }
+
+    /// A cluster that matches its file may still have trouble that no step repairs.
+    private func warn(_ health: Health?) {
+        for claim in health?.claims ?? [] where claim.state == .fails {
+            Quarterdeck.complain("the claim \"\(claim.kind.title)\" fails: \(claim.evidence)")
+        }
     }
 
     private func ask(_ plan: ApplyPlan, of blueprint: Blueprint, _ work: CommandTask) throws {
@@ -167,6 +175,7 @@ struct ApplyCommand: ParsableCommand {
             return done
         }
         let endpoints = blueprint.members.flatMap(\.clientURLs)
+        defer { warn(application.health) }
         if json { return try Say.json(Summary(cluster: blueprint.name, endpoints: endpoints, isDone: true, steps: done.map { ApplyCommand.step($0.step, $0) })) }
         Say.out("\(blueprint.name) is as the file says: quarterdeck attach \(endpoints.joined(separator: ","))")
     }

@@ -64,8 +64,7 @@ struct ExporterCommand: ParsableCommand {
         let limit = Duration.nanoseconds(timeout.nanoseconds), once = once
         try work.run {
             if once {
-                await collector.lookAtEverything()
-                StandardStream.output.write(await collector.page(within: limit))
+                StandardStream.output.write(await collector.onlyPage())
                 return await collector.end()
             }
             let server = try await HTTPListener.start(address, identity) { question in

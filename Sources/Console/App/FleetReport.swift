@@ -10,8 +10,8 @@ import QuarterdeckValues
 struct FleetReport {
     let json: Bool
 
-    /// A poll takes some seconds at worst. A tunnel or a password command may take any time.
-    private static let limitNanoseconds: Int64 = 30_000_000_000
+    /// A poll ends when each claim is decided, or after 20 s. A tunnel or a password command may take any time.
+    private static let limitNanoseconds: Int64 = 40_000_000_000
 
     private struct Line: Encodable {
         var name: String
@@ -21,6 +21,10 @@ struct FleetReport {
         var since: String?
         var databaseBytes: Int64?
         var quotaBytes: Int64?
+        /// The rules of all its problems.
+        var alerts: [String]
+        var claims: [Health.ClaimLine]
+        var mayFail: [String]
     }
 
     func run() throws {
@@ -48,14 +52,20 @@ struct FleetReport {
     }
 
     private static func line(_ cluster: NamedCluster, _ health: ClusterHealth) -> Line {
-        Line(
-            name: cluster.name, status: health.status.rawValue, problem: health.text.isEmpty ? nil : health.text, remedy: cluster.sight?.worst?.remedy,
-            since: cluster.troubleSince.map(Format.iso), databaseBytes: cluster.sight?.databaseBytes, quotaBytes: cluster.sight?.quotaBytes)
+        let known = cluster.silence == nil ? cluster.sight?.health : nil
+        return Line(
+            name: cluster.name, status: health.status.rawValue, problem: health.status == .ok ? nil : health.text,
+            remedy: cluster.sight?.worst?.remedy, since: cluster.troubleSince.map(Format.iso),
+            databaseBytes: cluster.sight?.databaseBytes, quotaBytes: cluster.sight?.quotaBytes,
+            alerts: known?.problems.filter { $0.severity > .note }.compactMap(\.kind.rule?.rawValue) ?? [],
+            claims: known?.claimLines ?? [], mayFail: known?.mayFail ?? [])
     }
 
     /// Each cluster of the result has its `health`.
     private func poll() throws -> [NamedCluster] {
-        let signals = SignalInbox.install(), monitor = NamedClusterMonitor(), end = Clock.monotonicNanoseconds() + FleetReport.limitNanoseconds
+        let signals = SignalInbox.install()
+        let monitor = NamedClusterMonitor(lookMilliseconds: OneTimeCheck.limitMilliseconds)
+        let end = Clock.monotonicNanoseconds() + FleetReport.limitNanoseconds
         var clusters: [NamedCluster]?
         monitor.watch(true)
         while case let left = end - Clock.monotonicNanoseconds(), left > 0, clusters?.allSatisfy({ $0.health != nil }) != true {

@@ -6,53 +6,35 @@ import QuarterdeckCrypto
 import QuarterdeckPlatform
 import QuarterdeckTLS
 import QuarterdeckValues
-import Synchronization
 
 /// Reads the expiry dates of a cluster's certificates: those in the client's files, and those that the members present.
-package final class CertificateDates: Sendable {
+package struct CertificateDates: Sendable {
     private static let timeout = TimeAmount.seconds(2)
 
     private let configuration: ClientConfiguration
-    private let lastResult = Mutex<[AlertSample.Certificate]>([])
 
     package init(_ configuration: ClientConfiguration) { self.configuration = configuration }
 
-    /// Connects to each member once, without sending a request.
-    ///
-    /// A certificate that cannot be read keeps its last known dates. Its alert would otherwise end when it expires, since the handshake fails from then on.
-    package func read(_ members: [(name: String, endpoint: Endpoint)]) async -> [AlertSample.Certificate] {
-        let found = await readNow(members)
-        let unread = Set(files.map(\.subject) + members.map { CertificateDates.subject(ofMember: $0.name) }).subtracting(found.map(\.subject))
-        return lastResult.withLock { result in
-            result = (found + result.filter { unread.contains($0.subject) }).sorted { $0.subject < $1.subject }
-            return result
-        }
-    }
-
-    private var files: [(subject: String, path: String)] {
-        [("the CA certificate", configuration.tls?.caFile), ("the client certificate", configuration.tls?.certificateFile)].compactMap { name, path in
-            path.map { ("\(name) \($0)", $0) }
-        }
-    }
-
-    private static func subject(ofMember name: String) -> String { "\(name)'s certificate" }
-
-    private func readNow(_ members: [(name: String, endpoint: Endpoint)]) async -> [AlertSample.Certificate] {
-        var found: [AlertSample.Certificate] = []
-        for (subject, path) in files {
-            guard let bytes = try? Data(contentsOf: URL(fileURLWithPath: path)), let certificates = try? PEMFile(bytes).certificates() else { continue }
+    /// Those of the client's files that can be read.
+    package func ofFiles() -> [AlertSample.Certificate] {
+        let tls = configuration.tls
+        let files = [("the CA certificate", tls?.caFile), ("the client certificate", tls?.certificateFile)]
+        return files.compactMap { name, path in
+            guard let path, let bytes = try? Data(contentsOf: URL(fileURLWithPath: path)) else { return nil }
             // In a bundle, the earliest expiry counts.
-            if let first = certificates.min(by: { $0.notAfter < $1.notAfter }) { found.append(CertificateDates.dates(first, subject)) }
+            let first = (try? PEMFile(bytes).certificates())?.min { $0.notAfter < $1.notAfter }
+            return first.map { CertificateDates.dates($0, "\(name) \(path)") }
         }
-        let encrypted = members.filter { $0.endpoint.isTLS ?? (configuration.tls != nil) }
-        guard !encrypted.isEmpty, let context = try? configuration.tlsContext(protocols: ["h2"]) else { return found }
-        await withTaskGroup(of: AlertSample.Certificate?.self) { group in
-            for (name, endpoint) in encrypted {
-                group.addTask { await self.certificate(at: endpoint, context).map { CertificateDates.dates($0, CertificateDates.subject(ofMember: name)) } }
-            }
-            for await case let certificate? in group { found.append(certificate) }
-        }
-        return found
+    }
+
+    /// Connects once, without sending a request. It does not verify the certificate: an expired one would end the
+    /// handshake, and the peers may have an authority that this client does not know.
+    package func read(at endpoint: Endpoint, subject: String) async -> AlertSample.Certificate? {
+        var trusting = configuration
+        trusting.tls = configuration.tls ?? ClientConfiguration.TLS()
+        trusting.tls?.skipsVerification = true
+        guard let context = try? trusting.tlsContext(protocols: ["h2", "http/1.1"]) else { return nil }
+        return await certificate(at: endpoint, context).map { CertificateDates.dates($0, subject) }
     }
 
     private static func dates(_ certificate: X509Certificate, _ subject: String) -> AlertSample.Certificate {
@@ -60,7 +42,7 @@ package final class CertificateDates: Sendable {
             subject: subject, notBefore: Moment(milliseconds: certificate.notBefore * 1_000), notAfter: Moment(milliseconds: certificate.notAfter * 1_000))
     }
 
-    /// nil: no answer, or a certificate that is not trusted.
+    /// nil: no answer.
     private func certificate(at endpoint: Endpoint, _ context: TLSContext) async -> X509Certificate? {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let promise = loop.makePromise(of: X509Certificate?.self)
@@ -91,8 +73,9 @@ package final class CertificateDates: Sendable {
             context.fireUserInboundEventTriggered(event)
         }
 
+        /// With TLS 1.2, a server that refuses our certificate ends the handshake after it has sent its own.
         func errorCaught(context: ChannelHandlerContext, error: any Error) {
-            promise.succeed(nil)
+            promise.succeed(context.pipeline.syncOperations.peerCertificate())
             context.close(promise: nil)
         }
 

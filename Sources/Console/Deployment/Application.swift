@@ -27,6 +27,7 @@ package final class Application: Sendable {
         var file: ProgressFile
         /// The minor releases before which a snapshot was saved.
         var saved: Set<String> = []
+        var health: Health?
     }
 
     package let blueprint: Blueprint
@@ -87,6 +88,12 @@ package final class Application: Sendable {
             try await Task.sleep(for: .milliseconds(50))
             findings.cluster = try await link.look()
         }
+        if findings.cluster?.leader != nil {
+            let examined = await link.examine()
+            findings.cluster?.checks = examined.checks
+            findings.cluster?.health = examined.checks?.at.map(examined.health)
+        }
+        state.withLock { [health = findings.cluster?.health] in $0.health = health }
         findings.places = await places
         if let snapshot = blueprint.snapshot, blueprint.members.contains(where: { $0.keeper.run == nil }), access(snapshot, R_OK) != 0 {
             findings.snapshotProblem = "the snapshot \(FileFailure(path: snapshot, number: errno))"
@@ -97,6 +104,9 @@ package final class Application: Sendable {
         }
         return findings
     }
+
+    /// The verdict of the last look. nil: the cluster had no leader.
+    package var health: Health? { state.withLock { $0.health } }
 
     /// Only one change of releases depends on it.
     private func needsLogins(_ findings: Findings) -> Bool {

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckConnections
 import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
@@ -7,6 +8,7 @@ import Synchronization
 /// What the cluster itself is asked and told.
 struct ClusterLink: Sendable {
     let client: EtcdClient
+    private let collector: EvidenceCollector
     /// By the member's name.
     private let endpoints: [String: [Endpoint]]
     /// Where each member answered last.
@@ -20,6 +22,7 @@ struct ClusterLink: Sendable {
 
     private static let statusLimit = CallOptions(timeout: .seconds(1))
     private static let callLimit = CallOptions(timeout: .seconds(5))
+    private static let checkMilliseconds: Int64 = 10_000
 
     init(_ blueprint: Blueprint, record: ApplyRecord, route: (any ConnectionRoute)?, rootPassword: (@Sendable () async throws -> String)?) throws(CommandFailure) {
         self.rootPassword = rootPassword
@@ -29,6 +32,12 @@ struct ClusterLink: Sendable {
             var configuration = try blueprint.connection(besides: former).configurationForMembers()
             configuration.route = route
             client = try EtcdClient(configuration: configuration)
+            var options = EvidenceCollector.Options()
+            options.ownsMembers = true
+            var seen: Set<Endpoint> = []
+            let given = configuration.endpoints.filter { seen.insert($0).inserted }
+            let access = ClientAccess(client, limit: .seconds(1))
+            collector = EvidenceCollector(access, name: blueprint.name, given: given, options: options)
             endpoints = try Dictionary(uniqueKeysWithValues: blueprint.members.map { ($0.name, try $0.clientURLs.map { try Endpoint($0) }) })
         } catch { throw CommandFailure(description: "\(error)") }
     }
@@ -46,23 +55,22 @@ struct ClusterLink: Sendable {
 
     /// nil: nobody answers.
     func look() async throws -> Findings.Cluster? {
-        var (answers, isRefused) = await statuses(of: client.configuration.endpoints)
-        if isRefused || !answers.isEmpty, try await logIn() { (answers, isRefused) = await statuses(of: client.configuration.endpoints) }
-        // (A member that is not of the cluster, on a port of a member, would answer for it.)
-        let clusters = Set(answers.values.map(\.header.clusterID))
-        if clusters.count > 1 {
-            throw CommandFailure(
-                description: "members of different clusters answer at these addresses: \(clusters.map { Format.hex($0.rawValue) }.sorted().joined(separator: ", "))")
+        var look = await collector.glance()
+        if look.isAnswered || look.isRefused, try await logIn() { look = await collector.glance() }
+        if let mismatch = look.mismatch {
+            throw CommandFailure(description: "\(mismatch)")
         }
-        if isRefused, answers.isEmpty { throw CommandFailure(description: "the members answer, and refuse to say how they are: the password of root may be wrong") }
+        let statuses = look.visits.compactMap { visit in visit.status.map { (visit.endpoint, $0) } }
+        let answers = Dictionary(statuses) { first, _ in first }
+        if look.isRefused, answers.isEmpty {
+            throw CommandFailure(
+                description: "the members answer, and refuse to say how they are: the password of root may be wrong")
+        }
         // The leader knows who belongs to the cluster. A learner may still be reading how it began.
         let first = answers.first { $0.value.leader == $0.value.header.memberID } ?? answers.first { $0.value.leader != .none && !$0.value.isLearner } ?? answers.first
         guard let first else { return nil }
         let list: MemberList
         do { list = try await members(at: first.key) } catch { return nil }
-        let known = Set(answers.values.map(\.header.memberID))
-        let others = list.members.filter { !known.contains($0.id) }.flatMap { $0.clientURLs.compactMap { try? Endpoint($0) } }
-        answers.merge(await statuses(of: others).answers) { first, _ in first }
         let found = Dictionary(answers.map { ($0.value.header.memberID.rawValue, $0.key) }) { $0.text <= $1.text ? $0 : $1 }
         places.byMember.withLock { $0 = found }
         let byID = Dictionary(answers.values.map { ($0.header.memberID, $0) }, uniquingKeysWith: { first, _ in first })
@@ -85,26 +93,9 @@ struct ClusterLink: Sendable {
         do { return try await client.members(options: options) } catch { return try await client.members(isLinearizable: false, options: options) }
     }
 
-    /// - Returns: also whether somebody answers, and says nothing to a stranger.
-    private func statuses(of endpoints: [Endpoint]) async -> (answers: [Endpoint: MemberStatus], isRefused: Bool) {
-        await withTaskGroup(of: (Endpoint, Result<MemberStatus, any Error>).self) { group in
-            for endpoint in Set(endpoints) {
-                group.addTask {
-                    do {
-                        let status = try await client.status(of: endpoint, options: ClusterLink.statusLimit)
-                        return (endpoint, .success(status))
-                    } catch { return (endpoint, .failure(error)) }
-                }
-            }
-            var found: [Endpoint: MemberStatus] = [:], isRefused = false
-            for await (endpoint, result) in group {
-                switch result {
-                case .success(let status): found[endpoint] = status
-                case .failure(let error): if case EtcdError.service? = error as? EtcdError { isRefused = true }
-                }
-            }
-            return (found, isRefused)
-        }
+    /// Checks the claims of the cluster, until each is decided.
+    func examine() async -> ClusterState {
+        await collector.settle(within: ClusterLink.checkMilliseconds, needsMemberStates: false).cluster
     }
 
     // MARK: Who asks
@@ -197,4 +188,9 @@ struct ClusterLink: Sendable {
     }
 
     private func endpoint(of member: Findings.Listed) -> Endpoint? { places.byMember.withLock { $0[member.id] } ?? member.clientURLs.first.flatMap { try? Endpoint($0) } }
+}
+
+extension EvidenceCollector.Look {
+    /// A member answers, and does not show its state to this user.
+    fileprivate var isRefused: Bool { visits.contains { $0.refusal != nil || $0.silence?.cause == .login } }
 }

@@ -114,6 +114,10 @@ package struct Findings: Hashable, Sendable {
     package struct Cluster: Hashable, Sendable {
         package var id: UInt64
         package var members: [Listed]
+        /// nil: the claims were not checked, as without a leader.
+        package var checks: ClusterChecks?
+        /// The verdict that the console would show.
+        package var health: Health?
 
         package init(id: UInt64, members: [Listed]) {
             self.id = id
@@ -121,7 +125,11 @@ package struct Findings: Hashable, Sendable {
         }
 
         /// By the rules that the console goes by. The answers are all of the same moment.
-        var verdict: ClusterVerdict { ClusterVerdict(ClusterEvidence(members.map(\.evidence)), at: Moment(milliseconds: 0)) }
+        var verdict: ClusterVerdict {
+            var evidence = ClusterEvidence(members.map(\.evidence))
+            evidence.checks = checks
+            return ClusterVerdict(evidence, at: checks?.at ?? Moment(milliseconds: 0))
+        }
         var leader: Listed? {
             // Swift 6.3's optimizer stops with an ownership error if the leader is read from a temporary verdict.
             let verdict = verdict

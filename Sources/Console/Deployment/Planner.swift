@@ -266,7 +266,15 @@ package struct Planner: Sendable {
     private func objection(toLosing member: Findings.Listed, _ cluster: Findings.Cluster, _ act: String) -> String? {
         guard !options.allowsOutage, member.works, !member.isLearner else { return nil }
         let after = cluster.verdict.quorum.after { $0.stop(member.id) }.facts
+        let failures = cluster.checks?.failures ?? []
+        // It could not connect again, or it may be the one that has the right data.
+        if let failure = failures.first(where: { [.peerCertificates, .revisions, .hashes].contains($0.topic) }) {
+            return "\(act) is not safe: \(failure.text). --outage allows it all the same"
+        }
         guard !after.holds else { return nil }
+        if let failure = failures.first(where: { [.links, .reads, .progress].contains($0.topic) }) {
+            return "\(act) would stop the writes until it is back: \(failure.text). --outage allows that"
+        }
         return
             "\(act) would leave \(after.working) of \(after.voters) voters, and \(after.needed) \(after.needed == 1 ? "is" : "are") needed: writes would wait until it is back. --outage allows that"
     }

@@ -10,46 +10,37 @@ import Synchronization
 package final class ClusterCollector: Sendable {
     private struct Memory {
         var round: Round?
-        var members: [Member] = []
-        /// Of members that none of the given endpoints leads to.
-        var found: [Endpoint] = []
         /// Whose an endpoint was: it still is while it does not answer.
         var owners: [Endpoint: MemberID] = [:]
         var cluster: UInt64?
         /// The last line that was logged about an endpoint.
         var remarks: [Endpoint: String] = [:]
-        var survey: ClusterSurvey
     }
 
     /// Of one call. All members are asked at the same time.
     private static let limit = TimeSpan.seconds(2)
-    /// Between two readings of the metrics: data that arrive in this time are new.
-    private static let pauseMilliseconds = 1_000
+    /// A scrape makes further rounds for this long while a claim is open.
+    private static let scrapeMilliseconds: Int64 = 4_000
 
     private let client: EtcdClient
-    private let members: MemberProbe
-    private let probe: MetricsProbe
-    private let given: [Endpoint]
-    /// Pages at places of their own.
-    private let pages: [Endpoint]
+    private let evidence: EvidenceCollector
     private let slow: SlowFigures
     private let remark: @Sendable (String) -> Void
-    private let memory: Mutex<Memory>
+    private let memory = Mutex(Memory())
 
     /// - Parameters:
     ///   - prefixes: of keys that are counted.
-    ///   - interval: between two looks at what costs the cluster more: leases, keys, certificates.
+    ///   - interval: between two looks at what costs the cluster more: leases and keys.
     ///   - remark: hears why figures are missing, when the reason changes. One line.
     /// - Throws: `EtcdError` or `CommandFailure` for certificates that cannot be used.
     package init(_ connection: ConnectionOptions, prefixes: [[UInt8]] = [], interval: Duration = .seconds(60), remark: @escaping @Sendable (String) -> Void) throws {
         var configuration = try connection.configurationForMembers()
         configuration.maximumAnswerBytes = SlowFigures.answerLimitBytes
         client = try EtcdClient(configuration: configuration)
-        members = MemberProbe(client, limit: ClusterCollector.limit)
-        given = configuration.endpoints
-        memory = Mutex(Memory(survey: ClusterSurvey(name: "", given: given, at: Clock.now())))
-        pages = connection.metricsEndpoints
-        probe = MetricsProbe(configuration, endpoints: connection.metricsEndpoints)
+        var options = EvidenceCollector.Options()
+        options.metricsEndpoints = connection.metricsEndpoints
+        let access = ClientAccess(client, metricsEndpoints: options.metricsEndpoints, limit: ClusterCollector.limit)
+        evidence = EvidenceCollector(access, name: "", given: configuration.endpoints, options: options)
         slow = SlowFigures(client, prefixes: prefixes, interval: interval, remark: remark)
         self.remark = remark
     }
@@ -64,122 +55,52 @@ package final class ClusterCollector: Sendable {
         let start = ContinuousClock.now
         let round = memory.withLock { memory in
             if let round = memory.round, round.text == nil { return round }
-            let round = Round(given + memory.found)
+            let round = Round(evidence.endpoints)
             memory.round = round
             Task.detached {
-                await self.look(round)
-                round.end(self.text(round.answers, took: ContinuousClock.now - start))
+                let look = await self.look(within: ClusterCollector.scrapeMilliseconds, progress: round.receive)
+                round.end(self.text(look.visits, look.cluster, at: look.at, took: ContinuousClock.now - start))
             }
             return round
         }
         await round.wait(limit)
-        return round.text ?? text(round.answers, took: ContinuousClock.now - start)
+        if let text = round.text { return text }
+        let answers = round.answers
+        return text(answers, evidence.cluster(with: answers), at: Clock.now(), took: ContinuousClock.now - start)
     }
 
-    /// Returns when everything has been read once, also what is slow.
-    package func lookAtEverything() async {
-        _ = await page(within: .seconds(60))
+    /// The page of a check that looks only once: after every claim is decided, and with the figures that are slow.
+    package func onlyPage() async -> String {
+        let start = ContinuousClock.now
+        let look = await look(within: OneTimeCheck.limitMilliseconds) { _ in }
         await slow.ended()
+        return text(look.visits, look.cluster, at: look.at, took: ContinuousClock.now - start)
     }
 
     // MARK: Asking
 
-    private func look(_ round: Round) async {
-        let known = round.expected
-        async let list = try? client.members(isLinearizable: false, options: CallOptions(timeout: ClusterCollector.limit))
-        await ask(known, round)
-        if let list = await list {
-            memory.withLock { memory in
-                memory.members = list.members
-                memory.survey.learn(list.members)
-                memory.cluster = list.header.clusterID.rawValue
-                // Endpoints that have never answered belong to the member that advertises them.
-                for member in list.members {
-                    for endpoint in member.clientURLs.compactMap({ try? Endpoint($0) }) {
-                        for same in [endpoint] + known where same.address == endpoint.address && memory.owners[same] == nil { memory.owners[same] = member.id }
-                    }
-                }
-            }
-            // Members at none of the given endpoints: every address that they advertise. The next round asks all at once.
-            await ask(memory.withLock { memory in memory.survey.addresses(besides: round.answers.map(\.reply)) }, round)
-            let answers = round.answers
-            memory.withLock { memory in
-                let named = Set(answers.filter { given.contains($0.endpoint) }.compactMap(\.member))
-                memory.found = list.members.filter { !named.contains($0.id) }.compactMap { member in
-                    // A member that is away is asked where it was.
-                    answers.first { $0.member == member.id }?.endpoint ?? memory.found.first { memory.owners[$0] == member.id }
-                }
+    private func look(
+        within milliseconds: Int64, progress: @escaping @Sendable (Visit) -> Void
+    ) async -> EvidenceCollector.Look {
+        let look = await evidence.settle(within: milliseconds, progress: progress)
+        let members = evidence.members
+        memory.withLock { memory in
+            memory.cluster = look.list?.header.clusterID.rawValue ?? memory.cluster
+            for visit in look.visits {
+                // An endpoint that has never answered belongs to the member that advertises it.
+                let owner = visit.member.map { MemberID($0) } ?? memory.owners[visit.endpoint]
+                memory.owners[visit.endpoint] = owner ?? members.first { $0.advertises(visit.endpoint) }?.id
             }
         }
-        memory.withLock { memory in memory.survey.receive(round.answers.map(\.reply), at: Clock.now()) }
-        await readAgain(round)
-        let members = memory.withLock { memory in
-            round.answers.compactMap { answer in answer.member.map { (name: ClusterCollector.name(of: $0, memory.members), endpoint: answer.endpoint) } }
-        }
-        slow.look(at: members)
-    }
-
-    /// While a member is in doubt, data that the others receive now prove that it works. Two readings show what arrives between them.
-    private func readAgain(_ round: Round) async {
-        let witnesses = memory.withLock { $0.survey.witnesses(at: Clock.now()) }
-        guard !witnesses.isEmpty else { return }
-        await read(witnesses)
-        try? await Task.sleep(for: .milliseconds(ClusterCollector.pauseMilliseconds))
-        await read(witnesses)
-    }
-
-    private func read(_ witnesses: [(member: UInt64, endpoint: Endpoint)]) async {
-        for witness in witnesses {
-            for place in places(of: witness.endpoint) {
-                guard let page = try? await probe.fetch(place) else { continue }
-                let reading = MetricsReading(page)
-                guard reading.member == witness.member else { continue }
-                memory.withLock { $0.survey.receive(page: reading, of: witness.member, at: Clock.now()) }
-                break
+        for visit in look.visits where visit.member != nil {
+            guard case .failure(let problem)? = visit.page else {
+                note(visit.endpoint, "")
+                continue
             }
+            note(visit.endpoint, "its own metrics cannot be read, and fewer come from the API (\(problem))")
         }
-    }
-
-    private func ask(_ endpoints: [Endpoint], _ round: Round) async {
-        await withTaskGroup(of: Void.self) { group in
-            for endpoint in endpoints {
-                group.addTask {
-                    let answer = await self.ask(endpoint)
-                    if let member = answer.member { self.memory.withLock { $0.owners[endpoint] = member } }
-                    round.receive(answer)
-                }
-            }
-        }
-    }
-
-    private func ask(_ endpoint: Endpoint) async -> EndpointAnswer {
-        var answer = EndpointAnswer(endpoint: endpoint)
-        do throws(MemberSilence) { answer.answer = try await members.ask(endpoint) } catch { answer.silence = error }
-        guard let member = answer.member else { return answer }
-        var problem: String?
-        for place in places(of: endpoint) {
-            do throws(MetricsProbe.Failure) {
-                let page = try await probe.fetch(place)
-                // Behind one address there may be several members.
-                let reading = MetricsReading(page)
-                if let owner = reading.member, owner != member.rawValue {
-                    problem = problem ?? "\(place) has the page of another member"
-                } else {
-                    memory.withLock { $0.survey.receive(page: reading, of: member.rawValue, at: Clock.now()) }
-                    answer.page = MetricsPage(page, reserved: ["member", "endpoint"])
-                    break
-                }
-            } catch { problem = "\(place): \(error)" }
-        }
-        note(endpoint, answer.page == nil ? "its own metrics cannot be read, and fewer come from the API (\(problem ?? "no page"))" : "")
-        return answer
-    }
-
-    /// Where the metrics of the member behind this endpoint may be: at the named address of the same place in the list, at the endpoint itself, or at one of the
-    /// other named addresses.
-    private func places(of endpoint: Endpoint) -> [Endpoint] {
-        guard let index = given.firstIndex(of: endpoint), pages.indices.contains(index) else { return [endpoint] + pages }
-        return [pages[index], endpoint] + pages[..<index] + pages[(index + 1)...]
+        slow.look { [evidence] in await evidence.hashLargeStoreIfDue() }
+        return look
     }
 
     private func note(_ endpoint: Endpoint, _ text: String) {
@@ -209,27 +130,30 @@ package final class ClusterCollector: Sendable {
 
     // MARK: Telling
 
-    private func text(_ answers: [EndpointAnswer], took: Duration) -> String {
-        let (members, owners, cluster) = memory.withLock { ($0.members, $0.owners, $0.cluster) }
+    private func text(_ answers: [Visit], _ state: ClusterState, at now: Moment, took: Duration) -> String {
+        let members = evidence.members
+        let (owners, cluster) = memory.withLock { ($0.owners, $0.cluster) }
         var page = Exposition()
         var told: Set<MemberID> = [], alarms: Set<String> = []
         var listsAlarms = false
         // Those that answer first: a member that is reached by one of two ways is up.
         for answer in answers.sorted(by: { ($0.member == nil ? 1 : 0, $0.endpoint.text) < ($1.member == nil ? 1 : 0, $1.endpoint.text) }) {
-            let owner = answer.member ?? owners[answer.endpoint]
+            let owner = answer.member.map { MemberID($0) } ?? owners[answer.endpoint]
+            let reason = answer.refusal ?? answer.silence?.reason ?? "no answer"
+            let own = (try? answer.page?.get()).map { MetricsPage($0.text, reserved: ["member", "endpoint"]) }
             if let owner, !told.insert(owner).inserted { continue }
             let place = ClusterCollector.place(answer.endpoint), name = owner.map { ClusterCollector.name(of: $0, members) } ?? place
             let labels: [Exposition.Label] = [("member", name), ("endpoint", place)]
             page.add("quarterdeck_member_up", .gauge, "Whether the member answers this exporter.", labels, answer.member == nil ? 0 : 1)
-            guard let member = answer.member else {
-                page.add("quarterdeck_member_unreachable", .gauge, "Why it does not. Only for members that do not answer.", labels + [("reason", answer.reason)], 1)
-                note(answer.endpoint, "no answer: \(answer.reason)")
+            guard answer.member != nil, let member = owner else {
+                page.add("quarterdeck_member_unreachable", .gauge, "Why it does not. Only for members that do not answer.", labels + [("reason", reason)], 1)
+                note(answer.endpoint, "no answer: \(reason)")
                 continue
             }
             page.add(
                 "quarterdeck_member_metrics_page", .gauge, "Whether the member's own metrics are passed on. Otherwise there are fewer, from the API.", labels,
-                answer.page == nil ? 0 : 1)
-            if let own = answer.page { page.add(own, labels: labels) } else if let status = answer.status { MemberFigures.add(status, member: member, labels, to: &page) }
+                own == nil ? 0 : 1)
+            if let own { page.add(own, labels: labels) } else if let status = answer.status { MemberFigures.add(status, member: member, labels, to: &page) }
             if let status = answer.status {
                 listsAlarms = true
                 for alarm in status.alarms { alarms.insert("\(ClusterCollector.name(of: alarm.member, members)) \(alarm.kind.lowercased())") }
@@ -245,7 +169,7 @@ package final class ClusterCollector: Sendable {
             }
         }
         let backup = cluster.flatMap { BackupBoard.read($0) }
-        addVerdict(of: answers, backup, to: &page)
+        addVerdict(of: state, backup, at: now, to: &page)
         slow.add(to: &page)
         if let at = backup?.newest {
             page.add("quarterdeck_backup_last_success_timestamp_seconds", .gauge, "Up to when the cluster is backed up.", Double(at.milliseconds) / 1_000)
@@ -256,20 +180,32 @@ package final class ClusterCollector: Sendable {
     }
 
     /// What all sources together say about the cluster. Labels have no text that changes with time: each would be a new series.
-    private func addVerdict(of answers: [EndpointAnswer], _ backup: BackupState?, to page: inout Exposition) {
-        var survey = memory.withLock { $0.survey }
-        let now = Clock.now()
-        survey.receive(answers.map(\.reply), at: now)
-        let cluster = survey.cluster, verdict = cluster.verdict(at: now), quorum = verdict.quorum.facts
-        var upkeep = AlertSample(at: now, spanMilliseconds: 1, members: [])
-        (upkeep.certificates, upkeep.backup) = (slow.certificateDates, backup)
-        let problems = (cluster.members.isEmpty ? [] : cluster.problems(verdict, at: now)) + AlertRules.alerts(in: [upkeep]).map { Problem($0) }
+    private func addVerdict(
+        of cluster: ClusterState, _ backup: BackupState?, at now: Moment, to page: inout Exposition
+    ) {
+        let verdict = cluster.verdict(at: now), quorum = verdict.quorum.facts
+        let health = Health(cluster, verdict, at: now)
+        let problems = health.problems + [backup?.alert(at: now)].compactMap { $0.map(Problem.init) }
         for problem in problems where problem.severity > .note {
             guard let rule = problem.kind.rule else { continue }
             let labels: [Exposition.Label] = [("problem", rule.rawValue), ("severity", "\(problem.severity)"), ("subject", problem.subject ?? "")]
             page.add("quarterdeck_problem", .gauge, "A problem of the cluster now. The same list as in the console and in attach --alerts.", labels, 1)
         }
+        for claim in health.claims {
+            let labels: [Exposition.Label] = [("claim", claim.kind.rawValue), ("state", claim.state.rawValue)]
+            page.add("quarterdeck_claim", .gauge, "Whether a claim holds, fails or was not checked.", labels, 1)
+        }
+        for certificate in cluster.checks?.certificates ?? [] {
+            page.add(
+                "quarterdeck_certificate_expiry_timestamp_seconds", .gauge, "When the certificate ends.",
+                [("certificate", certificate.subject)], Double(certificate.notAfter.milliseconds) / 1_000)
+        }
         guard !cluster.members.isEmpty else { return }
+        for voter in verdict.members where voter.isVoter {
+            page.add(
+                "quarterdeck_member_may_fail", .gauge, "Whether writes are proven to continue without this voter.",
+                [("member", voter.name)], health.mayFail.contains(voter.name) ? 1 : 0)
+        }
         for member in verdict.members {
             page.add("quarterdeck_member_state", .gauge, "The member's state, judged from all sources.", [("member", member.name), ("state", "\(member.state)")], 1)
         }

@@ -1,35 +1,11 @@
-import Base
 import Client
 import QuarterdeckConnections
 import Synchronization
 
-/// The answer of an endpoint, or the reason why there is none.
-struct EndpointAnswer: Sendable {
-    var endpoint: Endpoint
-    /// nil: no member answered.
-    var answer: MemberProbe.Answer?
-    /// The member's own page; nil: it cannot be read.
-    var page: MetricsPage?
-    var silence: MemberSilence?
-
-    /// nil: no member answered.
-    var member: MemberID? { answer?.member.map { MemberID($0) } }
-    /// nil: refused, or no member answered.
-    var status: MemberStatus? { if case .status(let status)? = answer { status } else { nil } }
-
-    /// Why nothing is known of the member there.
-    var reason: String {
-        if case .refusal(_, let reason, _)? = answer { return reason }
-        return silence?.reason ?? "no answer"
-    }
-
-    var reply: ClusterSurvey.Reply { (endpoint, answer.map { .success($0) } ?? .failure(silence ?? MemberSilence(.unanswered, reason))) }
-}
-
 /// One look at the cluster, for everybody who asks while it goes on.
 final class Round: Sendable {
     private struct State {
-        var answers: [EndpointAnswer] = []
+        var answers: [Visit] = []
         /// What all of them come to; nil: it goes on.
         var text: String?
         var waiting: [AsyncStream<Void>.Continuation] = []
@@ -44,7 +20,10 @@ final class Round: Sendable {
     /// nil: it goes on.
     var text: String? { state.withLock { $0.text } }
 
-    func receive(_ answer: EndpointAnswer) { state.withLock { $0.answers.append(answer) } }
+    /// A later answer of the same endpoint replaces the earlier one.
+    func receive(_ answer: Visit) {
+        state.withLock { $0.answers = $0.answers.filter { $0.endpoint != answer.endpoint } + [answer] }
+    }
 
     func end(_ text: String) {
         let waiting = state.withLock { state in
@@ -72,9 +51,9 @@ final class Round: Sendable {
     }
 
     /// Who has not answered yet has not answered.
-    var answers: [EndpointAnswer] {
+    var answers: [Visit] {
         let answers = state.withLock { $0.answers }
         let missing = expected.filter { endpoint in !answers.contains { $0.endpoint == endpoint } }
-        return answers + missing.map { EndpointAnswer(endpoint: $0, silence: MemberSilence(.unanswered, "no answer in time")) }
+        return answers + missing.map { Visit($0, .failure(MemberSilence(.unanswered, "no answer in time"))) }
     }
 }

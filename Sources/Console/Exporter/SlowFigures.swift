@@ -4,7 +4,7 @@ import QuarterdeckConnections
 import QuarterdeckValues
 import Synchronization
 
-/// What costs a cluster more than a glance: its leases, how many keys it has under some prefixes and what they take, and when certificates end. Read
+/// Figures that cost a cluster more than a glance: its leases, and the number and size of keys under prefixes. Read
 /// in the background, and never for more than a twentieth of the time. What could not be read the last time is not told.
 final class SlowFigures: Sendable {
     private struct Keys {
@@ -16,7 +16,6 @@ final class SlowFigures: Sendable {
     private struct State {
         var leases: Int?
         var keys: [[UInt8]: Keys] = [:]
-        var certificates: [AlertSample.Certificate] = []
         var task: Task<Void, Never>?
         var isOver = false
         var due: ContinuousClock.Instant?
@@ -32,7 +31,6 @@ final class SlowFigures: Sendable {
     private let prefixes: [[UInt8]]
     private let interval: Duration
     private let remark: @Sendable (String) -> Void
-    private let certificates: CertificateDates
     private let state = Mutex(State())
 
     init(_ client: EtcdClient, prefixes: [[UInt8]], interval: Duration, remark: @escaping @Sendable (String) -> Void) {
@@ -40,7 +38,6 @@ final class SlowFigures: Sendable {
         self.prefixes = prefixes
         self.interval = interval
         self.remark = remark
-        certificates = CertificateDates(client.configuration)
     }
 
     func end() {
@@ -54,12 +51,14 @@ final class SlowFigures: Sendable {
     func ended() async { await state.withLock { $0.task }?.value }
 
     /// Begins, if it is time for it.
-    func look(at members: [(name: String, endpoint: Endpoint)]) {
+    /// - Parameter more: other slow work, which runs afterwards.
+    func look(and more: @escaping @Sendable () async -> Void) {
         state.withLock { state in
             guard !state.isOver, state.task == nil, state.due.map({ ContinuousClock.now >= $0 }) ?? true else { return }
             state.task = Task.detached {
                 let start = ContinuousClock.now
-                await self.read(members)
+                await self.read()
+                await more()
                 let now = ContinuousClock.now
                 self.state.withLock { state in
                     state.due = max(start + self.interval, now + (now - start) * SlowFigures.restFactor)
@@ -69,11 +68,9 @@ final class SlowFigures: Sendable {
         }
     }
 
-    private func read(_ members: [(name: String, endpoint: Endpoint)]) async {
+    private func read() async {
         let leases = await value(of: "leases") { try await self.client.leases().count }
         state.withLock { $0.leases = leases }
-        let dates = await certificates.read(members)
-        state.withLock { $0.certificates = dates }
         for prefix in prefixes {
             let keys = await value(of: "the keys of \(KeyNotation.drawn(prefix))") { try await self.count(prefix) }
             state.withLock { $0.keys[prefix] = keys }
@@ -115,21 +112,14 @@ final class SlowFigures: Sendable {
         }
     }
 
-    var certificateDates: [AlertSample.Certificate] { state.withLock { $0.certificates } }
-
     func add(to page: inout Exposition) {
-        let state = state.withLock { ($0.leases, $0.keys, $0.certificates) }
+        let state = state.withLock { ($0.leases, $0.keys) }
         if let leases = state.0 { page.add("quarterdeck_leases", .gauge, "Leases of the cluster.", Double(leases)) }
         for (prefix, keys) in state.1.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
             let labels: [Exposition.Label] = [("prefix", KeyNotation.drawn(prefix))]
             page.add("quarterdeck_keys", .gauge, "Keys that begin so.", labels, Double(keys.count))
             page.add("quarterdeck_keys_size_bytes", .gauge, "What they and their values take, without older revisions.", labels, Double(keys.bytes))
             page.add("quarterdeck_keys_timestamp_seconds", .gauge, "When they were counted.", labels, Double(keys.at.milliseconds) / 1_000)
-        }
-        for certificate in state.2 {
-            page.add(
-                "quarterdeck_certificate_expiry_timestamp_seconds", .gauge, "When the certificate ends.", [("certificate", certificate.subject)],
-                Double(certificate.notAfter.milliseconds) / 1_000)
         }
     }
 }

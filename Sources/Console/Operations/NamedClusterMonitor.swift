@@ -19,7 +19,7 @@ package final class NamedClusterMonitor: Sendable {
         var memory: TroubleMemory?
     }
 
-    /// The polling period of a cluster. Each poll takes three small requests.
+    /// The polling period of a cluster. Each poll takes four small requests to each member.
     private static let periodMilliseconds: Int64 = 5_000
     /// Between two attempts to open a tunnel.
     private static let tunnelPauseMilliseconds = 30_000
@@ -27,9 +27,14 @@ package final class NamedClusterMonitor: Sendable {
     /// A separate mailbox, since it stays in use when the console leaves a cluster.
     package let mailbox = Mailbox()
     private let book: ClusterBook
+    private let lookMilliseconds: Int64
     private let state = Mutex(State())
 
-    package init(_ book: ClusterBook = ClusterBook()) { self.book = book }
+    /// - Parameter lookMilliseconds: the longest time for deciding the claims of a cluster before its row is updated.
+    package init(_ book: ClusterBook = ClusterBook(), lookMilliseconds: Int64 = 5_000) {
+        self.book = book
+        self.lookMilliseconds = lookMilliseconds
+    }
 
     package func open(_ id: RequestID, _ name: String, _ password: Secret?) { Task.detached { await self.open(id, name, password?.revealed) } }
 
@@ -82,7 +87,7 @@ package final class NamedClusterMonitor: Sendable {
         do { probe = try ClusterProbe(file, name: name, password: nil) } catch { return update(name, round) { $0.fault = "\(error)" } }
         var hasLoggedIn = false
         while !Task.isCancelled {
-            var view = await probe.look()
+            var view = await probe.look(within: lookMilliseconds)
             // Try without a login first: many clusters answer everything, and the command may ask the person for input.
             if !hasLoggedIn, case .success(let sight) = view, sight.refusal != nil, file.user != nil, let command = file.passwordCommand {
                 hasLoggedIn = true
@@ -91,7 +96,7 @@ package final class NamedClusterMonitor: Sendable {
                     let other = try ClusterProbe(file, name: name, password: password)
                     await probe.close()
                     probe = other
-                    view = await probe.look()
+                    view = await probe.look(within: lookMilliseconds)
                 } catch { update(name, round) { $0.sight?.refusal = "\(error)" } }
             }
             update(name, round) { cluster in

@@ -24,12 +24,18 @@ public struct Alert: Hashable, Codable, Sendable {
         case badRelease = "quarterdeckBadRelease"
         case clocks = "quarterdeckClocksDiffer"
         case neverCompacted = "quarterdeckNeverCompacted"
+        case twoClusters = "quarterdeckTwoClusters"
+        case unknownEndpoint = "quarterdeckUnknownEndpoint"
+        case dataDiffer = "quarterdeckDataDiffer"
+        case notServing = "quarterdeckMemberNotServing"
+        case linkDown = "quarterdeckLinkDown"
+        case restarts = "quarterdeckMemberRestarts"
 
         /// Whether `ClusterState.problems` shows the condition from its first moment. The other rules need several minutes of samples.
         public var isSeenAtOnce: Bool {
             switch self {
             case .noLeader, .insufficientMembers, .membersDown, .alarm, .databaseNearQuota, .membersUnseen, .memberBehind, .notStarted, .versions, .badRelease, .clocks,
-                .neverCompacted:
+                .neverCompacted, .twoClusters, .unknownEndpoint, .dataDiffer, .notServing, .linkDown, .restarts:
                 true
             case .leaderChanges, .failedProposals, .slowFsync, .slowCommit, .slowPeers, .databaseGrows, .fragmentedDatabase, .certificateExpires, .backup: false
             }
@@ -98,7 +104,7 @@ public struct AlertSample: Hashable, Sendable {
         public init(name: String) { self.name = name }
     }
 
-    public struct Certificate: Hashable, Sendable {
+    public struct Certificate: Hashable, Codable, Sendable {
         /// `n1's certificate`.
         public var subject: String
         public var notBefore: Moment
@@ -209,17 +215,7 @@ public enum AlertRules {
                 remedy: "Find out who writes so much (view 2, Keys), and compact.")
         }
 
-        /// A month ahead, and a week; sooner for certificates that live so short that they would be renewed later than that.
-        var certificates: [Alert] {
-            now.certificates.compactMap { certificate in
-                let left = certificate.notAfter - now.at, life = max(0, certificate.notAfter - certificate.notBefore), day = 24 * 60 * minute
-                guard left < min(30 * day, life / 4) else { return nil }
-                return Alert(
-                    .certificateExpires, left < min(7 * day, life / 10) ? .critical : .warning, subject: certificate.subject, since: now.at,
-                    reason: left > 0 ? "\(certificate.subject) expires in \(Format.age(milliseconds: left))." : "\(certificate.subject) has expired.",
-                    remedy: "Renew it (kubeadm certs renew all), and restart who uses it.")
-            }
-        }
+        var certificates: [Alert] { now.certificates.compactMap { $0.alert(at: now.at) } }
 
         // MARK: Conditions of the last minutes
 
@@ -290,6 +286,24 @@ public enum AlertRules {
             }
             return list
         }
+    }
+}
+
+extension AlertSample.Certificate {
+    package func isValid(at now: Moment) -> Bool { notBefore <= now && now < notAfter }
+
+    /// A month ahead, and a week; later for certificates that live so short that they are renewed later than that.
+    package func alert(at now: Moment) -> Alert? {
+        let (left, life, day) = (notAfter - now, max(0, notAfter - notBefore), Int64(86_400_000))
+        guard left < min(30 * day, life / 4) || now < notBefore else { return nil }
+        let reason =
+            now < notBefore
+            ? "is not valid yet, by this machine's clock"
+            : left > 0 ? "expires in \(Format.age(milliseconds: left))" : "has expired"
+        return Alert(
+            .certificateExpires, left < min(7 * day, life / 10) || now < notBefore ? .critical : .warning,
+            subject: subject, since: now, reason: "\(subject) \(reason).",
+            remedy: "Renew it (kubeadm certs renew all), and restart who uses it.")
     }
 }
 

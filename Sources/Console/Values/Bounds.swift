@@ -161,6 +161,7 @@ extension ClusterState {
         result.revision = revision.map(number)
         result.compactRevision = compactRevision.map(number)
         result.keyCount = keyCount.map(number)
+        result.checks = checks?.bounded
         result.periodMilliseconds = periodMilliseconds.clamped(to: 1...86_400_000)
         switch connection {
         case .connecting, .connected: break

@@ -207,6 +207,10 @@ public struct ClusterState: Hashable, Codable, Sendable {
     public var backup: BackupState?
     /// The directory in which a playground keeps its data after its end. nil: they are deleted, or it is not a playground.
     public var keptDirectory: String?
+    /// nil: no collector runs, as in a simulation or a recording of an earlier version.
+    package var checks: ClusterChecks?
+    /// The TLS settings of this console, for the etcdctl lines that it shows. nil: it does not use TLS.
+    package var tls: ClientTLS?
 
     public init(name: String, kind: Kind, mode: WriteMode = .readWrite, connection: ConnectionState = .connecting, members: [MemberState] = []) {
         self.name = name
@@ -217,6 +221,17 @@ public struct ClusterState: Hashable, Codable, Sendable {
         alarms = []
         isPushed = kind == .playground
         periodMilliseconds = 1000
+    }
+}
+
+/// The files with which a client connects. nil: the system's authorities, or no certificate.
+package struct ClientTLS: Hashable, Codable, Sendable {
+    package var authority: String?
+    package var certificate: String?
+    package var key: String?
+
+    package init(authority: String?, certificate: String?, key: String?) {
+        (self.authority, self.certificate, self.key) = (authority, certificate, key)
     }
 }
 

@@ -39,7 +39,7 @@ package struct ClusterHealth: Hashable, Sendable {
     package enum Status: String, CaseIterable, Sendable { case ok, warning, unknown, critical }
 
     package var status: Status
-    /// The worst problem, or why nothing is known. Empty: all is well.
+    /// The worst problem, why nothing is known, or what was not checked. Empty: every claim holds.
     package var text: String
     /// Stays the same while the trouble does, whatever its figures are.
     package var identity: String
@@ -54,7 +54,9 @@ extension NamedCluster {
         if let silence { return ClusterHealth(status: .unknown, text: "No answer: \(silence.reason)", identity: "silence") }
         guard let sight else { return nil }
         if let worst = sight.worst { return ClusterHealth(status: sight.isUrgent ? .critical : .warning, text: worst.cause, identity: "\(worst.kind)") }
-        guard sight.refusal != nil || sight.quorum != .holds else { return ClusterHealth(status: .ok, text: "", identity: "") }
+        guard sight.refusal != nil || sight.quorum != .holds else {
+            return ClusterHealth(status: .ok, text: sight.health?.gapTexts.first ?? "", identity: "")
+        }
         let text = sight.refusal.map { "It answers, and does not show its state: \($0)" } ?? "It answers, and its quorum is not known."
         return ClusterHealth(status: .unknown, text: text, identity: "refusal")
     }
@@ -92,6 +94,8 @@ public struct ClusterSight: Hashable, Sendable {
     public var problems: [String] = []
     /// The most urgent problem.
     package var worst: Problem?
+    /// nil: the members are not known.
+    package var health: Health?
     /// Whether clients notice the most urgent problem.
     public var isUrgent = false
     /// The reason why the members answer but do not report everything: the user lacks a permission, or has not logged in.

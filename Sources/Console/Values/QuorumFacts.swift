@@ -7,12 +7,15 @@ package struct QuorumFacts: Hashable, Sendable {
     package var unreachable: Int
     /// Whether a leader is in office, as the members report it. nil: not reported, or the nodes are this console's own, and all is known about them.
     package var isLed: Bool?
+    /// How many more voters may fail, whichever they are. nil: that was not checked.
+    package var spare: Int?
 
     package init(voters: Int, working: Int, unreachable: Int = 0, isLed: Bool? = nil) {
         self.voters = voters
         self.working = working
         self.unreachable = unreachable
         self.isLed = isLed
+        spare = max(0, working - (voters / 2 + 1))
     }
 
     package var needed: Int { voters / 2 + 1 }
@@ -33,7 +36,10 @@ package struct QuorumFacts: Hashable, Sendable {
             return holds ? "a majority works\(isLed == true ? ", since a leader is in office" : ""); \(rest)" : "no leader: no reachable voter has one; \(rest)"
         }
         if !holds { return "no quorum: \(working) of \(voters) voters work together, \(needed) are needed; writes and linearizable reads wait" }
-        let spare = working - needed
+        guard let spare, spare > 0 || working == needed else {
+            let count = "\(working) of \(voters) voters work together, \(needed) needed"
+            return "\(count): a further failure is not proven safe"
+        }
         return "\(working) of \(voters) voters work together, \(needed) needed: "
             + (spare == 0 ? "no further failure is safe" : "\(spare) more failure\(spare == 1 ? " is" : "s are") safe")
     }
@@ -46,7 +52,9 @@ package struct QuorumFacts: Hashable, Sendable {
             return (isOpen ? "not known" : holds ? "a majority works" : "no leader") + ": \(unreachable) of \(voters) not reached"
         }
         if !holds { return "no quorum: \(working) of \(voters) work, \(needed) needed" }
-        return "\(working) of \(voters) work, \(needed) needed: " + (working == needed ? "none may fail now" : "\(working - needed) more may fail")
+        let count = "\(working) of \(voters) work, \(needed) needed"
+        guard let spare, spare > 0 || working == needed else { return count }
+        return "\(count): " + (spare == 0 ? "none may fail now" : "\(spare) more may fail")
     }
 }
 

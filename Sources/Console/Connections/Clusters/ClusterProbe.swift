@@ -1,26 +1,14 @@
 import Base
 import Client
 import QuarterdeckValues
-import Synchronization
 
-/// Polls a cluster rarely: one Status call to each member, and the metrics of a member or two while their states are in doubt. This needs no quorum and no log
-/// entry, so that many clusters can be polled all day.
+/// Polls a named cluster. It writes nothing and reads metrics rarely, so many clusters can be polled all day.
 package final class ClusterProbe: Sendable {
     /// The reason why no member answers, in one line.
     package struct Silence: Error, Hashable { package var reason: String }
 
-    private static let limit = TimeSpan.seconds(2)
-    /// The pause between two readings of the metrics. Heartbeats arrive ten times a second.
-    private static let pauseMilliseconds = 1_000
-    /// A quota changes only when a member restarts.
-    private static let quotaMilliseconds: Int64 = 10 * 60_000
-
     private let client: EtcdClient
-    private let members: MemberProbe
-    private let metrics: MetricsProbe
-    private let metricsEndpoints: [Endpoint]
-    private let survey: Mutex<ClusterSurvey>
-    private let quotasDue = Mutex(Moment(milliseconds: 0))
+    private let collector: EvidenceCollector
 
     /// - Parameter password: of the file's user. nil: without a login.
     /// - Throws: `CommandFailure` or `EtcdError` when the certificates cannot be used. Connects to nothing yet.
@@ -28,70 +16,28 @@ package final class ClusterProbe: Sendable {
         let connection = try file.connection(password: password)
         let configuration = try connection.configurationForMembers()
         client = try EtcdClient(configuration: configuration)
-        members = MemberProbe(client, limit: ClusterProbe.limit)
-        metricsEndpoints = connection.metricsEndpoints
-        metrics = MetricsProbe(configuration, endpoints: metricsEndpoints)
-        survey = Mutex(ClusterSurvey(name: name, given: configuration.endpoints, at: Clock.now()))
+        var options = EvidenceCollector.Options()
+        (options.metricsEndpoints, options.pageMilliseconds) = (connection.metricsEndpoints, 30_000)
+        let access = ClientAccess(client, metricsEndpoints: connection.metricsEndpoints)
+        collector = EvidenceCollector(access, name: name, given: configuration.endpoints, options: options)
     }
 
     package func close() async { await client.close() }
 
-    /// Polls all members in parallel, so that it takes as long as the slowest member, and a few seconds at most.
-    package func look() async -> Result<ClusterSight, Silence> {
-        var replies = await members.ask(client.configuration.endpoints)
-        guard let witness = replies.first(where: { (try? $0.answer.get()) != nil }) else {
-            let silences = replies.compactMap { reply in if case .failure(let silence) = reply.answer { (endpoint: reply.endpoint, silence: silence) } else { nil } }
-            if let refusal = silences.first(where: { $0.silence.cause == .login }) {
-                var sight = ClusterSight(at: Clock.now())
-                sight.refusal = refusal.silence.reason
-                return .success(sight)
+    /// - Parameter milliseconds: the time for deciding all claims.
+    package func look(within milliseconds: Int64) async -> Result<ClusterSight, Silence> {
+        let look = await collector.settle(within: milliseconds)
+        let login = look.visits.compactMap(\.silence).first { $0.cause == .login }
+        guard look.isAnswered || login != nil else {
+            let reasons = look.visits.filter { client.configuration.endpoints.contains($0.endpoint) }.map {
+                "\($0.endpoint.text): \($0.silence?.reason ?? "no answer")"
             }
-            return .failure(Silence(reason: silences.map { "\($0.endpoint.text): \($0.silence.reason)" }.sorted().first ?? "no endpoint"))
+            return .failure(Silence(reason: reasons.min() ?? "no endpoint"))
         }
-        let options = CallOptions(timeout: ClusterProbe.limit, endpoint: witness.endpoint)
-        let list = try? await client.members(isLinearizable: false, options: options)
-        if let list { survey.withLock { $0.learn(list.members) } }
-        // For members that did not answer at the given endpoints, try every address that they advertise.
-        replies += await members.ask(survey.withLock { [replies] in $0.addresses(besides: replies) })
-        survey.withLock { [replies] in $0.receive(replies, at: Clock.now()) }
-        await readMetrics()
-        await readQuotas()
-        let now = Clock.now()
-        let cluster = survey.withLock { $0.cluster }
-        var sight = cluster.members.isEmpty ? ClusterSight(at: now) : ClusterSight(cluster, at: now)
-        sight.refusal = sight.refusal ?? refusal(replies)
+        let isKnown = look.isAnswered && !look.cluster.members.isEmpty
+        var sight = isKnown ? ClusterSight(look.cluster, at: look.at) : ClusterSight(at: look.at)
+        sight.refusal = sight.refusal ?? look.visits.lazy.compactMap(\.refusal).first ?? (isKnown ? nil : login?.reason)
         return .success(sight)
-    }
-
-    /// Reads them twice, since only data that arrive between the two readings prove that a member works.
-    private func readMetrics() async {
-        let witnesses = survey.withLock { $0.witnesses(at: Clock.now()) }
-        guard !witnesses.isEmpty else { return }
-        for round in 0..<2 {
-            if round > 0 { try? await Task.sleep(for: .milliseconds(ClusterProbe.pauseMilliseconds)) }
-            await readPages(at: witnesses.map(\.endpoint))
-        }
-    }
-
-    /// Before 3.6 only the metrics have the quota. Without it, a database that is nearly full would count as well.
-    private func readQuotas() async {
-        guard quotasDue.withLock({ $0 <= Clock.now() }) else { return }
-        quotasDue.withLock { $0 = Clock.now().advanced(byMilliseconds: ClusterProbe.quotaMilliseconds) }
-        await readPages(at: survey.withLock { survey in survey.cluster.members.filter(\.isUp).compactMap { survey.places[$0.id] } })
-    }
-
-    private func readPages(at endpoints: [Endpoint]) async {
-        await withTaskGroup(of: MetricsReading?.self) { group in
-            for endpoint in metricsEndpoints + endpoints {
-                group.addTask { [metrics] in (try? await metrics.fetch(endpoint)).map { MetricsReading($0) } }
-            }
-            for await case let page? in group { if let member = page.member { survey.withLock { $0.receive(page: page, of: member, at: Clock.now()) } } }
-        }
-    }
-
-    /// The reason why the members answer but do not report their state to this user.
-    private func refusal(_ replies: [ClusterSurvey.Reply]) -> String? {
-        replies.lazy.compactMap { reply in if case .refusal(_, let reason, _)? = try? reply.answer.get() { reason } else { nil } }.first
     }
 }
 
@@ -113,7 +59,8 @@ extension ClusterSight {
         if !reported.isEmpty { alarms = Set(cluster.alarms.map(\.kind)).sorted() }
         let largest = reported.max { ($0.limitedBytes ?? 0) < ($1.limitedBytes ?? 0) }
         (databaseBytes, quotaBytes, version) = (largest?.limitedBytes, largest?.quotaBytes, reported.first?.version)
-        let problems = cluster.problems(verdict, at: now).filter { $0.severity > .note }
+        health = Health(cluster, verdict, at: now)
+        let problems = health?.problems.filter { $0.severity > .note } ?? []
         self.problems = problems.map { "\($0.cause) \($0.remedy)" }
         worst = problems.first
         isUrgent = problems.first?.severity == .critical

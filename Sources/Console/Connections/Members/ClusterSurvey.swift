@@ -3,7 +3,7 @@ import Client
 import QuarterdeckValues
 
 /// The state of a cluster that is polled only now and then. A value without clock or I/O: it takes answers, and `ClusterState.verdict` and
-/// `ClusterState.problems` judge the result. The page of all clusters and the exporter use it.
+/// `ClusterState.problems` judge the result. `EvidenceCollector` uses it.
 package struct ClusterSurvey: Sendable {
     package typealias Reply = (endpoint: Endpoint, answer: Result<MemberProbe.Answer, MemberSilence>)
 
@@ -22,13 +22,7 @@ package struct ClusterSurvey: Sendable {
 
     package var cluster: ClusterState { tracker.state }
 
-    /// The members whose metrics help to judge the others, with their endpoints. Needed while a member does not answer or has no leader: the leader, or all
-    /// that answer if the leader does not.
-    package func witnesses(at now: Moment) -> [(member: UInt64, endpoint: Endpoint)] {
-        guard cluster.members.contains(where: { !$0.isUp || $0.hearsLeader == false }) else { return [] }
-        let leader = cluster.verdict(at: now).leader, reached = cluster.members.filter(\.isUp).map(\.id)
-        return reached.filter { leader == nil || !reached.contains(leader!) || $0 == leader }.compactMap { id in places[id].map { (member: id, endpoint: $0) } }
-    }
+    package mutating func setChecks(_ checks: ClusterChecks) { tracker.setChecks(checks) }
 
     package mutating func learn(_ members: [Member]) {
         advertised = Dictionary(members.map { ($0.id.rawValue, $0.clientURLs.compactMap { try? Endpoint($0) }) }) { first, _ in first }
@@ -71,7 +65,8 @@ package struct ClusterSurvey: Sendable {
                     endpoint: failure.endpoint, advertised: urls, isGiven: given.contains(failure.endpoint.address), hasAnswered: places[member] == failure.endpoint)
                 return failure.silence.cause == .refused && address.isRefusalProof
             }
-            let text = (refusal ?? failures.first)?.silence.reason ?? "another member answers at its address"
+            let other = own.isEmpty ? "no address of it is known" : "another member answers at its address"
+            let text = (refusal ?? failures.first)?.silence.reason ?? other
             // Each round waits for all answers, so one failure is enough here.
             for _ in 0..<2 { tracker.missed(member, reason: text, isRefusal: refusal != nil, at: now) }
         }

@@ -74,6 +74,8 @@ package struct ClusterTracker: Sendable {
     private var downSince: [UInt64: Moment] = [:]
     /// Members that the person has just changed, so that the event names the person as the cause.
     private var ownDoing: Set<UInt64> = []
+    /// Members that refuse our connections while their peers receive data from them.
+    private var firewalled: Set<UInt64> = []
 
     package init(_ state: ClusterState, now: Moment) {
         self.state = state
@@ -215,6 +217,7 @@ package struct ClusterTracker: Sendable {
         case .starting, .up, .paused, .isolated: break
         }
         known.insert(member.id)
+        firewalled.remove(member.id)
         state.members[index].health = .up
     }
 
@@ -232,7 +235,13 @@ package struct ClusterTracker: Sendable {
     /// Takes the connections of a member from its metrics.
     package mutating func receive(_ peers: [PeerContact], of id: UInt64) {
         guard let index = index(id), !peers.isEmpty else { return }
-        state.members[index].peers = peers.map { peer in
+        // etcd has no series for a peer that it has never reached.
+        let missing = state.members.filter { other in
+            other.id != id && peers.contains { $0.isConnected != nil } && !peers.contains { $0.id == other.id }
+        }
+        let at = peers[0].at
+        let unreached = missing.map { PeerContact(id: $0.id, isConnected: false, quietMilliseconds: nil, at: at) }
+        state.members[index].peers = (peers + unreached).map { peer in
             var peer = peer
             if let since = leaderSince[id] { peer.quietMilliseconds = peer.quietMilliseconds.map { min($0, max(0, peer.at - since)) } }
             return peer
@@ -279,8 +288,32 @@ package struct ClusterTracker: Sendable {
         failures[id, default: 0] += 1
         state.members[index].latencyMicroseconds = nil
         if isHosted(id) { return }
-        if isRefusal { return wentDown(index, reason: reason, at: now, since: brokenAt[id] ?? now) }
+        if case .down(let since, _) = state.members[index].health, isHeardByPeers(id, since: since) {
+            return wasNotDown(index, since: since, reason: reason, at: now)
+        }
+        if isRefusal, !firewalled.contains(id) {
+            return wentDown(index, reason: reason, at: now, since: brokenAt[id] ?? now)
+        }
         if failures[id]! >= 2 { becameUnreachable(index, reason: reason, at: now) }
+    }
+
+    private func isHeardByPeers(_ id: UInt64, since: Moment) -> Bool {
+        state.members.filter(\.isUp).flatMap { $0.peers ?? [] }.contains { peer in
+            let isNew = peer.quietMilliseconds == 0 && peer.comparedWith.map { $0 >= since } == true
+            return peer.id == id && peer.isConnected != false && isNew
+        }
+    }
+
+    /// A firewall between here and the member resets our connections.
+    private mutating func wasNotDown(_ index: Int, since: Moment, reason: String, at now: Moment) {
+        let member = state.members[index]
+        firewalled.insert(member.id)
+        downSince[member.id] = nil
+        if leader?.id == member.id { (lossNoticed, isLossReported) = (nil, false) }
+        state.members[index].health = .unreachable(since: since, reason: reason)
+        updateLeaderReports()
+        let text = "\(member.name) is not down: its peers receive data from it, and only this machine is refused"
+        report(.note(text, isBad: false), at: now)
     }
 
     private mutating func becameUnreachable(_ index: Int, reason: String, at now: Moment) {
@@ -350,6 +383,14 @@ package struct ClusterTracker: Sendable {
         let recent = logWrites[id]?.sum(since: now.advanced(byMilliseconds: -ClusterTracker.metricsSpanMilliseconds))
         state.members[index].fsyncMicroseconds = recent?.quantile(0.99)
         state.members[index].isFsyncBound = recent.map { $0.boundsMicroseconds != LatencyHistogram.fineBounds }
+    }
+
+    package mutating func setChecks(_ checks: ClusterChecks) { state.checks = checks }
+
+    /// Another cluster answers now, as after a restore. Its terms and revisions may be lower.
+    package mutating func forgetCluster() {
+        (state.members, state.revision, state.compactRevision, state.keyCount) = ([], nil, nil, nil)
+        (leader, lossNoticed, isLossReported, reportedLeaders) = (nil, nil, false, [:])
     }
 
     /// nil: there is no backup, as far as is known here.

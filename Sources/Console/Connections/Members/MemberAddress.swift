@@ -32,5 +32,5 @@ package struct MemberAddress: Hashable, Sendable {
     /// container's 127.0.0.1.
     package var isRefusalProof: Bool { isOwn && (isGiven || hasAnswered) }
 
-    private static func isLoopback(_ host: String) -> Bool { host == "localhost" || host == "::1" || host.hasPrefix("127.") }
+    static func isLoopback(_ host: String) -> Bool { host == "localhost" || host == "::1" || host.hasPrefix("127.") }
 }

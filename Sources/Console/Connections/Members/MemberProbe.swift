@@ -82,7 +82,7 @@ package struct MemberProbe: Sendable {
         var answer: Result<Answer, MemberSilence>
     }
 
-    private static func isAboutRights(_ error: ServiceError) -> Bool {
+    static func isAboutRights(_ error: ServiceError) -> Bool {
         [.permissionDenied, .unauthenticated].contains(error.code) || error.message == ServiceError.userEmpty.message
     }
 

@@ -18,6 +18,8 @@ package struct MemberSilence: Error, Hashable, Sendable {
     /// One line, without the endpoint.
     package var reason: String
 
+    package static let otherCluster = MemberSilence(.stranger, "its address belongs to another cluster")
+
     package init(_ cause: Cause, _ reason: String) {
         self.cause = cause
         self.reason = reason

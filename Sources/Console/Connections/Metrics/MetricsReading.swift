@@ -42,6 +42,7 @@ package struct MetricsReading: Sendable {
     /// By member. (etcd reports every peer that it has ever had.)
     private(set) var connectedPeers: [UInt64: Bool] = [:]
     private(set) var receivedBytes: [UInt64: Double] = [:]
+    private(set) var disconnections: [UInt64: Int] = [:]
     /// Negative: the history has never been compacted. nil: not reported.
     private(set) var compactRevision: Int64?
 
@@ -92,6 +93,8 @@ package struct MetricsReading: Sendable {
         case "process_start_time_seconds": startedAt = value
         case "etcd_server_id": if value == 1 { member = MetricsReading.member("server_id", series) }
         case "etcd_network_active_peers": if let peer = MetricsReading.member("Remote", series) { connectedPeers[peer] = value > 0 }
+        case "etcd_network_disconnected_peers_total":
+            if let peer = MetricsReading.member("Remote", series) { disconnections[peer] = Bounds.count(value) }
         // Keep-alive messages come from member 0.
         case "etcd_network_peer_received_bytes_total": if let peer = MetricsReading.member("From", series), peer != 0 { receivedBytes[peer, default: 0] += value }
         case "etcd_debugging_mvcc_compact_revision": compactRevision = value < 0 ? -1 : Int64(Bounds.count(value))
@@ -102,6 +105,7 @@ package struct MetricsReading: Sendable {
     /// Each name in `read` begins with one of these.
     private static let prefixes = [
         "etcd_disk_wal_fsync_", "etcd_disk_backend_commit_", "etcd_network_peer_r", "etcd_network_active_", "etcd_server_", "etcd_debugging_mvcc_compact_", "process_start_",
+        "etcd_network_disconnected_",
     ].map { Array($0.utf8) }
 
     /// Skips most lines early. Nearly all counts of calls are 0.
@@ -147,6 +151,8 @@ package struct MetricsReading: Sendable {
             proposalsCommitted: Bounds.count(proposalsCommitted - before.proposalsCommitted), proposalsPending: Bounds.count(proposalsPending),
             proposalsFailed: grown(proposalsFailed, before.proposalsFailed), slowApplies: grown(slowApplies, before.slowApplies),
             leaderChanges: grown(leaderChanges, before.leaderChanges), quotaBytes: quotaBytes)
+        // The first leader that a new process finds is counted, too.
+        if isRestarted { sample.leaderChanges = max(0, sample.leaderChanges - 1) }
         let failed = grown(failedCalls, before.failedCalls), late = grown(lateHeartbeats, before.lateHeartbeats)
         (sample.failedCalls, sample.lateHeartbeats) = (failed > 0 ? failed : nil, late > 0 ? late : nil)
         return sample

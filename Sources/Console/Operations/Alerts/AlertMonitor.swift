@@ -1,17 +1,13 @@
-import Client
 import QuarterdeckConnections
 import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckValues
 import Synchronization
 
-/// Checks the alert rules every ten seconds against the reports about the cluster. It sends no requests to the cluster, except for the expiry dates of
-/// certificates once an hour.
+/// Checks the alert rules every ten seconds against the reports about the cluster. It sends no requests to the cluster.
 package final class AlertMonitor: Sendable {
     /// The connections to the session. The closures hold weak references, since the mailbox refers to this object.
     struct Ways: Sendable {
-        /// The names and endpoints of the members.
-        var members: @Sendable () -> [(name: String, endpoint: Endpoint)]
         var post: @Sendable (DataEvent) -> Void
         var tell: @Sendable (ClusterEvent.Kind) -> Void
     }
@@ -24,29 +20,24 @@ package final class AlertMonitor: Sendable {
     private struct State {
         var watch: AlertWatch
         var active: [Alert] = []
-        var certificates: [AlertSample.Certificate] = []
-        var certificatesDue = Moment(milliseconds: 0)
         /// Alerts whose command has not run yet.
         var calls: [Call] = []
         var isCalling = false
     }
 
     private static let rowMilliseconds: Int64 = 10_000
-    private static let certificateMilliseconds: Int64 = 3_600_000
     private static let callLimit = 100
     private static let callMilliseconds = 30_000
 
     private let cluster: String
     private let settings: AlertSettings
-    private let dates: CertificateDates
     private let ways: Ways
     private let state = Mutex(State(watch: AlertWatch(now: Clock.now())))
 
-    init(cluster: String, configuration: ClientConfiguration, settings: AlertSettings, ways: Ways) {
+    init(cluster: String, settings: AlertSettings, ways: Ways) {
         self.cluster = cluster
         self.settings = settings
         self.ways = ways
-        dates = CertificateDates(configuration)
     }
 
     /// Called by the thread that posts the event. Returns at once.
@@ -56,24 +47,13 @@ package final class AlertMonitor: Sendable {
         while !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(AlertMonitor.rowMilliseconds), tolerance: .seconds(1))
             guard !Task.isCancelled else { return }
-            await readCertificates()
             look()
-        }
-    }
-
-    private func readCertificates() async {
-        let isDue = state.withLock { $0.certificatesDue <= Clock.now() && $0.watch.cluster?.connection == .connected }
-        guard isDue else { return }
-        let found = await dates.read(ways.members())
-        state.withLock { state in
-            state.certificates = found
-            state.certificatesDue = Clock.now().advanced(byMilliseconds: AlertMonitor.certificateMilliseconds)
         }
     }
 
     private func look() {
         let news = state.withLock { state -> AlertNews? in
-            state.watch.close(at: Clock.now(), certificates: state.certificates)
+            state.watch.close(at: Clock.now())
             // The cluster does not answer, so nothing is known about a change.
             if state.watch.window.isEmpty { return nil }
             let former = state.active
@@ -92,10 +72,9 @@ package final class AlertMonitor: Sendable {
     }
 
     /// The alerts by everything that is known now, for a caller that checks once.
-    package func report() async -> [Alert] {
-        await readCertificates()
-        return state.withLock { state in
-            state.watch.close(at: Clock.now(), certificates: state.certificates)
+    package func report() -> [Alert] {
+        state.withLock { state in
+            state.watch.close(at: Clock.now())
             return AlertRules.alerts(in: state.watch.window, isWhole: true)
         }
     }

@@ -27,6 +27,12 @@ struct AlertWatch: Sendable {
     /// The time since which each problem has existed without a break.
     private var problems: [Problem.Kind: Moment] = [:]
     private var elections = 0
+    /// The last act of the user that may have caused an election, and the highest term at the end of the last row.
+    private var actedAt: Moment?
+    private var lastTerm: UInt64?
+
+    /// An election follows its cause within this time, and the members' metrics report it.
+    private static let consequenceMilliseconds: Int64 = 15_000
     /// Events are numbered. A repeated number is an update of the same event.
     private var lastEvent: UInt64 = 0
     private var rowStart: Moment
@@ -37,13 +43,23 @@ struct AlertWatch: Sendable {
         switch event {
         case .cluster(let state):
             cluster = state
+            lastTerm = lastTerm ?? state.members.compactMap(\.term).max()
             _ = present(at: now)
-        case .faults(let active): faults = active.map(\.fault)
+        case .faults(let active):
+            // The end of a fault may cause an election, too.
+            if isUserAtWork(at: now) { actedAt = now }
+            faults = active.map(\.fault)
         case .events(let events):
             for event in events where event.id > lastEvent {
                 lastEvent = event.id
-                if case .elected(_, _?, _, _, _, _) = event.kind { elections += 1 }
+                switch event.kind {
+                case .elected(_, _?, _, _, _, _): elections += isUserAtWork(at: now) ? 0 : 1
+                case .memberDown(_, _, byYou: true, _), .paused, .resumed, .isolated, .rejoined, .transferRequested:
+                    actedAt = now
+                default: break
+                }
             }
+        case .members(.deployment(_?)): actedAt = now
         case .metrics(let samples):
             for sample in samples {
                 quotas[sample.node] = sample.quotaBytes ?? quotas[sample.node]
@@ -74,6 +90,17 @@ struct AlertWatch: Sendable {
         }
     }
 
+    /// Whether the user has caused the elections of this moment. Those that a slow disk or link causes are a finding.
+    private func isUserAtWork(at now: Moment) -> Bool {
+        let isSplit = faults.contains { fault in
+            switch fault {
+            case .cut, .isolate, .partition, .pause, .kill, .stop, .tornTail: true
+            case .wire, .disk, .clock: false
+            }
+        }
+        return isSplit || actedAt.map { now - $0 < AlertWatch.consequenceMilliseconds } ?? false
+    }
+
     /// The current problems, each with its start.
     private mutating func present(at now: Moment) -> [Problem] {
         guard let cluster, cluster.connection == .connected else { return [] }
@@ -92,7 +119,7 @@ struct AlertWatch: Sendable {
     }
 
     /// Closes a row with everything since the last one, and drops rows that are too old for any rule.
-    mutating func close(at now: Moment, certificates: [AlertSample.Certificate]) {
+    mutating func close(at now: Moment) {
         defer { (growth, elections, rowStart) = ([:], 0, now) }
         // The state of a cluster that does not answer is not known.
         guard let cluster, cluster.connection == .connected, !cluster.members.isEmpty else {
@@ -100,9 +127,15 @@ struct AlertWatch: Sendable {
             return
         }
         var sample = AlertSample(at: now, spanMilliseconds: max(1, now - rowStart), members: cluster.members.map { member($0) })
+        // etcd also counts the first leader after a restart, and one that it has lost and found again.
+        let term = cluster.members.compactMap(\.term).max()
+        let newTerms = isUserAtWork(at: now) ? 0 : Int(clamping: (term ?? 0) - min(term ?? 0, lastTerm ?? 0))
+        lastTerm = term ?? lastTerm
+        for place in sample.members.indices {
+            sample.members[place].leaderChanges = min(sample.members[place].leaderChanges, newTerms)
+        }
         sample.problems = present(at: now)
         sample.elections = elections
-        sample.certificates = certificates
         sample.backup = cluster.backup
         // After a clock was set back, old rows cannot be compared with new ones.
         if let last = window.last, last.at > now { window = [] }

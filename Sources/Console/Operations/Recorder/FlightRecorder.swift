@@ -1,3 +1,4 @@
+import Base
 import CQuarterdeckProcesses
 import Client
 import QuarterdeckConnections
@@ -32,6 +33,9 @@ package final class FlightRecorder {
     /// The troubles that were printed and still hold.
     private var said: Set<String> = []
     private var failure: FileFailure?
+    private var check = OneTimeCheck()
+    /// The outline of the verdict that was printed last.
+    private var verdict: String?
 
     /// - Parameter say: prints a line for the operator.
     /// - Throws: `CommandFailure` if the directory or the connection's files cannot be used. Does not connect yet.
@@ -75,8 +79,8 @@ package final class FlightRecorder {
     }
 
     private func start(_ monitor: ClusterMonitor) -> Task<Void, Never> {
-        let mailbox = mailbox, ways = AlertMonitor.Ways(members: { monitor.places() }, post: { mailbox.post($0) }, tell: { monitor.tell($0) })
-        let alerts = AlertMonitor(cluster: cluster.name, configuration: client.configuration, settings: AlertSettings(), ways: ways)
+        let mailbox = mailbox, ways = AlertMonitor.Ways(post: { mailbox.post($0) }, tell: { monitor.tell($0) })
+        let alerts = AlertMonitor(cluster: cluster.name, settings: AlertSettings(), ways: ways)
         mailbox.tap("alerts") { alerts.receive($0) }
         let writes = WriteSampler(client: client, scope: KeyScope(client: client)) { mailbox.post(.writes($0)) }
         let reads = ReadCheck(client: client, members: { monitor.voters() }, post: { mailbox.post(.stalledReads($0)) })
@@ -110,6 +114,19 @@ package final class FlightRecorder {
             failure = error
         }
         tell(state)
+        tellVerdict(state, at: now)
+    }
+
+    /// Prints the verdict when it has changed. An election alone does not change it.
+    private func tellVerdict(_ state: ClusterState, at now: Moment) {
+        let health = state.health(at: now)
+        let isDecided = check.isDecided(state, at: now)
+        // A failed check has been confirmed already, and an open one must not leave "ok" as the last word.
+        guard isDecided || state.checks?.failures.isEmpty == false && health.status != .ok else { return }
+        let worst = health.problems.first { $0.severity > .note }
+        let outline = "\(health.status) " + (worst.map { "\($0.kind)" } ?? Gap.nouns(health.gaps))
+        guard exchange(&verdict, with: outline) != outline else { return }
+        say("verdict: \(health.status.rawValue): \(health.sentence)")
     }
 
     /// Prints each thing that cannot be seen once, until it changes.

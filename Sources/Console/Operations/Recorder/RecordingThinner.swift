@@ -75,7 +75,7 @@ struct RecordingThinner {
 
     /// The first lines of a file, which must be readable without the file before.
     func opening(at now: Moment) -> [RecordedEvent] {
-        ([.cluster(cluster)] + (alerts.isEmpty ? [] : [.alerts(AlertNews(active: alerts))])).map { RecordedEvent(at: now, event: $0) }
+        ([.cluster(cluster.forRecording)] + (alerts.isEmpty ? [] : [.alerts(AlertNews(active: alerts))])).map { RecordedEvent(at: now, event: $0) }
     }
 
     private func isNews(at now: Moment) -> Bool {
@@ -85,7 +85,7 @@ struct RecordingThinner {
 
     private mutating func writeCluster(at now: Moment) {
         written = (cluster, cluster.verdict(at: now).members.map(\.state), now)
-        keep(.cluster(cluster), at: now)
+        keep(.cluster(cluster.forRecording), at: now)
         if !samples.isEmpty { keep(.samples(samples.values.sorted { $0.node < $1.node }), at: now) }
         samples = [:]
     }
@@ -107,5 +107,14 @@ struct RecordingThinner {
 
     private mutating func keep(_ event: DataEvent, at now: Moment) {
         if waiting.count < RecordingThinner.waitingLimit { waiting.append(RecordedEvent(at: now, event: event)) }
+    }
+}
+
+extension ClusterState {
+    /// Without the evidence of the checks that hold, which would double the size of a line.
+    fileprivate var forRecording: ClusterState {
+        var state = self
+        state.checks = checks?.exceptions
+        return state
     }
 }

@@ -94,6 +94,7 @@ final class SessionRecorder: Sendable {
             var state = state
             state.revision = nil
             state.keyCount = nil
+            state.checks = state.checks?.outline
             for index in state.members.indices {
                 let member = state.members[index]
                 state.members[index] = MemberState(id: member.id, name: member.name, endpoint: member.endpoint, role: member.role, health: member.health)

@@ -8,7 +8,8 @@ import QuarterdeckValues
 import Synchronization
 
 /// Monitors the health of a cluster. Each member has one loop that polls it and one that follows its stream, so that a slow member does not delay the others.
-/// Another loop reads the data of the whole cluster. One `ClusterTracker` collects everything, and its state and events go to the mailbox.
+/// Another loop reads the data of the whole cluster, and `CheckLoop` checks its claims.
+/// One `ClusterTracker` collects everything, and its state and events go to the mailbox.
 final class ClusterMonitor: ObserverSink {
     private struct State {
         var tracker: ClusterTracker
@@ -41,9 +42,28 @@ final class ClusterMonitor: ObserverSink {
         var isMetricsWatched = false
         /// Members whose `/metrics` are at one of the given addresses.
         var namedPages: Set<UInt64> = []
+        /// Where the collector has found each member's page. A load balancer would return any member's.
+        var pagePlaces: [UInt64: Endpoint] = [:]
         var isPublishing = false
         var hasToldPolling = false
         var hasEnded = false
+        /// The cluster whose members are shown. nil: no list of members has arrived yet.
+        var clusterID: ClusterID?
+        /// The answers of other clusters in the collector's last round.
+        var mismatch: ClusterMismatch?
+        /// Members at whose address another cluster answers. Its stream may have the same member ID.
+        var displaced: Set<UInt64> = []
+        /// Members that have come back, with the number of rounds that must still end before one has seen them.
+        var returned: [UInt64: Int] = [:]
+        /// The result of the last linearizable read.
+        var readRevision: Int64?
+
+        /// Whether an answer comes from another cluster. `--force-new-cluster` keeps the ID, so the member counts, too.
+        func isForeign(_ header: ResponseHeader) -> Bool {
+            let strangers = (mismatch?.clusters ?? []).dropFirst().joined()
+            return header.clusterID != clusterID ?? header.clusterID
+                || strangers.contains { $0.clusterID == header.clusterID && $0.memberID == header.memberID }
+        }
     }
 
     private static let noFailure = "connecting"
@@ -68,6 +88,7 @@ final class ClusterMonitor: ObserverSink {
     private let mailbox: Mailbox
     private let probe: MemberProbe
     private let feed: ObserverFeed
+    private let checks: CheckLoop
     /// The endpoints of metrics, if they are not the members' client addresses.
     private let metricsEndpoints: [Endpoint]
     /// The shortest time between two counts of all keys.
@@ -87,6 +108,11 @@ final class ClusterMonitor: ObserverSink {
         feed = ObserverFeed(client: client, mailbox: mailbox)
         var cluster = cluster
         cluster.periodMilliseconds = ClusterMonitor.quietMilliseconds
+        cluster.checks = ClusterChecks()
+        cluster.tls = client.configuration.filesOfTLS
+        checks = CheckLoop(
+            client, name: cluster.name, metricsEndpoints: metricsEndpoints, ownsMembers: host != nil,
+            isUnattended: isUnattended)
         var tracker = ClusterTracker(cluster, now: Clock.now())
         tracker.followsWrites = !isUnattended
         countPeriodMilliseconds = isUnattended ? 60_000 : 1_000
@@ -114,11 +140,17 @@ final class ClusterMonitor: ObserverSink {
 
     func onMemberLost(_ call: @escaping @Sendable (UInt64) -> Void) { state.withLock { $0.onMemberLost = call } }
     func willChange(_ member: UInt64) { state.withLock { $0.tracker.willChange(member) } }
-    func name(of member: UInt64) -> String { state.withLock { $0.tracker.name(member) } }
-    /// The names and endpoints of the members that answer.
-    func places() -> [(name: String, endpoint: Endpoint)] {
-        state.withLock { state in state.tracker.state.members.filter(\.isUp).compactMap { member in state.endpoints[member.id].map { (name: member.name, endpoint: $0) } } }
+    /// The user is changing the member, so it may be slow or gone for this long.
+    func excuse(_ member: UInt64, seconds: Int64) { checks.collector.excuse(member, milliseconds: seconds * 1_000) }
+    /// nil: the endpoints lead to one cluster, as far as is known.
+    var mismatch: ClusterMismatch? { state.withLock { $0.mismatch } }
+
+    func receive(hashes: [UInt64: KeyValueHash], revision: Int64) {
+        checks.collector.take(hashes: hashes, revision: revision)
+        checks.wake()
     }
+
+    func name(of member: UInt64) -> String { state.withLock { $0.tracker.name(member) } }
     func memberNames() -> [UInt64: String] { state.withLock { Dictionary($0.tracker.state.members.map { ($0.id, $0.name) }) { first, _ in first } } }
     func leaderName() -> String? { state.withLock { $0.tracker.state.leader?.name } }
     func lostAt(_ member: UInt64) -> Moment? { state.withLock { $0.lostAt[member] } }
@@ -186,6 +218,7 @@ final class ClusterMonitor: ObserverSink {
 
     /// Polls the members now.
     func refresh() {
+        checks.wake()
         for sleeper in state.withLock({ Array($0.sleepers.values) }) { sleeper.cancel() }
     }
 
@@ -194,8 +227,15 @@ final class ClusterMonitor: ObserverSink {
         if !events.isEmpty { mailbox.post(.events(events)) }
         var cluster = state.tracker.state
         if let refusal = state.loginRefusal { cluster.connection = .refused(since: refusal.since, reason: refusal.reason) }
+        for member in cluster.members where member.isUp {
+            if state.published?.members.contains(where: { $0.id == member.id && !$0.isUp }) == true {
+                state.returned[member.id] = 2
+            }
+        }
+        cluster.checks = cluster.checks?.reopened(for: Set(state.returned.keys))
         guard cluster != state.published else { return }
         state.published = cluster
+        checks.observe(cluster)
         mailbox.post(.cluster(cluster))
     }
 
@@ -257,6 +297,7 @@ final class ClusterMonitor: ObserverSink {
             startPollers()
         }
         setMetricsPeriod()
+        async let checking: Void = checks.run { await self.receive($0) }
         while !Task.isCancelled {
             if let host {
                 let statuses = host.statuses()
@@ -282,6 +323,47 @@ final class ClusterMonitor: ObserverSink {
         state.withLock { $0.hasEnded = true }
         for task in state.withLock({ Array($0.pollers.values) + Array($0.followers.values) }) { task.cancel() }
         setMetricsPeriod()
+        await checking
+    }
+
+    /// The collector has asked all endpoints, so it decides which cluster they mean.
+    private func receive(_ look: EvidenceCollector.Look) async {
+        let isNew = state.withLock { state in
+            let (before, id) = (state.clusterID, look.list?.header.clusterID ?? state.clusterID)
+            (state.clusterID, state.mismatch) = (id, look.mismatch)
+            let change = ClusterMonitor.replacement(look, of: before, at: state.readRevision)
+            state.readRevision = look.revision ?? (change == nil ? state.readRevision : nil)
+            if let change, host == nil {
+                state.tracker.forgetCluster()
+                state.tracker.note(.note(change, isBad: true), at: look.at)
+            }
+            let answered = Set(look.visits.compactMap(\.member))
+            state.returned = state.returned.filter { !answered.contains($0.key) && $0.value > 1 }.mapValues { $0 - 1 }
+            if !state.returned.isEmpty { checks.wake() }
+            state.tracker.setChecks(look.cluster.checks ?? ClusterChecks())
+            state.pagePlaces = [:]
+            for visit in look.visits {
+                guard let member = visit.member, case .success(let page)? = visit.page else { continue }
+                state.pagePlaces[member] = page.endpoint
+            }
+            // The nodes of a playground report their quota only in `/metrics`, which the monitor does not read there.
+            for member in look.cluster.members {
+                if let quota = member.quotaBytes { state.tracker.setQuota(quota, of: member.id) }
+            }
+            return before != id || change != nil || look.mismatch != nil
+        }
+        if isNew, host == nil, let list = look.list { await learn(list) }
+        state.withLock { publish(&$0) }
+    }
+
+    /// nil: the cluster is the same as before, and has not gone back in time.
+    private static func replacement(_ look: EvidenceCollector.Look, of id: ClusterID?, at revision: Int64?) -> String? {
+        guard let id, let new = look.list?.header.clusterID else { return nil }
+        if new != id { return "another cluster answers now, with ID \(Format.hex(new.rawValue))" }
+        // One member with old data is a problem of its own.
+        let isSplit = look.cluster.checks?.failures.contains { $0.topic.claim == .data } == true
+        guard let revision, let now = look.revision, now < revision, !isSplit else { return nil }
+        return "the cluster went back from revision \(Format.count(revision)) to \(Format.count(now))"
     }
 
     private func updateConnection() {
@@ -344,6 +426,11 @@ final class ClusterMonitor: ObserverSink {
 
     /// Takes the list of members, and finds out which member answers at each of the given endpoints.
     func learn(_ list: MemberList) async {
+        let isOwn = state.withLock { state in
+            state.clusterID = state.clusterID ?? list.header.clusterID
+            return !state.isForeign(list.header)
+        }
+        guard isOwn else { return checks.wake() }
         guard !list.members.isEmpty else { return }
         let hosted = Dictionary(uniqueKeysWithValues: (host?.nodes ?? []).map { ($0.id, $0) })
         let ids = Set(list.members.map(\.id.rawValue))
@@ -390,8 +477,15 @@ final class ClusterMonitor: ObserverSink {
 
     /// The member that answers at an endpoint.
     private func member(at endpoint: Endpoint) async -> UInt64? {
-        guard let answer = try? await probe.ask(endpoint) else { return nil }
+        guard let answer = try? await ask(endpoint) else { return nil }
         return answer.member
+    }
+
+    /// A member of another cluster may have the same ID, if it was started with the same name and peer URL.
+    private func ask(_ endpoint: Endpoint) async throws(MemberSilence) -> MemberProbe.Answer {
+        let answer = try await probe.ask(endpoint)
+        if case .status(let status) = answer, state.withLock({ $0.isForeign(status.header) }) { throw .otherCluster }
+        return answer
     }
 
     /// The address without its scheme.
@@ -465,6 +559,7 @@ final class ClusterMonitor: ObserverSink {
     func streamOpened(_ member: UInt64) {
         let now = Clock.now()
         state.withLock { state in
+            guard !state.displaced.contains(member) else { return }
             state.lastAnswer = now
             state.addresses[member]?.hasAnswered = true
             state.tracker.streamOpened(member, at: now)
@@ -501,8 +596,9 @@ final class ClusterMonitor: ObserverSink {
     }
 
     func receive(_ events: [RaftEvent]) {
-        change { tracker in
-            for event in events { tracker.receive(event) }
+        state.withLock { state in
+            for event in events where !state.displaced.contains(event.node) { state.tracker.receive(event) }
+            publish(&state)
         }
     }
 
@@ -529,7 +625,7 @@ final class ClusterMonitor: ObserverSink {
     private func look(at member: UInt64) async -> Bool {
         guard let endpoint = state.withLock({ $0.endpoints[member] }) else { return false }
         do throws(MemberSilence) {
-            let answer = try await probe.ask(endpoint)
+            let answer = try await ask(endpoint)
             // Some releases do not return anything without a login, not even the member's ID.
             let answering = answer.member ?? member
             receive(answer, of: answering)
@@ -550,8 +646,8 @@ final class ClusterMonitor: ObserverSink {
         guard host == nil, !others.isEmpty else { return false }
         let found = await withTaskGroup(of: (endpoint: Endpoint, answer: MemberProbe.Answer)?.self) { group in
             for other in others {
-                group.addTask { [probe] in
-                    guard let answer = try? await probe.ask(other), answer.member == member else { return nil }
+                group.addTask {
+                    guard let answer = try? await self.ask(other), answer.member == member else { return nil }
                     return (endpoint: other, answer: answer)
                 }
             }
@@ -588,6 +684,9 @@ final class ClusterMonitor: ObserverSink {
             // The reason for a lost cluster comes from the endpoints that the person gave.
             let isGiven = state.endpoints[member].map { client.configuration.endpoints.contains($0) } ?? false
             if isGiven || host != nil || state.lastFailure == ClusterMonitor.noFailure { state.lastFailure = reason }
+            if silence == .otherCluster, state.displaced.insert(member).inserted {
+                state.tracker.streamEnded(member, at: Clock.now())
+            }
             state.tracker.missed(member, reason: reason, isRefusal: isRefusal && state.addresses[member]?.isRefusalProof == true, at: Clock.now())
             publish(&state)
             guard isRefusal, state.refused.insert(member).inserted else { return nil }
@@ -603,6 +702,7 @@ final class ClusterMonitor: ObserverSink {
         state.lastAnswer = now
         state.loginRefusal = nil
         state.refused.remove(member)
+        state.displaced.remove(member)
         state.addresses[member]?.hasAnswered = true
         state.tracker.setConnected(true, reason: "", at: now)
     }
@@ -645,7 +745,8 @@ final class ClusterMonitor: ObserverSink {
         let (isWatched, isNeeded) = state.withLock { state in
             if state.hasEnded { return (false, false) }
             // Soon after a member stopped answering, the leader's page shows whether it still works.
-            let isInDoubt = host == nil && state.tracker.unstableUntil > Clock.now() && state.tracker.state.members.contains { $0.isUnreachable || $0.hearsLeader == false }
+            let isInDoubt = host == nil && state.tracker.unstableUntil > Clock.now()
+                && state.tracker.state.members.contains { !$0.isUp && $0.hasStarted || $0.hearsLeader == false }
             return (state.isMetricsWatched || isInDoubt, host == nil || !state.tracker.state.isPushed)
         }
         let feed = metrics.withLock { feed in
@@ -669,7 +770,8 @@ final class ClusterMonitor: ObserverSink {
                 MetricsFeed.Place(endpoint: endpoint, member: metricsEndpoints.count == endpoints.count ? state.places[endpoints[index]] : nil)
             }
             return named + state.tracker.state.members.filter { $0.isUp && !state.namedPages.contains($0.id) }.compactMap { member in
-                state.endpoints[member.id].map { MetricsFeed.Place(endpoint: $0, member: member.id) }
+                let found = state.pagePlaces[member.id].flatMap { metricsEndpoints.contains($0) ? nil : $0 }
+                return (found ?? state.endpoints[member.id]).map { MetricsFeed.Place(endpoint: $0, member: member.id) }
             }
         }
     }
@@ -692,5 +794,16 @@ final class ClusterMonitor: ObserverSink {
             }
         case .failure(let failure): change { $0.setMetricsFailure("\(failure)") }
         }
+    }
+}
+
+extension ClientConfiguration {
+    /// Certificates that a tunnel has fetched are in no file here, so they get names in capitals.
+    fileprivate var filesOfTLS: ClientTLS? {
+        guard tls != nil || endpoints.contains(where: { $0.isTLS == true }) else { return nil }
+        return ClientTLS(
+            authority: tls?.caFile ?? tls?.caPEM.map { _ in "CA.crt" },
+            certificate: tls?.certificateFile ?? tls?.certificatePEM.map { _ in "CLIENT.crt" },
+            key: tls?.keyFile ?? tls?.keyPEM.map { _ in "CLIENT.key" })
     }
 }

@@ -44,14 +44,24 @@ extension ClusterSession {
             } isDone: {
                 $0.contains(where: isNew)
             }
-            return list.members.first(where: isNew).map { Format.hex($0.id.rawValue) }
+            let added = list.members.first(where: isNew)?.id.rawValue
+            // It has to be started, and to get all the data.
+            if let added { monitor.excuse(added, seconds: 600) }
+            return added.map(Format.hex)
         case .remove(let member):
+            // Its endpoint stays among those that were given.
+            monitor.excuse(member, seconds: 365 * 86_400)
             // A member that removes itself may end before its answer is sent.
             let options = CallOptions(endpoint: monitor.endpoint(besides: member))
-            try await changeMembers(id) {
-                try await client.removeMember(MemberID(member), options: options)
-            } isDone: {
-                !$0.contains { $0.id.rawValue == member }
+            do {
+                try await changeMembers(id) {
+                    try await client.removeMember(MemberID(member), options: options)
+                } isDone: {
+                    !$0.contains { $0.id.rawValue == member }
+                }
+            } catch {
+                monitor.excuse(member, seconds: 0)
+                throw error
             }
         case .promote(let member):
             try await changeMembers(id) {
@@ -108,6 +118,8 @@ extension ClusterSession {
         guard let endpoint = monitor.endpoint(of: member) else { throw NodeHostError("there is no way to \(monitor.name(of: member)) from here") }
         func size() async -> Int64? { try? await client.status(of: endpoint, options: CallOptions(timeout: .seconds(5))).dbSizeBytes }
         let before = await size()
+        monitor.excuse(member, seconds: Self.longLimit.nanoseconds / 1_000_000_000)
+        defer { monitor.excuse(member, seconds: 5) }
         try await write(id, { try await client.defragment(endpoint, options: CallOptions(timeout: Self.longLimit)) }) {
             let size = try await client.status(of: endpoint, options: CallOptions(timeout: .seconds(5))).dbSizeBytes
             if let before, size < before { return .done(()) }
@@ -156,29 +168,32 @@ extension ClusterSession {
     // MARK: Contents
 
     private func compareHistories() async throws -> HistoryComparison {
-        let places = monitor.reachable()
-        guard places.count > 1 else { throw NodeHostError("fewer than two members can be asked from here") }
+        // A learner refuses the call.
+        let learners = monitor.cluster.members.filter { $0.role == .learner }.map(\.id)
+        let places = monitor.reachable().filter { !learners.contains($0.key) }.sorted { $0.key < $1.key }
+        guard places.count > 1 else { throw NodeHostError("fewer than two voters can be asked from here") }
         // Compare a revision that all members have reached.
         var revision = Revision(Int64.max)
-        for endpoint in places.values { revision = min(revision, try await client.status(of: endpoint).header.revision) }
-        let limit = CallOptions(timeout: Self.checksumLimit)
-        let checksums = try await withThrowingTaskGroup(of: HistoryComparison.Checksum.self) { [client, revision] group in
+        for place in places { revision = min(revision, try await client.status(of: place.value).header.revision) }
+        var hashes: [UInt64: KeyValueHash] = [:]
+        func hash(at revision: Revision) async throws {
+            // Writes may wait for a member that hashes, so only one does at a time.
             for (member, endpoint) in places {
-                group.addTask {
-                    let hash: KeyValueHash
-                    do {
-                        hash = try await client.hashKV(of: endpoint, revision: revision, options: limit)
-                    } catch let error as EtcdError where error.isService(.compacted) {
-                        // Earlier releases refuse the compacted revision itself. No client writes while the alarm is active.
-                        hash = try await client.hashKV(of: endpoint, options: limit)
-                    }
-                    return HistoryComparison.Checksum(member: member, hash: hash.hash, compactRevision: hash.compactRevision.rawValue)
-                }
+                let limit = CallOptions(timeout: Self.checksumLimit)
+                hashes[member] = try await client.hashKV(of: endpoint, revision: revision, options: limit)
             }
-            var all: [HistoryComparison.Checksum] = []
-            for try await checksum in group { all.append(checksum) }
-            return all
+            monitor.receive(hashes: hashes, revision: revision.rawValue)
         }
-        return HistoryComparison(revision: revision.rawValue, checksums: checksums.sorted { $0.member < $1.member })
+        do { try await hash(at: revision) } catch let error as EtcdError where error.isService(.compacted) {
+            // Earlier releases refuse the compacted revision itself.
+            try await hash(at: .zero)
+            guard Set(hashes.values.map(\.header.revision)).count == 1 else {
+                throw NodeHostError("the members are at different revisions, and have compacted the lowest")
+            }
+        }
+        let checksums = hashes.sorted { $0.key < $1.key }.map { member, hash in
+            HistoryComparison.Checksum(member: member, hash: hash.hash, compactRevision: hash.compactRevision.rawValue)
+        }
+        return HistoryComparison(revision: revision.rawValue, checksums: checksums)
     }
 }

@@ -32,6 +32,7 @@ extension ClusterSession {
     }
 
     private func carryOut(_ act: TransferCommand.Act, _ preview: inout TransferPreview?) async throws -> CommandResult.Outcome {
+        if let mismatch = monitor.mismatch { throw CommandFailure(description: "\(mismatch)") }
         // A separate connection with a memory limit for pages of unknown keys, so that other requests do not wait for them.
         var configuration = client.configuration
         configuration.maximumAnswerBytes = KeyPages.answerLimitBytes

@@ -100,10 +100,15 @@ package final class ClusterSession: CommandRunner {
         recorder = SessionRecorder(program: "quarterdeck \(Version.text)") { [weak mailbox] event in mailbox?.post(event) }
         recorder.hear(.cluster(cluster), at: Clock.now())
         mailbox.tap("recorder") { [recorder] event in recorder.hear(event, at: Clock.now()) }
-        let ways = AlertMonitor.Ways(members: { [weak monitor] in monitor?.places() ?? [] }, post: { [weak mailbox] in mailbox?.post($0) }, tell: { [weak monitor] in monitor?.tell($0) })
-        alerts = AlertMonitor(cluster: cluster.name, configuration: configuration, settings: settings, ways: ways)
+        let ways = AlertMonitor.Ways(post: { [weak mailbox] in mailbox?.post($0) }, tell: { [weak monitor] in monitor?.tell($0) })
+        alerts = AlertMonitor(cluster: cluster.name, settings: settings, ways: ways)
         alerts.receive(.cluster(cluster))
         mailbox.tap("alerts") { [alerts] event in alerts.receive(event) }
+        mailbox.tap("apply") { [weak monitor] event in
+            // `quarterdeck apply` on this machine restarts members on purpose.
+            guard case .members(.deployment(_?)) = event, let monitor else { return }
+            for member in monitor.cluster.members { monitor.excuse(member.id, seconds: 60) }
+        }
         // Old lines arrive all at once.
         self.logs = LogFollower(LogFunnel(mailbox, limit: 10_000), retries: retries) { [weak monitor] in monitor?.memberNames() ?? [:] }
         self.logSources = logSources
@@ -143,6 +148,10 @@ package final class ClusterSession: CommandRunner {
     }
 
     package func perform(_ command: ClusterCommand) {
+        if let request = command.change?.request, let mismatch = monitor.mismatch {
+            // The client would send it to either of them.
+            return finish(request, .failed("nothing was changed: \(mismatch)"), since: Clock.monotonicNanoseconds())
+        }
         // Start the canary before the change, to show its effect on clients.
         if host != nil, command.change?.disturbsNodes == true { canary.arm() }
         journal.began(command)

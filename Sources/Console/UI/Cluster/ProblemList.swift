@@ -6,7 +6,9 @@ extension ClusterReader {
         guard hasClusterData || cluster.connection != .connected else { return [] }
         let present = cluster.problems(verdict, at: now).map(detailed)
         guard case .connected = cluster.connection else { return present }
-        return (present + alerts.filter { !$0.rule.isSeenAtOnce }.map(Problem.init)).sortedBySeverity
+        // Recordings of earlier versions have the certificates among their alerts only.
+        let slow = alerts.filter { !$0.rule.isSeenAtOnce && ($0.rule != .certificateExpires || cluster.checks == nil) }
+        return (present + slow.map(Problem.init)).sortedBySeverity
     }
 
     /// Adds facts that only this console has: the time to catch up, and the fault that it switched on.
@@ -30,7 +32,7 @@ extension ClusterReader {
     func problemToRepair(at member: MemberState?) -> Problem? {
         problems.first { problem in
             switch problem.kind {
-            case .corrupt, .noSpace: true
+            case .corrupt, .noSpace, .check(.revisions, _), .check(.hashes, _): true
             case .noQuorum, .noLeader: cluster.kind == .attached
             case .down(let id), .cutOff(let id): cluster.kind == .attached && id == member?.id
             default: false
@@ -54,6 +56,7 @@ extension Problem {
     var hasWayOut: Bool {
         switch kind {
         case .unanswered, .otherAlarm, .unseen, .unreachable, .badRelease, .clocks, .neverCompacted, .alert: false
+        case .check(let topic, _): topic == .revisions || topic == .hashes
         default: true
         }
     }

@@ -62,6 +62,8 @@ package struct MemberEvidence: Hashable, Sendable {
     package var contacts: [Contact] = []
     /// nil: this console does not own the process.
     package var process: Process?
+    /// The start of a process that this console owns.
+    package var startedAt: Moment?
 
     package init(id: UInt64, name: String) {
         self.id = id
@@ -76,6 +78,9 @@ package struct ClusterEvidence: Hashable, Sendable {
     package var faults: [Fault]
     /// The nodes are this console's own: their processes are known.
     package var isOwned: Bool
+    /// nil: no collector has run.
+    package var checks: ClusterChecks?
+    package var hasAlarm = false
 
     package init(_ members: [MemberEvidence], faults: [Fault] = [], isOwned: Bool = false) {
         self.members = members
@@ -88,7 +93,10 @@ extension ClusterState {
     package func evidence(faults: [Fault] = []) -> ClusterEvidence {
         // Members name their leader. One that does not answer here leads if the others follow it.
         let leader = members.filter { $0.role == .leader && ($0.isUp || $0.isUnreachable) }.max { ($0.term ?? 0) < ($1.term ?? 0) }
-        return ClusterEvidence(members.map { evidence(of: $0, leader: leader?.id) }, faults: faults, isOwned: kind == .playground)
+        let reports = members.map { evidence(of: $0, leader: leader?.id) }
+        var all = ClusterEvidence(reports, faults: faults, isOwned: kind == .playground)
+        (all.checks, all.hasAlarm) = (checks, !alarms.isEmpty)
+        return all
     }
 
     private func evidence(of member: MemberState, leader: UInt64?) -> MemberEvidence {
@@ -100,6 +108,7 @@ extension ClusterState {
             evidence.contacts.append(MemberEvidence.Contact(reporter: reporter.id, peer))
         }
         let isOwned = kind == .playground
+        if isOwned { evidence.startedAt = member.startedAt }
         switch member.health {
         case .starting: evidence.process = isOwned ? .starting : nil
         case .up: (evidence.connection, evidence.process) = (.answers, isOwned ? .running : nil)

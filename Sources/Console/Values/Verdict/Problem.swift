@@ -26,6 +26,8 @@ package struct Problem: Hashable, Sendable {
         /// A member that was added.
         case notStarted(UInt64), caughtUp(UInt64)
         case noRights
+        /// A check has failed for these members.
+        case check(Check.Topic, [UInt64])
         /// Found by a rule over the last minutes.
         case alert(Alert.Rule, String?)
     }
@@ -82,6 +84,7 @@ extension Problem.Kind {
         case .clocks: .clocks
         case .neverCompacted: .neverCompacted
         case .notStarted: .notStarted
+        case .check(let topic, _): topic.rule
         case .alert(let rule, _): rule
         }
     }
@@ -90,7 +93,8 @@ extension Problem.Kind {
     package var patienceMilliseconds: Int64 {
         switch self {
         case .unanswered, .loginRefused, .corrupt, .noSpace, .otherAlarm, .nearlyFull, .badRelease, .neverCompacted, .caughtUp, .noRights, .alert, .unreachable: 0
-        case .noLeader, .cutOff, .behind, .clocks: 60_000
+        case .check(.clusters, _), .check(.revisions, _), .check(.hashes, _), .check(.restarts, _): 0
+        case .noLeader, .cutOff, .behind, .clocks, .check: 60_000
         case .noQuorum: 3 * 60_000
         case .down, .unseen, .versions, .notStarted: 20 * 60_000
         }

@@ -7,9 +7,14 @@ extension ClusterState {
 
     /// Entries that a member has still to apply. nil: not reported. Recordings of earlier versions have only the indices.
     package func lag(of member: MemberState) -> UInt64? {
-        if let lag = member.lag { return lag }
-        guard let applied = member.applied, let commit = members.compactMap(\.commit).max() else { return nil }
-        return commit > applied ? commit - applied : 0
+        var lag = member.lag
+        // A paused member sends no new figures, while the others continue.
+        if case .paused = member.health { lag = nil }
+        if lag == nil, let applied = member.applied, let commit = members.compactMap(\.commit).max() {
+            lag = commit > applied ? commit - applied : 0
+        }
+        // The leader commits its entries a moment before it applies them.
+        return member.role == .leader && lag ?? .max <= Inspection.noticeableEntries ? 0 : lag
     }
 
     /// How much of the leader's log a member has applied. nil: not reported.
@@ -40,7 +45,7 @@ private struct Inspection {
     /// etcd's own rule is critical from here on.
     private static let nearlyFullPercent: Int64 = 95
     /// A member that is further behind than this is worth a line.
-    private static let noticeableEntries: UInt64 = 100
+    fileprivate static let noticeableEntries: UInt64 = 100
     /// etcd keeps this many entries for members that are behind. After that it has to send a snapshot.
     private static let keptEntries: UInt64 = 5_000
     /// etcd itself complains about more than a second between two members.
@@ -75,7 +80,11 @@ private struct Inspection {
         list += [unseen].compactMap(\.self) + verdict.members.compactMap(unreachable) + cluster.members.compactMap(joining)
         if !cluster.alarms.contains(where: { $0.kind == "NOSPACE" }) { list += [size].compactMap(\.self) }
         list += cluster.members.compactMap(lag) + [releases, versions, clocks, history, rights].compactMap(\.self)
-        return list.sortedBySeverity
+        let failed = CheckProblems(cluster: cluster, verdict: verdict, others: list, now: now).problems
+        list.removeAll { problem in failed.contains { $0.kind == problem.kind } }
+        // Two clusters or an invalid certificate may be the cause of the other problems.
+        return (failed.filter { $0.severity == .critical } + list + failed.filter { $0.severity != .critical })
+            .sortedBySeverity
     }
 
     private func names(_ members: [String], _ word: String = "and") -> String { members.isEmpty ? "no member" : Format.list(members, word) }
@@ -84,9 +93,11 @@ private struct Inspection {
 
     /// The effect of one more failure on writes.
     private var outlook: String {
-        let facts = verdict.quorum.facts, spare = facts.working - facts.needed
+        let facts = verdict.quorum.facts
         if facts.unreachable > 0 || !facts.holds { return "\(facts.brief.prefix(1).uppercased())\(facts.brief.dropFirst())." }
-        return spare == 0 ? "If one more fails, every write waits." : "\(facts.working) of \(facts.voters) work; \(spare) more may fail."
+        if facts.working == facts.needed { return "If one more fails, every write waits." }
+        guard let spare = facts.spare, spare > 0 else { return "\(facts.working) of \(facts.voters) work." }
+        return "\(facts.working) of \(facts.voters) work; \(spare) more may fail."
     }
 
     // MARK: What stops writes
@@ -100,8 +111,9 @@ private struct Inspection {
             let missing = away.isEmpty ? "the links between them" : names(away.map(\.name), "or")
             return Problem(
                 .noQuorum, .critical, since: away.compactMap(\.since).max(),
-                cause: "No quorum: \(facts.working) of \(facts.voters) voters \(facts.working == 1 ? "works" : "work"). \(facts.needed) are needed: writes wait for \(missing).",
-                remedy: "Start them again; if their data are lost, restore a snapshot.")
+                cause:
+                    "No quorum: \(facts.working) of \(facts.voters) voters \(facts.working == 1 ? "works" : "work"). \(facts.needed) \(facts.needed == 1 ? "is" : "are") needed: writes wait for \(missing).",
+                remedy: "Start them again, or look at the network and the peer certificates.")
         }
         guard case .none(let witnesses) = verdict.leadership, !witnesses.isEmpty else { return nil }
         return Problem(
@@ -136,10 +148,15 @@ private struct Inspection {
         switch member.state {
         case .down, .hung:
             let silence = span.isEmpty ? "does not answer" : "has not answered\(span)"
-            let cause = member.report.map { "\(member.name) \(silence), and \($0)" } ?? "\(member.name) \(span.isEmpty ? "is" : "has been") down\(span) (\(reason))"
+            let down = "\(member.name) \(span.isEmpty ? "is" : "has been") down\(span) (\(reason))"
+            let cause = member.hasEnded ? down : member.report.map { "\(member.name) \(silence), and \($0)" } ?? down
+            let remedy =
+                member.hasEnded
+                ? "Start it again. If it does not start, its log says why."
+                : "Look at its process, and at the network and firewall in front of it."
             return Problem(
                 .down(member.id), .warning, subject: member.name, since: member.since, cause: cause + outlook,
-                remedy: "Start it again; if its data are lost, remove it and add it anew.")
+                remedy: remedy)
         case .paused:
             return Problem(
                 .down(member.id), .warning, subject: member.name, since: member.since, cause: "\(member.name) \(span.isEmpty ? "is" : "has been") paused\(span)\(outlook)",
@@ -178,8 +195,12 @@ private struct Inspection {
     private func joining(_ member: MemberState) -> Problem? {
         if !member.hasStarted {
             let counts = member.role == .learner ? "" : " It counts as a voter already."
+            // A learner that was added in this console is waited for, and costs nothing.
+            let isExcused = cluster.checks?.list.contains { $0.members == [member.id] } == true
+            let isAwaited = member.role == .learner && isExcused
             return Problem(
-                .notStarted(member.id), .warning, subject: member.name, cause: "\(member.name) was added and has not started.\(counts)", remedy: "Start it on its machine.")
+                .notStarted(member.id), isAwaited ? .note : .warning, subject: member.name,
+                cause: "\(member.name) was added and has not started.\(counts)", remedy: "Start it on its machine.")
         }
         guard member.role == .learner, member.isUp, let share = cluster.caughtUpPercent(member), share >= Promotion.readyPercent else { return nil }
         return Problem(.caughtUp(member.id), .note, subject: member.name, cause: "\(member.name) is a learner and has caught up.", remedy: "Make it a voter.")

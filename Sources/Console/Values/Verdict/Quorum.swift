@@ -22,6 +22,8 @@ package struct Quorum: Hashable, Sendable {
     package var leader: UInt64?
     /// Whether a leader is in office. nil: not known, or the nodes are this console's own, and all is known about them.
     package var isLed: Bool?
+    /// nil: no checks were made, as in a simulation. The voters are then counted.
+    package var proof: QuorumProof?
 
     package init(leader: UInt64? = nil) { self.leader = leader }
 
@@ -32,11 +34,17 @@ package struct Quorum: Hashable, Sendable {
         }.max() ?? 0
     }
 
-    private func isCut(_ a: UInt64, _ b: UInt64) -> Bool {
+    var needed: Int { voters.count / 2 + 1 }
+
+    func isCut(_ a: UInt64, _ b: UInt64) -> Bool {
         isolated.contains(a) || isolated.contains(b) || cuts.contains(Link(from: a, to: b)) || cuts.contains(Link(from: b, to: a))
     }
 
-    package var facts: QuorumFacts { QuorumFacts(voters: voters.count, working: together, unreachable: unknown.count, isLed: isLed) }
+    package var facts: QuorumFacts {
+        var facts = QuorumFacts(voters: voters.count, working: together, unreachable: unknown.count, isLed: isLed)
+        if proof != nil { facts.spare = provenSpare }
+        return facts
+    }
 
     // MARK: After a change
 
@@ -57,6 +65,13 @@ package struct Quorum: Hashable, Sendable {
     package mutating func stop(_ id: UInt64) {
         working.remove(id)
         unknown.remove(id)
+        guard let known = proof else { return }
+        // A voter that does not serve cannot take its place, and the next leader needs links that this one did not.
+        working.subtract(known.failing)
+        proof?.failing = []
+        for pair in known.brokenLinks where id == leader {
+            if let from = pair.min(), let to = pair.max() { cuts.insert(Link(from: from, to: to)) }
+        }
     }
 
     /// A voter counts from the moment at which it is added, long before it works.

@@ -33,6 +33,9 @@ package struct MemberVerdict: Hashable, Sendable {
     package var report: String?
     /// Whether it answers calls from this machine.
     package var isReached: Bool
+    /// Its process has ended: its owner reports this, or its own address refuses connections and its peers have lost
+    /// it, too. A fault between this machine and the member does not explain that.
+    package var hasEnded = false
 
     /// Whether the cluster has it.
     package var works: Bool {
@@ -167,12 +170,17 @@ private struct Judge {
         case .starting: return found(.starting)
         case .paused(let since): return found(.paused, since: since, "paused from here")
         case .cutOff(let since): return found(.cutOff, since: since, "its links are cut from here")
-        case .ended(let since, let reason): return found(.down, since: since, reason)
+        case .ended(let since, let reason):
+            verdict.hasEnded = true
+            return found(.down, since: since, reason)
         case .running, nil: break
         }
         switch member.connection {
         case .pending: return found(.starting)
-        case .refused(let since, let reason): return found(.down, since: since, reason)
+        case .refused(let since, let reason):
+            let (state, report) = silent(member, since: since)
+            verdict.hasEnded = state == .down
+            return found(.down, since: since, reason, report: state == .down || state == .hung ? report : nil)
         case .silent(let since, let reason):
             let (state, report) = silent(member, since: since)
             return found(state, since: since, reason, report: report)
@@ -204,6 +212,9 @@ private struct Judge {
     private func silent(_ member: MemberEvidence, since: Moment) -> (MemberVerdict.State, String?) {
         if leaderID == member.id { return (.leader, nil) }
         let contacts = contacts(member)
+        if contacts.isEmpty, let witness = connectedFollower(of: member, since: since) {
+            return (.unreachable, "\(name(witness)) is connected to it")
+        }
         if let witness = contacts.first(where: { $0.peer.quietMilliseconds == 0 }) {
             guard witness.peer.comparedWith.map({ $0 >= since }) ?? true else { return (.unknown, nil) }
             return (.unreachable, "\(name(witness.reporter)) receives data from it")
@@ -214,12 +225,28 @@ private struct Judge {
             ? (.down, "\(name(first.reporter)) has no connection to it") : (.hung, "\(name(first.reporter)) receives nothing from it")
     }
 
+    /// A member closes a connection on which nothing has arrived for 5 s.
+    private static let linkTimeoutMilliseconds: Int64 = 6_000
+
+    /// Followers send each other no messages that the metrics count. But a connection that outlasts the member's
+    /// silence shows that it runs. This decides when the leader does not answer here either.
+    private func connectedFollower(of member: MemberEvidence, since: Moment) -> UInt64? {
+        member.contacts.first { contact in
+            let isCurrent = now - contact.peer.at <= ClusterVerdict.contactLifeMilliseconds
+            let hasOutlasted = contact.peer.at - since >= Judge.linkTimeoutMilliseconds
+            return contact.reporter != member.id && contact.peer.isConnected == true && isCurrent && hasOutlasted
+        }?.reporter
+    }
+
     /// Longer than any sensible heartbeat, since the member itself reports that all is well.
     private static let oneWayLimitMilliseconds: Int64 = 10_000
 
     private func answering(_ member: MemberEvidence, _ status: MemberEvidence.Status) -> (MemberVerdict.State, String?) {
         if leaderID == member.id { return (.leader, nil) }
         if status.role == .leader { return (.cutOff, "they follow \(leaderID.map(name) ?? "another leader") in a later term") }
+        // The leader's first heartbeat reaches a new process within a second.
+        let isNew = member.startedAt.map { (0..<1_000).contains(now - $0) } ?? false
+        if hasLeader, status.hasLeader == false, isNew { return (.starting, nil) }
         if hasLeader, status.hasLeader == false { return (.cutOff, "it has no leader, and they have one") }
         // One direction of its links may be broken: then heartbeats arrive, and its answers are lost.
         if hasLeader, let contact = contacts(member).first, contact.peer.quietMilliseconds ?? 0 >= Judge.oneWayLimitMilliseconds {
@@ -254,6 +281,13 @@ private struct Judge {
             }
         }
         quorum.apply(evidence.faults)
+        guard let checks = evidence.checks else { return quorum }
+        var proof = QuorumProof(checks.current(at: now), voters: quorum.voters, isOwned: isOwned)
+        // The checks may be older than the state of a member that has ended since.
+        proof.failing.formIntersection(quorum.working)
+        if !isOwned { proof.failing.formUnion(verdicts.filter { $0.isVoter && $0.state == .cutOff }.map(\.id)) }
+        proof.isBlocked = proof.isBlocked || evidence.hasAlarm
+        quorum.proof = proof
         return quorum
     }
 }

@@ -33,7 +33,13 @@ extension ClustersScreen {
         guard let worst = judged.max(by: { $0.health.rank < $1.health.rank }) else { return clusterSentence }
         let troubled = judged.count { $0.health.status != .ok }, waiting = all.count - judged.count
         let facts = waiting > 0 ? [[Span("\(waiting) not answered yet", .dim)]] : []
-        guard troubled > 0 else { return Sentence(waiting > 0 ? .neutral : .good, "\(judged.count) of \(Format.plural(Int64(all.count), "cluster")): no problem.", facts: facts) }
+        guard troubled > 0 else {
+            let healthy = "\(judged.count) of \(Format.plural(Int64(all.count), "cluster")): healthy."
+            let partly = judged.filter { !$0.health.text.isEmpty }.map(\.name)
+            let texts = [Format.list(partly), "\(partly.count)"].map { "\(healthy) Not all is checked in \($0)." }
+            let line = Sentence.Line(tone: waiting > 0 ? .neutral : .good, texts: partly.isEmpty ? [healthy] : texts)
+            return Sentence(line: line, facts: facts)
+        }
         let count = "\(troubled) of \(Format.plural(Int64(all.count), "cluster")) \(troubled == 1 ? "needs" : "need") attention."
         return Sentence(
             worst.health.status == .critical ? .bad : .warning, "\(count) \(worst.name): \(worst.health.text)", "\(count) The worst is \(worst.name).", count, facts: facts)

@@ -27,7 +27,7 @@ extension MembersScreen {
             return Sentence(worst.isUrgent ? .bad : .warning, whole + outlook, whole, effect)
         }
         guard case .connected = cluster.connection, quorum.unreachable == 0, quorum.holds else { return clusterSentence }
-        return Sentence(worst.isUrgent || quorum.slot != .ok ? .warning : .good, "\(leadText.text) \(quorumText)", quorumText)
+        return Sentence(.warning, "\(leadText.text) \(quorumText)", quorumText)
     }
 
     /// The sentence above has the effect of this problem, so that the panel has only its reason.
@@ -36,7 +36,7 @@ extension MembersScreen {
     func drawBench(_ canvas: inout Canvas, _ rect: Rect) {
         guard !rect.isEmpty else { return }
         let list = problems, isFocused = panel == .bench
-        var title = Span(hasClusterData ? "Nothing is wrong" : "Members", .title, .bold), facts: [Span] = [], keys: [Span] = []
+        var title = Span(showsClaims ? "Claims" : "Members", .title, .bold), facts: [Span] = [], keys: [Span] = []
         if let procedure = state.procedure {
             title.text = procedure.title
             let place = procedure.current.map { "step \($0 + 1) of \(procedure.steps.count)" } ?? "done"
@@ -49,6 +49,9 @@ extension MembersScreen {
             if list.allSatisfy({ $0.severity == .note }) { title = Span(list.count == 1 ? "1 remark" : "\(list.count) remarks", .title, .bold) }
             if list.count > 1 { keys += [Span("↑↓", .key, .bold), Span(" choose  ", .dim)] }
             if let key = selectedProblem.flatMap(repairKey(for:)) { keys += [Span(isFocused ? "↵" : "Tab ↵", .key, .bold), Span(" \(key)", .dim)] }
+        } else if showsClaims {
+            keys = [Span("c", .key, .bold), Span(" evidence  ", .dim)]
+            keys += [Span("v", .key, .bold), Span(" compare hashes", .dim)]
         }
         let inside = canvas.panel(rect, isFocused: isFocused, title: [title], right: facts, keys: keys)
         guard !inside.isEmpty else { return }
@@ -75,8 +78,22 @@ extension MembersScreen {
         if let procedure = state.procedure { return lines(of: procedure, width: width + Rect.marginColumns).map { BenchLine($0) } }
         if let deployment = state.deployment { return lines(of: deployment, width: width + Rect.marginColumns).map { BenchLine($0) } }
         let list = problems, quoted = quotedProblem, isAiry = OverviewLayout.sizeClass(bodyRect) != .small
-        guard !list.isEmpty else { return [BenchLine([Span("  "), Span(hasClusterData ? soundText : connectionText, .dim)])] }
-        return list.enumerated().flatMap { index, problem -> [BenchLine] in
+        let claims = showsClaims ? claimLines(width: width, isBrief: !list.isEmpty && !isAiry) : []
+        guard !list.isEmpty else {
+            let text = hasClusterData ? "no alarm" : connectionText
+            return showsClaims ? claims : [BenchLine([Span("  "), Span(text, .dim)])]
+        }
+        let space = isAiry && showsClaims ? [BenchLine([])] : []
+        return problemLines(list, quoted, width: width, isAiry: isAiry) + space + claims
+    }
+
+    /// A simulation has no checks.
+    var showsClaims: Bool {
+        hasClusterData && cluster.connection == .connected && (cluster.checks != nil || cluster.kind == .attached)
+    }
+
+    private func problemLines(_ list: [Problem], _ quoted: Problem?, width: Int, isAiry: Bool) -> [BenchLine] {
+        list.enumerated().flatMap { index, problem -> [BenchLine] in
             let text = (problem.kind == quoted?.kind ? quoted?.parts?.reason : nil) ?? problem.cause, slot = problem.slot == .ok ? .text : problem.slot
             let mark = problem.slot == .ok ? Span("✓ ", .ok, .bold) : Span(problem.isUrgent ? "✕ " : "! ", problem.slot, .bold)
             guard index == state.problems.selection else {
@@ -108,14 +125,6 @@ extension MembersScreen {
             }
             return BenchLine(spans)
         }
-    }
-
-    private var soundText: String {
-        var facts = ["no alarm"]
-        let versions = Set(cluster.members.compactMap(\.version))
-        if versions.count == 1, cluster.members.allSatisfy({ $0.version != nil }) { facts.append("all run \(versions.first!)") }
-        if let fullest = cluster.members.compactMap(\.quotaPercent).max() { facts.append("databases fill \(fullest) % of the quota at most") }
-        return facts.joined(separator: " · ")
     }
 
     private func lines(of procedure: Procedure, width: Int) -> [[Span]] {

@@ -57,7 +57,14 @@ struct ClusterLines {
         return MemberURL(isTLS: usesTLSForClients, host: peer.host, port: max(1, peer.port - distance))
     }
 
-    func snapshot(of member: MemberState) -> String { MemberAct.saveSnapshot(of: member.id, endpoint: member.endpoint, path: "backup.db").etcdctl ?? "" }
+    /// With the scheme and the certificates, since it may be run in a shell that has none of etcdctl's variables.
+    func snapshot(of member: MemberState) -> String {
+        let url = (cluster.tls == nil || member.endpoint.contains("://") ? "" : "https://") + member.endpoint
+        let files = [("CACERT", cluster.tls?.authority), ("CERT", cluster.tls?.certificate), ("KEY", cluster.tls?.key)]
+        let variables = files.compactMap { name, path in path.map { "ETCDCTL_\(name)=\(EtcdctlText.word($0)) " } }
+        let act = MemberAct.saveSnapshot(of: member.id, endpoint: url, path: "backup.db")
+        return variables.joined() + (act.etcdctl ?? "")
+    }
 
     /// Builds the data directory of one member of a new cluster.
     func restore(_ member: MemberState) -> String {

@@ -76,12 +76,19 @@ extension Guide {
         self.init("Start \(new.name)", parts)
     }
 
+    static let quorumTitle = "Back to a quorum"
+
+    /// The voter with most of the log, of those that answer.
+    static func survivor(of cluster: ClusterState, _ verdict: ClusterVerdict) -> MemberState? {
+        let answering = cluster.members.filter { $0.role != .learner && verdict[$0.id]?.isReached == true }
+        return answering.max { ($0.applied ?? 0, $1.id) < ($1.applied ?? 0, $0.id) }
+    }
+
     init(withoutQuorum cluster: ClusterState, _ verdict: ClusterVerdict, _ sentence: String) {
         let lines = ClusterLines(cluster: cluster)
         let voters = cluster.members.filter { $0.role != .learner }
         let away = voters.filter { verdict[$0.id]?.works == false }
-        // The member with most of the log.
-        let survivor = voters.filter { verdict[$0.id].map { $0.works && $0.isReached } ?? false }.max { ($0.applied ?? 0, $1.id) < ($1.applied ?? 0, $0.id) }
+        let survivor = Guide.survivor(of: cluster, verdict)
         let missing = away.map(\.name).joined(separator: ", ")
         var parts: [Part] = [
             .text(sentence),
@@ -91,7 +98,7 @@ extension Guide {
         guard let survivor else {
             parts += [.heading("2  From a snapshot"), .text("No member answers. With a snapshot, build a new cluster: a line on each machine.")]
             self.init(
-                "Back to a quorum", parts + voters.map { .command(lines.restore($0)) } + [.text("Then start each on its restored directory, with --initial-cluster-state new.")])
+                Guide.quorumTitle, parts + voters.map { .command(lines.restore($0)) } + [.text("Then start each on its restored directory, with --initial-cluster-state new.")])
             return
         }
         parts += [
@@ -108,7 +115,7 @@ extension Guide {
         ]
         parts += voters.map { .command(lines.restore($0)) }
         parts.append(.text("Then start each on its restored directory with --initial-cluster-state new, and the same --initial-cluster and token."))
-        self.init("Back to a quorum", parts)
+        self.init(Guide.quorumTitle, parts)
     }
 
     init(upgrading cluster: ClusterState) {

@@ -81,7 +81,9 @@ struct MemberForm: FormContent {
 
     func notes(_ model: Model) -> [[Span]] {
         let advice = replaced.map {
-            "If its data are whole, start \($0.name) again instead. Else it is removed first, since it counts for the quorum while it is a member."
+            $0.isUp
+                ? "Its data are given up, so save a snapshot of \($0.name) first (b)."
+                : "If its data are whole, start \($0.name) again instead. Else it is removed first, since it counts for the quorum while it is a member."
         }
         let line = (try? member(model.cluster)).map { QuestionText.line(.add($0)) } ?? []
         return (advice.map { [[Span($0, .text)]] } ?? []) + outlook(model.world).lines + line

@@ -24,7 +24,8 @@ struct MembersScreen: Screen {
             state.snapshot?.doneBytes = done
             state.snapshot?.totalBytes = total
         case .histories(let comparison): state.comparison = comparison
-        case .deployment(let progress): state.deployment = progress
+        case .deployment(let progress):
+            state.deployment = progress?.state == .finished && problems.first?.isUrgent == true ? nil : progress
         }
     }
 
@@ -49,13 +50,30 @@ struct MembersScreen: Screen {
             guard let applied = member.applied, let newest = cluster.members.compactMap(\.commit).max() else { continue }
             state.learners[member.id, default: CatchUp()].observe(applied: applied, newest: newest, at: now)
         }
-        // A comparison is valid as long as the alarm is on.
-        if state.comparison != nil, !cluster.alarms.contains(where: { $0.kind == "CORRUPT" }) { state.comparison = nil }
+        // A comparison guides the repair of the alarm during which it was made.
+        let isCorrupt = cluster.alarms.contains { $0.kind == "CORRUPT" }
+        if isCorrupt != state.isCorrupt { (state.comparison, state.isCorrupt) = (nil, isCorrupt) }
+        if (overlay as? Guide)?.title == Guide.quorumTitle, verdict.leader != nil, verdict.quorum.facts.holds {
+            overlay = nil
+            say("the quorum is back")
+        }
         drive()
     }
 
+    /// A new urgent problem takes the place of finished steps, and of the problem that was selected.
+    private mutating func showUrgent(_ problem: Problem?) {
+        guard state.urgent != problem?.kind else { return }
+        state.urgent = problem?.kind
+        guard let problem else { return }
+        if state.procedure?.state == .finished { state.procedure = nil }
+        if state.deployment?.state == .finished { state.deployment = nil }
+        state.problems.select(problem.kind)
+    }
+
     mutating func settle() {
+        let problems = problems
         state.problems.show(problems.map(\.kind))
+        showUrgent(problems.first.flatMap { $0.isUrgent ? $0 : nil })
         let lacksQuota = cluster.kind == .playground && cluster.members.contains { $0.isUp && $0.quotaBytes == nil }
         if replay == nil, lacksQuota != state.readsMetrics { readMetrics(lacksQuota) }
     }

@@ -7,6 +7,10 @@ struct MembersState: Sendable {
     /// The repair under way, until the person closes it.
     var procedure: Procedure?
     var comparison: HistoryComparison?
+    /// The worst problem at the last change, if it was urgent.
+    var urgent: Problem.Kind?
+    /// The alarm CORRUPT was on at the last change.
+    var isCorrupt = false
     var snapshot: SnapshotUnderWay?
     /// The progress of `quarterdeck apply` on this cluster, until it is closed.
     var deployment: DeploymentProgress?

@@ -17,11 +17,15 @@ extension MembersScreen {
             let away = verdict.members.filter { $0.isVoter && !$0.works }.map(\.name)
             return away.isEmpty ? [] : [RepairStep(text: "start \(away.joined(separator: " or ")) again", isManual: true)]
         case .down(let id):
-            guard let member = cluster.members.first(where: { $0.id == id }) else { return [] }
+            // Another member may run behind a firewall. The advice of the problem covers that.
+            guard let member = cluster.members.first(where: { $0.id == id }),
+                verdict[id]?.hasEnded == true || cluster.kind == .playground
+            else { return [] }
             let verb = condition(of: member) == .paused ? "resume" : "start"
             return [RepairStep(text: "\(verb) \(member.name) again", isManual: true)]
         case .notStarted(let id): return [RepairStep(text: "start \(cluster.members.first { $0.id == id }.map(shownName) ?? "it")", isManual: true)]
         case .caughtUp(let id): return [RepairStep(text: "make \(name(of: id)) a voter", command: MemberAct.promote(id).etcdctl)]
+        case .check: return []
         case .unanswered, .loginRefused, .otherAlarm, .cutOff, .unseen, .unreachable, .behind, .versions, .badRelease, .clocks, .neverCompacted, .noRights, .alert: return []
         }
     }
@@ -54,11 +58,19 @@ extension MembersScreen {
         return [RepairStep(text: "\(name(of: outlier)) differs from the majority: replace it", command: MemberAct.remove(outlier).etcdctl), disarm]
     }
 
+    /// Whether the evidence allows the advice to replace a member. Its process has ended, so neither our network nor a
+    /// firewall in front of us hides it. And the peer certificates are valid, so a new member could join.
+    func mayBeLost(_ id: UInt64) -> Bool {
+        let doubts = cluster.checks?.current(at: now).filter { $0.topic == .peerCertificates && $0.state != .holds }
+        return verdict[id]?.hasEnded == true && (doubts ?? []).allSatisfy { $0.state != .fails && $0.members == [id] }
+    }
+
     /// What Enter does about a problem. nil: it cannot do anything in this session.
     func repairKey(for problem: Problem) -> String? {
         if readOnlyReason != nil {
             switch problem.kind {
-            case .noSpace, .nearlyFull, .down, .caughtUp: return nil
+            case .noSpace, .nearlyFull, .caughtUp, .check: return nil
+            case .down(let id) where mayBeLost(id): return nil
             case .corrupt where state.comparison != nil: return nil
             default: break
             }
@@ -67,7 +79,8 @@ extension MembersScreen {
         case .noSpace, .nearlyFull: "free space"
         case .corrupt: state.comparison == nil ? "compare" : "repair"
         case .noQuorum, .noLeader: "other ways back to a quorum"
-        case .down: "replace it, if its data are lost"
+        case .down(let id): mayBeLost(id) ? "replace it, if its data are lost" : "its figures"
+        case .check: problem.outlier.map { "replace \(name(of: $0))" }
         case .behind, .cutOff: "its figures"
         case .versions: "how to finish the upgrade"
         case .notStarted: "the command for its machine"
@@ -81,7 +94,9 @@ extension MembersScreen {
     func member(with problem: Problem) -> UInt64? {
         switch problem.kind {
         case .down(let id), .cutOff(let id), .unreachable(let id), .nearlyFull(let id), .behind(let id), .notStarted(let id), .caughtUp(let id): return id
-        case .noQuorum: return verdict.members.first { $0.isVoter && !$0.works }?.id
+        case .check(_, let members): return members.first
+        // The snapshot of the guide is taken from the selected member.
+        case .noQuorum, .noLeader: return Guide.survivor(of: cluster, verdict)?.id
         case .noSpace, .corrupt, .otherAlarm:
             let kind = problem.kind == .noSpace ? "NOSPACE" : problem.kind == .corrupt ? "CORRUPT" : nil
             let owners = cluster.members.filter { member in cluster.alarms.contains { ($0.id == member.id || $0.member == member.name) && (kind == nil || $0.kind == kind) } }
@@ -92,6 +107,12 @@ extension MembersScreen {
 }
 
 extension Problem {
+    /// A member whose data differ from those of a majority.
+    var outlier: UInt64? {
+        guard case .check(let topic, let members) = kind, topic.claim == .data else { return nil }
+        return members.first
+    }
+
     /// The effect on clients and the reason, where the cause has both.
     var parts: (effect: String, reason: String)? {
         guard let end = cause.firstRange(of: ". ")?.lowerBound else {
@@ -107,6 +128,7 @@ extension Problem {
         return switch kind {
         case .noSpace, .corrupt: (first, rest)
         case .noQuorum, .noLeader, .unseen: (rest, first)
+        case .check where isUrgent: (rest, first)
         case .unanswered, .loginRefused: (cause, remedy)
         default: nil
         }

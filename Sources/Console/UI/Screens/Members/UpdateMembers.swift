@@ -3,13 +3,15 @@ import QuarterdeckValues
 enum MembersVerb: ScreenVerb {
     case add, remove, promote, replace, changeURLs, defragment, compact, disarm, undo
     case skip, hold
-    case snapshot, copy
+    case snapshot, copy, claims, verify
 }
 
 extension MembersScreen {
     static let entries: [CatalogueEntry] = [
         CatalogueEntry(.open, "next-step", .members, KeyPress(.enter), "next step", "repair what is wrong; on a member: its figures, or the command that starts it", rank: 1),
         MembersVerb.row(.snapshot, "save-snapshot", .members, "b", "backup", "save a snapshot of the selected member to a file; again: stop it", rank: 12),
+        MembersVerb.row(.claims, "show-claims", .members, "c", "claims", "the evidence for each claim", rank: 25),
+        MembersVerb.row(.verify, "compare-hashes", .members, "v", "verify", "compare the voters' hashes now", rank: 26),
         MembersVerb.row(.hold, "hold-steps", .members, " ", "stop", "stop after the step under way", rank: 20),
         MembersVerb.row(.copy, "copy-etcdctl", .members, "y", "copy", "copy the etcdctl line of the step; of a member the command that starts it, or its id", rank: 30),
         MembersVerb.row(.add, "add-member", .members, "A", "add", "add a member, as a learner or a voter", rank: 10),
@@ -62,6 +64,10 @@ extension MembersScreen {
             return procedure.isWorking ? "the step is under way" : nil
         case .hold: return state.procedure?.state == .running ? nil : "nothing is under way"
         case .snapshot: return state.snapshot != nil || member?.isUp == true ? nil : "\(name) does not answer: choose another member"
+        case .claims: return showsClaims ? nil : "no claim is checked here"
+        case .verify:
+            let voters = cluster.members.count { $0.isUp && $0.role != .learner }
+            return replay != nil ? "this is a recording" : voters < 2 ? "fewer than two voters answer" : nil
         case .copy: return lineToCopy == nil ? "no line here" : nil
         }
     }
@@ -94,6 +100,8 @@ extension MembersScreen {
             state.procedure?.stop()
             say(state.procedure?.state == .stopping ? "stops after this step · ↵ continues" : "stopped · ↵ continues", .dim)
         case .snapshot: switchSnapshot()
+        case .claims: overlay = Guide(claims: health)
+        case .verify: compareHistories()
         case .copy: if let line = lineToCopy { send(.copy(line, named: "the line")) }
         }
     }
@@ -109,7 +117,8 @@ extension MembersScreen {
             return
         }
         guard let procedure = state.procedure else {
-            if let problem = selectedProblem { repair(problem) } else { say("nothing is wrong", .dim) }
+            if let problem = selectedProblem { return repair(problem) }
+            if showsClaims { overlay = Guide(claims: health) } else { say("no problem is known", .dim) }
             return
         }
         if procedure.state == .running, let index = procedure.current, case .start(let new) = procedure.steps[index].job {
@@ -136,7 +145,13 @@ extension MembersScreen {
         switch problem.kind {
         case .noSpace, .nearlyFull: if changing() { overlay = Form(SpaceForm(cluster, alsoFreesFiles: true)) }
         case .corrupt: repairCorruption()
-        case .noQuorum, .noLeader: overlay = Guide(withoutQuorum: cluster, verdict, problem.cause)
+        case .noQuorum, .noLeader:
+            selectMember(with: problem)
+            overlay = Guide(withoutQuorum: cluster, verdict, problem.cause)
+        case .down(let id) where !mayBeLost(id): overlay = NodePage(member: id)
+        case .check:
+            guard let outlier = problem.outlier.flatMap(member) else { return overlay = Guide(claims: health) }
+            if changing() { overlay = Form(MemberForm(self, replacing: outlier)) }
         case .down(let id): if changing(), let member = member(id) { overlay = Form(MemberForm(self, replacing: member)) }
         case .notStarted(let id): if let member = member(id) { overlay = Guide(starting: newMember(member), in: cluster) }
         case .caughtUp(let id): if changing(), let member = member(id) { overlay = Confirmation(PromoteMember(member: id, name: member.name)) }
@@ -200,12 +215,13 @@ extension MembersScreen {
         if state.undoSteps.count > MembersState.undoLimit { state.undoSteps.removeFirst() }
     }
 
+    private mutating func compareHistories() {
+        say("comparing the histories: every member reads all of its own", .dim)
+        send(CompareHistories())
+    }
+
     private mutating func repairCorruption() {
-        guard let comparison = state.comparison else {
-            say("comparing the histories: every member reads all of its own", .dim)
-            send(CompareHistories())
-            return
-        }
+        guard let comparison = state.comparison else { return compareHistories() }
         if let readOnlyReason { return say(readOnlyReason, .warn) }
         let voters = Set(cluster.members.filter { $0.role != .learner }.map(\.id))
         if comparison.isEqual {

@@ -1,0 +1,90 @@
+import Base
+import Client
+import QuarterdeckValues
+
+/// Finds members that restart again and again. Such a member may work whenever it is asked.
+struct RestartChecks: Sendable {
+    /// A member counts as stable when it has run for this long.
+    private static let stableMilliseconds: Int64 = 15_000
+    /// The members of a new cluster start within this time of each other.
+    private static let foundingMilliseconds: Int64 = 5_000
+    /// The reported start of one process varies by a second.
+    private static let toleranceMilliseconds: Int64 = 1_500
+    /// Two starts in a minute are a loop, and so are three in ten minutes. It ends when the member has run that long.
+    private static let loops: [(starts: Int, milliseconds: Int64)] = [(2, 60_000), (3, 600_000)]
+
+    /// The start that each member has reported last, by its own clock.
+    private var reported: [UInt64: Moment] = [:]
+    /// Its recent restarts, by our clock.
+    private var restarts: [UInt64: [Moment]] = [:]
+
+    /// - Returns: the members that have restarted since the last round.
+    mutating func take(_ sightings: [Sighting], excused: Set<UInt64>, at now: Moment) -> [UInt64] {
+        reported = reported.filter { sightings.ids.contains($0.key) }
+        restarts = restarts.filter { reported[$0.key] != nil && !excused.contains($0.key) }
+        var restarted: [UInt64] = []
+        for sighting in sightings {
+            guard let page = sighting.metrics, let start = page.reading.startMoment,
+                let uptime = page.uptimeMilliseconds
+            else { continue }
+            let before = reported.updateValue(start, forKey: sighting.id)
+            guard before.map({ abs(start - $0) > Self.toleranceMilliseconds }) ?? Self.isLate(sighting, sightings)
+            else {
+                continue
+            }
+            if before != nil { restarted.append(sighting.id) }
+            let recent = (restarts[sighting.id] ?? []).suffix(100).filter { now - $0 < 600_000 }
+            restarts[sighting.id] = recent + [page.at.advanced(byMilliseconds: -uptime)]
+        }
+        return restarted
+    }
+
+    /// Whether the member has started after the cluster did. Each start of an only member begins a new term.
+    private static func isLate(_ sighting: Sighting, _ all: [Sighting]) -> Bool {
+        guard all.count > 1 else { return sighting.status?.raftTerm.rawValue ?? 0 > 3 }
+        let longest = all.compactMap(\.metrics?.uptimeMilliseconds).max() ?? 0
+        return longest - (sighting.metrics?.uptimeMilliseconds ?? 0) > foundingMilliseconds
+    }
+
+    func check(_ sightings: [Sighting], into checks: inout RoundChecks) {
+        let now = checks.now
+        var stable: [Sighting] = []
+        for sighting in sightings {
+            let known = checks.excused.contains(sighting.id) ? [] : restarts[sighting.id] ?? []
+            if let text = loop(known, of: sighting, sightings, at: now) {
+                checks.add(.restarts, .fails, [sighting.id], text)
+            } else if sighting.metrics?.uptimeMilliseconds == nil {
+                let reason =
+                    sighting.metrics == nil ? sighting.metricsAbsence : "\(sighting.name) does not report its start"
+                checks.add(.restarts, .unchecked, [sighting.id], reason)
+            } else if let last = known.last, now - last < Self.stableMilliseconds {
+                let text = "\(sighting.name) started \(Format.age(milliseconds: now - last)) ago"
+                checks.add(.restarts, .open, [sighting.id], text)
+            } else {
+                stable.append(sighting)
+            }
+        }
+        guard !stable.isEmpty else { return }
+        let at = stable.compactMap(\.metrics?.at).min()
+        checks.add(.restarts, .holds, stable.ids, "no member restarts again and again", at: at)
+    }
+
+    /// nil: no loop is known.
+    private func loop(_ known: [Moment], of sighting: Sighting, _ all: [Sighting], at now: Moment) -> String? {
+        for (starts, span) in Self.loops.reversed() {
+            let recent = known.filter { now - $0 < span }
+            guard recent.count >= starts, let first = recent.first else { continue }
+            return "\(sighting.name) has started \(recent.count) times in \(Format.age(milliseconds: now - first))"
+        }
+        // A check that looks once has not seen the earlier restarts, but the other members have counted them.
+        guard let last = known.last, now - last < Self.stableMilliseconds else { return nil }
+        for peer in all where peer.id != sighting.id {
+            guard let page = peer.metrics, let uptime = page.uptimeMilliseconds else { continue }
+            let count = Int64(page.reading.disconnections[sighting.id] ?? 0)
+            guard count >= 3, uptime / count < 200_000 else { continue }
+            return "\(sighting.name) started \(Format.age(milliseconds: now - last)) ago, and \(peer.name) has lost it "
+                + "\(count) times in \(Format.age(milliseconds: uptime))"
+        }
+        return nil
+    }
+}

@@ -1,0 +1,88 @@
+/// Turns failed checks into problems, unless a problem of a member or of the quorum already explains them.
+struct CheckProblems {
+    let cluster: ClusterState
+    let verdict: ClusterVerdict
+    /// The problems that were found without the checks.
+    let others: [Problem]
+    let now: Moment
+
+    var problems: [Problem] {
+        guard let checks = cluster.checks else { return [] }
+        let certificates = checks.certificates.compactMap { $0.alert(at: now) }.map(Problem.init)
+        return checks.current(at: now).filter { $0.state == .fails && !isExplained($0) }.compactMap(problem)
+            + certificates
+    }
+
+    private func isExplained(_ check: Check) -> Bool {
+        func has(_ kind: Problem.Kind) -> Bool { others.contains { $0.kind == kind && $0.severity > .note } }
+        let isAway = check.members.contains { verdict[$0]?.works != true }
+        let isLeaderless = has(.noQuorum) || has(.noLeader)
+        return switch check.topic {
+        case .reads: isAway || isLeaderless || has(.corrupt) || check.members.allSatisfy(isBehind)
+        case .progress: isAway || isLeaderless || check.members.allSatisfy { has(.behind($0)) }
+        case .links: isAway
+        case .revisions: has(.corrupt)
+        case .hashes: has(.corrupt) || cluster.checks?.failures.contains { $0.topic == .revisions } == true
+        case .clusters, .endpoints, .restarts, .clientCertificates, .peerCertificates: false
+        }
+    }
+
+    private func isBehind(_ id: UInt64) -> Bool {
+        cluster.checks?.failures.contains { $0.topic == .progress && $0.members == [id] } == true
+    }
+
+    private func problem(_ check: Check) -> Problem? {
+        let names = Format.list(check.members.map { verdict[$0]?.name ?? Format.hex($0) })
+        func problem(_ severity: Problem.Severity, _ effect: String? = nil, remedy: String) -> Problem {
+            let kind = check.topic == .progress ? check.members.first.map(Problem.Kind.behind) : nil
+            // A sentence keeps the spelling of a member's name or an address.
+            let text = check.text.hasPrefix("the ") ? "T" + check.text.dropFirst() : check.text
+            return Problem(
+                kind ?? .check(check.topic, check.members), severity, subject: check.members.isEmpty ? nil : names,
+                cause: "\(text)." + (effect.map { " \($0)" } ?? ""), remedy: remedy)
+        }
+        switch check.topic {
+        case .clusters:
+            // Another cluster at a member's own address proves that the process there does not have the member's data.
+            let remedy =
+                check.members.isEmpty
+                ? "Give the endpoints of one cluster only."
+                : "Stop what runs at the address of \(names). If its data are lost, remove it and add it anew."
+            return problem(.critical, "Clients get the data of different clusters.", remedy: remedy)
+        case .endpoints:
+            return problem(.warning, remedy: "Correct the endpoints, or find out why the cluster has lost that member.")
+        case .revisions, .hashes:
+            let remedy =
+                check.members.isEmpty
+                ? "No majority agrees. Save a snapshot of each member, and compare them."
+                : "Save a snapshot of \(names), then remove it and add it anew."
+            return problem(.critical, "Clients get different answers from different members.", remedy: remedy)
+        case .reads:
+            let serving = verdict.quorum.working.subtracting(verdict.quorum.proof?.failing ?? [])
+            let severity: Problem.Severity = serving.count < verdict.quorum.facts.needed ? .critical : .warning
+            return problem(severity, remedy: "Look at the disk of \(names), and at the links to the leader.")
+        case .progress: return problem(.warning, remedy: "Look at its disk and its links.")
+        case .links:
+            let remedy = "Look at the network, the firewall and the peer certificates of \(names)."
+            return problem(.warning, "The next election may fail.", remedy: remedy)
+        case .restarts: return problem(.warning, remedy: "Read its log to see why it ends.")
+        // Their dates are problems already.
+        case .clientCertificates, .peerCertificates: return nil
+        }
+    }
+}
+
+extension Check.Topic {
+    var rule: Alert.Rule {
+        switch self {
+        case .clusters: .twoClusters
+        case .endpoints: .unknownEndpoint
+        case .revisions, .hashes: .dataDiffer
+        case .reads: .notServing
+        case .progress: .memberBehind
+        case .links: .linkDown
+        case .clientCertificates, .peerCertificates: .certificateExpires
+        case .restarts: .restarts
+        }
+    }
+}

@@ -1,0 +1,64 @@
+/// The whole verdict on a cluster. The console, the commands, the exporter and the recorder all show this.
+package struct Health: Hashable, Sendable {
+    /// The worst first, with notes.
+    package let problems: [Problem]
+    package let claims: [Claim]
+    package let gaps: [Gap]
+    /// The voters of which each may fail alone, as far as that is proven.
+    package let mayFail: [String]
+    package let status: ClusterHealth.Status
+    /// When it was judged.
+    package let at: Moment
+
+    package init(_ cluster: ClusterState, _ verdict: ClusterVerdict, at now: Moment) {
+        problems = cluster.problems(verdict, at: now)
+        let isKnown = cluster.connection == .connected && !cluster.members.isEmpty
+        let reader = ClaimReader(cluster: cluster, verdict: verdict, problems: problems, now: now)
+        gaps = reader.gaps
+        claims =
+            isKnown
+            ? reader.claims
+            : Claim.Kind.allCases.map { Claim(kind: $0, state: .notChecked, evidence: "no member answers", at: now) }
+        let dispensable = isKnown ? verdict.quorum.dispensable : []
+        mayFail = verdict.members.filter { dispensable.contains($0.id) }.map(\.name)
+        let worst = problems.first?.severity
+        status = !isKnown ? .unknown : worst == .critical ? .critical : worst == .warning ? .warning : .ok
+        at = now
+    }
+
+    /// Some check will be decided in the next seconds.
+    package var isOpen: Bool { gaps.contains(where: \.isOpen) }
+
+    /// `Not checked: peer certificates (…).`, from the longest form to the shortest. Empty: all was checked.
+    package var gapTexts: [String] {
+        guard !gaps.isEmpty else { return [] }
+        let count = Set(gaps.map(\.claim)).count
+        let share = "\(count) of \(Claim.Kind.allCases.count) claims"
+        return [Gap.clauses(gaps).joined(separator: "; "), Gap.nouns(gaps), share].map { "Not checked: \($0)." }
+    }
+
+    /// The verdict in one line.
+    package var sentence: String {
+        if let worst = problems.first, worst.severity > .note { return worst.cause }
+        return status == .unknown ? "No answer yet." : (["Healthy."] + gapTexts.prefix(1)).joined(separator: " ")
+    }
+
+    /// A claim in the JSON of `--alerts`.
+    package struct ClaimLine: Encodable {
+        var claim: String
+        var state: String
+        var evidence: String
+        var ageSeconds: Int64
+    }
+
+    package var claimLines: [ClaimLine] {
+        claims.map {
+            let age = max(0, at - $0.at) / 1_000
+            return ClaimLine(claim: $0.kind.rawValue, state: $0.state.rawValue, evidence: $0.evidence, ageSeconds: age)
+        }
+    }
+}
+
+extension ClusterState {
+    package func health(at now: Moment) -> Health { Health(self, verdict(at: now), at: now) }
+}

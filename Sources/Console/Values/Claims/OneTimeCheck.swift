@@ -1,0 +1,40 @@
+/// Decides when a check that looks only once has seen enough.
+package struct OneTimeCheck: Sendable {
+    /// The time after which a check gives up, and reports the claims that are still open.
+    package static let limitMilliseconds: Int64 = 20_000
+    /// An election takes a second or two. A problem that may be a part of one must last that long.
+    private static let flickerMilliseconds: Int64 = 2_000
+
+    private var firstSeen: [Problem.Kind: Moment] = [:]
+
+    package init() {}
+
+    /// Takes each new state of the cluster.
+    package mutating func isDecided(_ cluster: ClusterState, at now: Moment) -> Bool {
+        guard cluster.connection == .connected else { return cluster.connection != .connecting }
+        let verdict = cluster.verdict(at: now)
+        let passing = cluster.problems(verdict, at: now).filter { $0.kind.mayBeAnElection }
+        firstSeen = Dictionary(passing.map { ($0.kind, firstSeen[$0.kind] ?? now) }) { first, _ in first }
+        guard cluster.checks?.isDecided == true else { return false }
+        guard firstSeen.values.allSatisfy({ now - $0 >= OneTimeCheck.flickerMilliseconds }) else { return false }
+        return zip(cluster.members, verdict.members).allSatisfy { member, found in
+            let hasWitness = cluster.members.contains { $0.isUp && $0.peers?.contains { $0.id == member.id } == true }
+            return switch found.state {
+            case .starting: !member.hasStarted || member.refusal != nil
+            // The next readings of the other members' metrics show whether it works.
+            case .unknown: !hasWitness
+            case .down: found.report != nil || !hasWitness
+            default: true
+            }
+        }
+    }
+}
+
+extension Problem.Kind {
+    fileprivate var mayBeAnElection: Bool {
+        switch self {
+        case .noQuorum, .noLeader, .down, .cutOff, .unseen: true
+        default: false
+        }
+    }
+}
