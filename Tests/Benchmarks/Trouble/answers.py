@@ -16,9 +16,9 @@ IGNORED_RULE = "quarterdeckBadRelease"
 SIGNS = {"✓": "ok", "!": "warning", "✕": "critical", "?": "unknown"}
 # The words by which a sentence names a claim after "Not checked:".
 CLAIM_WORDS = {
-    "identity": r"identit|(one|same|which) cluster|belong",
+    "identity": r"identit|(one|same|which) cluster|belong|\bids\b",
     "data": r"\bdata\b|hash|revision",
-    "service": r"servi[cn]|serves?\b|\breads?\b|keeps? up",
+    "service": r"servi[cn]|serves?\b|\breads?\b|keeps? up|applied",
     "links": r"link",
     "restart": r"restart|certificate|come back",
     "room": r"room|space|quota|alarm",
@@ -59,14 +59,14 @@ def worst(severities: list[str]) -> str:
 
 def from_sentence(outlet: str, status: str, sentence: str) -> Answer:
     answer = Answer(outlet, status, sentence)
-    if named := re.search(r"[Oo]nly ((?:m\d+(?:,? and |,? or |, )?)+) may fail", sentence):
+    if named := re.search(r"((?:m\d+(?:,? and |,? or |, )?)+) may fail", sentence):
         answer.may_fail = numbers(re.findall(r"m\d+", named[1]))
     elif counted := re.search(r"\b(none|any one|any two|\d+ more) may fail", sentence.lower()):
         words = {"none": 0, "any one": 1, "any two": 2}
         answer.spare = words[counted[1]] if counted[1] in words else int(counted[1].split()[0])
     # The reasons in parentheses and the sentences that follow do not name claims.
     unchecked = re.sub(r"\([^)]*\)", "", sentence.partition("Not checked:")[2]).partition(". ")[0].lower()
-    answer.not_checked = {claim for claim, pattern in CLAIM_WORDS.items() if re.search(pattern, unchecked)}
+    answer.not_checked = {claim for claim, pattern in CLAIM_WORDS.items() if re.search(f"{pattern}|anything", unchecked)}
     return answer
 
 
