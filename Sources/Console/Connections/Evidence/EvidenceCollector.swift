@@ -65,6 +65,8 @@ package final class EvidenceCollector: Sendable {
 
     /// Rounds begin at least this far apart, so that the members' heartbeats show between two of them.
     private static let roundMilliseconds: Int64 = 1_000
+    /// The rounds without any answer after which a check gives up.
+    private static let maxSilences = 3
     /// The period of the test for a load balancer, and its period while that leads to two clusters.
     private static let balancerMilliseconds: (calm: Int64, split: Int64) = (5 * 60_000, 10_000)
 
@@ -109,10 +111,18 @@ package final class EvidenceCollector: Sendable {
     ) async -> Look {
         let start = access.now
         var check = OneTimeCheck()
+        var silences = 0
         while true {
             let begin = access.now
             let look = await look(progress: progress)
-            guard look.isAnswered, !look.cluster.members.isEmpty else { return look }
+            if !look.isAnswered || look.cluster.members.isEmpty {
+                // A load balancer may have chosen a member that hangs. The next connection reaches another one.
+                silences += 1
+                let hasTimedOut = !look.isAnswered && look.visits.contains { $0.silence?.cause == .unanswered }
+                let isOver = !(0..<milliseconds).contains(look.at - start) || Task.isCancelled
+                if hasTimedOut, silences < EvidenceCollector.maxSilences, !isOver { continue }
+                return look
+            }
             let isDecided =
                 needsMemberStates ? check.isDecided(look.cluster, at: look.at) : look.cluster.checks?.isDecided == true
             if isDecided || !(0..<milliseconds).contains(look.at - start) || Task.isCancelled { return look }

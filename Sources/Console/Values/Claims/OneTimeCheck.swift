@@ -17,6 +17,7 @@ package struct OneTimeCheck: Sendable {
         firstSeen = Dictionary(passing.map { ($0.kind, firstSeen[$0.kind] ?? now) }) { first, _ in first }
         guard cluster.checks?.isDecided == true else { return false }
         guard firstSeen.values.allSatisfy({ now - $0 >= OneTimeCheck.flickerMilliseconds }) else { return false }
+        let leader = zip(cluster.members, verdict.members).first { $0.isUp && $1.state == .leader }?.0
         return zip(cluster.members, verdict.members).allSatisfy { member, found in
             let hasWitness = cluster.members.contains { $0.isUp && $0.peers?.contains { $0.id == member.id } == true }
             return switch found.state {
@@ -24,6 +25,8 @@ package struct OneTimeCheck: Sendable {
             // The next readings of the other members' metrics show whether it works.
             case .unknown: !hasWitness
             case .down: found.report != nil || !hasWitness
+            // The leader receives nothing from it. Some more seconds of that show that it is cut off.
+            case .follower, .learner: leader?.peers?.first { $0.id == member.id }?.quietMilliseconds ?? 0 == 0
             default: true
             }
         }

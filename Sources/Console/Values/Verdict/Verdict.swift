@@ -249,7 +249,10 @@ private struct Judge {
         if hasLeader, status.hasLeader == false, isNew { return (.starting, nil) }
         if hasLeader, status.hasLeader == false { return (.cutOff, "it has no leader, and they have one") }
         // One direction of its links may be broken: then heartbeats arrive, and its answers are lost.
-        if hasLeader, let contact = contacts(member).first, contact.peer.quietMilliseconds ?? 0 >= Judge.oneWayLimitMilliseconds {
+        if hasLeader, let contact = contacts(member).first,
+            contact.peer.quietMilliseconds ?? 0
+                >= (contact.peer.isConnected == false ? quietLimitMilliseconds : Judge.oneWayLimitMilliseconds)
+        {
             return (.cutOff, "\(name(contact.reporter)) receives nothing from it")
         }
         switch status.role {
