@@ -115,6 +115,8 @@ groups:
         expr: |
           quarterdeck_problem{problem="quarterdeckMembersUnseen"}
             or max without (member, endpoint) (quarterdeck_member_up) == 0 unless on (job, instance) quarterdeck_problem
+            or max without (member, endpoint) (quarterdeck_member_up) == 1 and on (job, instance) quarterdeck_claim
+              unless on (job, instance) quarterdeck_voters
         for: 20m
         labels: { severity: warning }
         annotations:

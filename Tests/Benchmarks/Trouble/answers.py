@@ -147,7 +147,8 @@ def from_exporter(output: str, exit_status: int) -> Answer:
     everything = true_samples(output, "problem")
     problems = [problem for problem in everything if problem["problem"] != IGNORED_RULE]
     status = worst([problem["severity"] for problem in problems])
-    if status == "ok" and not true_samples(output, "member_up"):
+    # Without the voters the exporter has no verdict, as when only a learner answers.
+    if status == "ok" and not (true_samples(output, "member_up") and samples(output, "voters")):
         status = "unknown"
     sentence = ", ".join(f"{problem['problem']} {problem.get('subject', '')}".strip() for problem in problems)
     answer = Answer("exporter", status, sentence, rules=[problem["problem"] for problem in everything])
