@@ -234,7 +234,9 @@ private struct Judge {
         member.contacts.first { contact in
             let isCurrent = now - contact.peer.at <= ClusterVerdict.contactLifeMilliseconds
             let hasOutlasted = contact.peer.at - since >= Judge.linkTimeoutMilliseconds
-            return contact.reporter != member.id && contact.peer.isConnected == true && isCurrent && hasOutlasted
+            let isReached = evidence.members.contains { $0.id == contact.reporter && $0.connection == .answers }
+            guard contact.reporter != member.id, isReached else { return false }
+            return contact.peer.isConnected == true && isCurrent && hasOutlasted
         }?.reporter
     }
 
@@ -249,10 +251,7 @@ private struct Judge {
         if hasLeader, status.hasLeader == false, isNew { return (.starting, nil) }
         if hasLeader, status.hasLeader == false { return (.cutOff, "it has no leader, and they have one") }
         // One direction of its links may be broken: then heartbeats arrive, and its answers are lost.
-        if hasLeader, let contact = contacts(member).first,
-            contact.peer.quietMilliseconds ?? 0
-                >= (contact.peer.isConnected == false ? quietLimitMilliseconds : Judge.oneWayLimitMilliseconds)
-        {
+        if hasLeader, let contact = contacts(member).first, contact.peer.quietMilliseconds ?? 0 >= Judge.oneWayLimitMilliseconds {
             return (.cutOff, "\(name(contact.reporter)) receives nothing from it")
         }
         switch status.role {
