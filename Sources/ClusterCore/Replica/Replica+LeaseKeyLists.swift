@@ -3,7 +3,7 @@ import QuarterdeckAuth
 import Store
 
 // `LeaseTimeToLive` with keys. A job only copies the keys of a large lease. Sorting them takes far longer, and is a
-// side job, so entries are applied meanwhile.
+// side job, so it does not delay any entry.
 extension Replica {
     struct LeaseKeyLists {
         /// Oldest first.
