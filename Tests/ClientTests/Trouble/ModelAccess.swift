@@ -75,7 +75,7 @@ final class ModelAccess: ClusterAccess {
         return ResponseHeader(
             clusterID: ClusterID(trouble.has("new-cluster", on: member) ? 0xf0 + UInt64(member) : 0xc1),
             memberID: MemberID(UInt64(member + 1)), revision: Revision(revision),
-            raftTerm: Term(2 + UInt64(model.crashes(of: 0))))
+            raftTerm: Term((trouble.engine == "etcd" ? 2 : 1) + UInt64(model.crashes(of: 0))))
     }
 
     private func status(of member: Int) -> MemberStatus {
@@ -141,6 +141,7 @@ final class ModelAccess: ClusterAccess {
             "etcd_server_id{server_id=\"\(member + 1)\"} 1", "etcd_server_quota_backend_bytes 2147483648",
             "process_start_time_seconds \((now.milliseconds - uptime) / 1_000)",
         ]
+        if trouble.engine != "etcd" { lines.append("quarterdeck_build_info{version=\"1\"} 1") }
         for peer in trouble.members where peer != member && !model.isAlone(member) {
             let isActive = model.connects(member, peer)
             guard isActive || model.crashes(of: member) == 0 else { continue }

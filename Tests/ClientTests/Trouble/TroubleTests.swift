@@ -105,6 +105,12 @@ import Testing
         #expect(health.status == .critical && health.mayFail.isEmpty)
     }
 
+    @Test(arguments: ["etcd", "quarterdeck"]) func theFirstRestartOfAnOnlyMemberIsNoticed(engine: String) async {
+        let loop = Fault(kind: "crash-loop", member: 0, periodSeconds: 12)
+        let health = await Self.check(ModelAccess(TroubleCase(engine: engine, voters: 1, faults: [loop])))
+        #expect(health.problems.first?.kind == .check(.restarts, [1]))
+    }
+
     @Test func twoClustersAreBothNamed() async {
         let health = await Self.check(Fault(kind: "new-cluster", member: 0))
         #expect(health.sentence.hasPrefix("The endpoints lead to 2 clusters: c1 (m0, m1, m2) at "))

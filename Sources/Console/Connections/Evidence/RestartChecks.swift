@@ -41,7 +41,8 @@ struct RestartChecks: Sendable {
 
     /// Whether the member has started after the cluster did. Each start of an only member begins a new term.
     private static func isLate(_ sighting: Sighting, _ all: [Sighting]) -> Bool {
-        guard all.count > 1 else { return sighting.status?.raftTerm.rawValue ?? 0 > 3 }
+        let firstTerm: UInt64 = sighting.metrics?.reading.isOwnEngine == true ? 1 : 2
+        guard all.count > 1 else { return sighting.status?.raftTerm.rawValue ?? 0 > firstTerm }
         let longest = all.compactMap(\.metrics?.uptimeMilliseconds).max() ?? 0
         return longest - (sighting.metrics?.uptimeMilliseconds ?? 0) > foundingMilliseconds
     }
