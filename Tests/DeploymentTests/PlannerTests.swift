@@ -217,6 +217,17 @@ struct Scene {
         #expect(scene.steps.count { $0.action == "restart" } == count && scene.plan.steps.last?.cost == "writes wait until it is back")
     }
 
+    @Test(arguments: [Check.Topic.peerCertificates, .revisions, .hashes])
+    func noMemberRestartsWhileItCouldNotComeBack(_ topic: Check.Topic) throws {
+        var scene = try Scene()
+        try scene.write("name: dev\nmembers: 3\nquota: 4GB")
+        let now = Moment(milliseconds: 0)
+        scene.findings.cluster?.checks = ClusterChecks(at: now, list: [Check(topic, .fails, [2], "n2 fails", at: now)])
+        #expect(scene.plan.obstacle?.contains("is not safe: n2 fails") == true && scene.plan.steps.isEmpty)
+        scene.options.allowsOutage = true
+        #expect(scene.steps.count { $0.action == "restart" } == 3)
+    }
+
     /// What is seen of a program that has another version now.
     private func upgrade(from old: String, to new: String, members: [String] = ["n1", "n2", "n3"]) throws -> Scene {
         var scene = try Scene(Scene.etcd, version: old)
