@@ -128,7 +128,7 @@ struct AlertsReport {
         switch cluster.connection {
         case .connected: if let failure = cluster.metricsFailure { unknown.append("disks, quota and proposals: /metrics cannot be read: \(failure)") }
         case .connecting: unknown.append("the cluster: no answer yet")
-        case .lost(_, let reason): unknown.append("the cluster: no endpoint answers: \(reason)")
+        case .lost(_, let reason): unknown.append("the cluster: \(ConnectionState.silence(reason))")
         case .refused(_, let reason): unknown.append("the cluster: it does not accept the login: \(reason)")
         }
         let isKnown = cluster.connection == .connected

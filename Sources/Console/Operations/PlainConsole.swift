@@ -68,7 +68,7 @@ package struct PlainConsole {
         case .cluster(let cluster):
             let trouble: String? =
                 switch cluster.connection {
-                case .lost(_, let reason): "no endpoint answers: \(reason)"
+                case .lost(_, let reason): ConnectionState.silence(reason)
                 case .refused(_, let reason): "the cluster does not accept the login: \(reason)"
                 case .connecting, .connected: nil
                 }

@@ -30,6 +30,14 @@ public enum ConnectionState: Hashable, Codable, Sendable {
     case lost(since: Moment, reason: String)
     /// The cluster answers, but does not accept the login.
     case refused(since: Moment, reason: String)
+
+    /// The reason of `lost` if a learner answers. It refuses the list of members, so nothing else can be asked.
+    package static let onlyLearner = "only a learner does, and it does not list the members"
+
+    /// A clause for the reason of `lost`.
+    package static func silence(_ reason: String) -> String {
+        "no \(reason == onlyLearner ? "voter" : "endpoint") answers: \(reason)"
+    }
 }
 
 /// The last known state of a member. Figures that the source does not report are nil and drawn as "—".

@@ -56,13 +56,14 @@ def score(
             result.wrong.append(answer.outlet)
         elif against:
             result.excused.append(answer.outlet)
-    if case.cluster_is_intact and some_endpoint_answers(case):
+    if case.cluster_is_intact and some_voter_answers(case):
         result.false_alerts = [answer.outlet for answer in answers if not answer.is_green]
     return result
 
 
-def some_endpoint_answers(case: Case) -> bool:
-    given = {0} if case.endpoints == "one" else set(range(case.size))
+def some_voter_answers(case: Case) -> bool:
+    # A learner refuses the list of members and every read. With only a learner in reach, "unknown" is the truth.
+    given = {0} if case.endpoints == "one" else set(range(case.voters))
     return case.endpoints == "balancer" or bool(given - case.members_with("unreachable"))
 
 

@@ -34,6 +34,9 @@ package final class ClusterProbe: Sendable {
             }
             return .failure(Silence(reason: reasons.min() ?? "no endpoint"))
         }
+        if look.cluster.members.isEmpty, look.visits.contains(where: { $0.status?.isLearner == true }) {
+            return .failure(Silence(reason: ConnectionState.silence(ConnectionState.onlyLearner)))
+        }
         let isKnown = look.isAnswered && !look.cluster.members.isEmpty
         var sight = isKnown ? ClusterSight(look.cluster, at: look.at) : ClusterSight(at: look.at)
         sight.refusal = sight.refusal ?? look.visits.lazy.compactMap(\.refusal).first ?? (isKnown ? nil : login?.reason)

@@ -392,7 +392,8 @@ final class ClusterMonitor: ObserverSink {
             await learn(try await client.members(isLinearizable: false))
             return true
         } catch {
-            let text = ClusterSession.text(of: error)
+            var text = ClusterSession.text(of: error)
+            if text.hasSuffix(ServiceError.notSupportedForLearner.message) { text = ConnectionState.onlyLearner }
             if (error as? EtcdError)?.isService(.authFailed) == true {
                 refusedLogin(text)
             } else if await !report.value {

@@ -18,7 +18,7 @@ extension ClusterReader {
         case .connecting where cluster.file != nil: cluster.engine ?? "reading the file…"
         case .connecting: cluster.kind == .playground ? "starting nodes…" : "connecting…"
         case .lost(_, let reason) where cluster.file != nil: reason
-        case .lost(_, let reason): "no endpoint answers: \(reason)"
+        case .lost(_, let reason): ConnectionState.silence(reason)
         case .refused(_, let reason): "the cluster does not accept the login: \(reason)"
         case .connected: "waiting for the first figures…"
         }

@@ -62,9 +62,9 @@ private struct Inspection {
 
     var problems: [Problem] {
         if case .lost(let since, let reason) = cluster.connection {
-            return [
-                Problem(.unanswered, .critical, since: since, cause: "No endpoint answers: \(reason).", remedy: "Start the members, or look at the network between here and them.")
-            ]
+            let cause = "N\(ConnectionState.silence(reason).dropFirst())."
+            let remedy = "Start the members, or look at the network between here and them."
+            return [Problem(.unanswered, .critical, since: since, cause: cause, remedy: remedy)]
         }
         if case .refused(let since, let reason) = cluster.connection {
             return [
