@@ -1,0 +1,63 @@
+import Synchronization
+
+/// An event that happens once. Any number of tasks can wait for it.
+package final class Latch: Sendable {
+    private struct State {
+        var isOpen = false
+        var lastWaiter = 0
+        var waiters: [Int: CheckedContinuation<Void, Never>] = [:]
+    }
+
+    private let state = Mutex(State())
+
+    package init() {}
+
+    package var isOpen: Bool { state.withLock { $0.isOpen } }
+
+    package func open() {
+        let waiters = state.withLock { state in
+            state.isOpen = true
+            return exchange(&state.waiters, with: [:])
+        }
+        for waiter in waiters.values { waiter.resume() }
+    }
+
+    /// Returns when the latch is open, or when the task is cancelled.
+    package func wait() async {
+        let number = newWaiter()
+        await withTaskCancellationHandler {
+            await suspend(number) { Task.isCancelled }
+        } onCancel: {
+            state.withLock { $0.waiters.removeValue(forKey: number) }?.resume()
+        }
+    }
+
+    /// Also returns when the time is over.
+    package func wait(within limit: Duration) async {
+        await race({ await self.wait() }, against: { try? await Task.sleep(for: limit) })
+    }
+
+    /// Returns only when the latch is open. Clean-up code uses it in a task that is cancelled already.
+    package func waitIgnoringCancellation() async {
+        await suspend(newWaiter()) { false }
+    }
+
+    private func newWaiter() -> Int {
+        state.withLock { state in
+            state.lastWaiter += 1
+            return state.lastWaiter
+        }
+    }
+
+    /// `givesUp` runs under the lock, so a cancellation either precedes it or finds the waiter.
+    private func suspend(_ number: Int, givesUp: () -> Bool) async {
+        await withCheckedContinuation { continuation in
+            let isOver = state.withLock { state in
+                if state.isOpen || givesUp() { return true }
+                state.waiters[number] = continuation
+                return false
+            }
+            if isOver { continuation.resume() }
+        }
+    }
+}
