@@ -1,6 +1,7 @@
 import Base
 import Client
 import Foundation
+import QuarterdeckSystem
 import QuarterdeckTestSupport
 import Synchronization
 import Testing
@@ -185,7 +186,7 @@ extension Integration.WorkloadTests {
     @Test func theCanaryConfirmsWhatItWrote() async throws {
         let nodes = try await Nodes()
         let posted = Posted<DataEvent>()
-        let canary = Canary(configuration: nodes.configuration) { posted.add($0) }
+        let canary = Canary(configuration: nodes.configuration, in: .started()) { posted.add($0) }
         func writes() -> [CanaryWrite] { posted.canaryWrites }
         canary.setWished(true)
         try await eventually("50 writes") { writes().count >= 50 }
@@ -207,7 +208,7 @@ extension Integration.WorkloadTests {
     @Test func theCanaryRunsByItselfWhileThereIsTrouble() async throws {
         let nodes = try await Nodes()
         let posted = Posted<DataEvent>()
-        let canary = Canary(configuration: nodes.configuration, quiet: .seconds(3)) { posted.add($0) }
+        let canary = Canary(configuration: nodes.configuration, in: .started(), quiet: .seconds(3)) { posted.add($0) }
         #expect(!canary.isRunning)
         canary.arm()
         #expect(canary.isRunning)

@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckSystem
 import QuarterdeckTestSupport
 import Server
 import Synchronization
@@ -76,9 +77,9 @@ private final class Heard: Sendable {
     var willEnd: [UInt64] { news.withLock { $0.compactMap { if case .willEnd(let node) = $0 { node } else { nil } } } }
 }
 
-private func board(_ host: ScriptedHost) -> (FaultBoard, Heard) {
+private func board(_ host: ScriptedHost, in tasks: TaskTree = .started()) -> (FaultBoard, Heard) {
     let heard = Heard()
-    let board = FaultBoard(host: host) { news in heard.news.withLock { $0.append(news) } }
+    let board = FaultBoard(host: host, in: tasks) { news in heard.news.withLock { $0.append(news) } }
     host.observe { [weak board] in board?.receive($0) }
     return (board, heard)
 }
@@ -268,7 +269,8 @@ private func board(_ host: ScriptedHost) -> (FaultBoard, Heard) {
 @Suite(.serialized) struct FaultBoardClusterTests {
     private func run(_ body: (EmbeddedNodeHost, FaultBoard, _ states: @escaping @Sendable () -> [NodeProcessState]) async throws -> Void) async throws {
         let host = try #require(try PlaygroundLauncher.make(PlaygroundOptions()) as? EmbeddedNodeHost)
-        let board = FaultBoard(host: host) { _ in }
+        let tasks = TaskTree.started()
+        let board = FaultBoard(host: host, in: tasks) { _ in }
         let keeper = Keeper()
         host.observe { [weak board] event in
             board?.receive(event)
@@ -277,7 +279,7 @@ private func board(_ host: ScriptedHost) -> (FaultBoard, Heard) {
         try await host.start()
         var failure: (any Error)?
         do { try await body(host, board) { host.nodes.map { node in keeper.states.withLock { $0[node.id] ?? .starting } } } } catch { failure = error }
-        await board.stop()
+        await tasks.stop()
         await host.shutDown()
         if let failure { throw failure }
     }

@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckSystem
 import QuarterdeckTestSupport
 import Synchronization
 import Testing
@@ -108,7 +109,8 @@ import Testing
         let path = folder + "/etcd.log"
         try (1...500).map { "old \($0)\n" }.joined().write(toFile: path, atomically: false, encoding: .utf8)
         let heard = Mutex<[String]>([])
-        let follower = LogFollower(LogFunnel(limit: 10_000) { lines in heard.withLock { $0 += lines.map(\.text) } }, retries: SleepGroup()) { [:] }
+        let tasks = TaskTree.started()
+        let follower = LogFollower(LogFunnel(limit: 10_000) { lines in heard.withLock { $0 += lines.map(\.text) } }, retries: SleepGroup(), in: tasks) { [:] }
         #expect(follower.follow(try LogSource(written: path)) == nil)
         try await eventually("the last lines") { heard.withLock { $0.last } == "old 500" }
         #expect(heard.withLock { $0.count } == 400)
@@ -116,7 +118,7 @@ import Testing
         try "new 1\n".write(toFile: path, atomically: false, encoding: .utf8)
         try await eventually("the new file's line") { heard.withLock { $0.contains("new 1") } }
         #expect(follower.end("etcd") && !follower.end("etcd"))
-        await follower.stop()
+        await tasks.stop()
     }
 
     @Test func whatIsMissingIsSaidAndEndedCommandsBeginAgain() async throws {
@@ -124,7 +126,8 @@ import Testing
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let heard = Mutex<[LogLine]>([])
         let retries = SleepGroup()
-        let follower = LogFollower(LogFunnel(limit: 10_000) { lines in heard.withLock { $0 += lines } }, retries: retries) { [:] }
+        let tasks = TaskTree.started()
+        let follower = LogFollower(LogFunnel(limit: 10_000) { lines in heard.withLock { $0 += lines } }, retries: retries, in: tasks) { [:] }
         #expect(follower.follow(try LogSource(written: folder)) != nil)
         #expect(follower.follow(try LogSource(written: "a=\(folder)/none.log")) == nil)
         #expect(follower.follow(try LogSource(written: "b=command:echo again; exit 3")) == nil)
@@ -136,7 +139,7 @@ import Testing
             return heard.withLock { $0.count { $0.text == "again" } } > 1
         }
         try await eventually("a good end") { heard.withLock { $0.contains { $0.source == "c" && $0.text.hasSuffix("has ended") } } }
-        await follower.stop()
+        await tasks.stop()
         #expect(heard.withLock { $0.count { $0.text == "once" } } == 1)
     }
 }

@@ -16,6 +16,7 @@ package final class Mailbox: Sendable {
 
     private let state = Mutex(State())
     private let taps = Mutex<[(name: String, listener: @Sendable (DataEvent) -> Void)]>([])
+    private let subscribers = Mutex<[@Sendable (SessionNews) -> Void]>([])
     /// Readable while posts are waiting.
     package let descriptor: Int32
     private let writingEnd: Int32
@@ -42,6 +43,22 @@ package final class Mailbox: Sendable {
             taps.removeAll { $0.name == name }
             if let listener { taps.append((name, listener)) }
         }
+    }
+
+    /// - Parameter subscriber: receives all later news on the publishing thread. It must return at once.
+    func subscribe(_ subscriber: @escaping @Sendable (SessionNews) -> Void) {
+        subscribers.withLock { $0.append(subscriber) }
+    }
+
+    /// The caller must not hold a lock.
+    func publish(_ news: SessionNews) {
+        for subscriber in subscribers.withLock({ $0 }) { subscriber(news) }
+    }
+
+    /// Drops the taps and subscribers, which refer to the parts of a session.
+    func disconnect() {
+        taps.withLock { $0 = [] }
+        subscribers.withLock { $0 = [] }
     }
 
     package func post(_ event: DataEvent) {

@@ -11,7 +11,7 @@ import Synchronization
 package final class NamedClusterMonitor: Sendable {
     private struct State {
         var clusters: [NamedCluster] = []
-        var followers: [Task<Void, Never>] = []
+        var followers: [ChildTask<Void>] = []
         /// Increases with each `watch` command. Results of earlier rounds are dropped.
         var round = 0
         var opened: OpenedCluster?
@@ -28,6 +28,7 @@ package final class NamedClusterMonitor: Sendable {
     package let mailbox = Mailbox()
     private let book: ClusterBook
     private let lookMilliseconds: Int64
+    private let tasks = TaskTree.started()
     private let state = Mutex(State())
 
     /// - Parameter lookMilliseconds: the longest time for deciding the claims of a cluster before its row is updated.
@@ -36,7 +37,9 @@ package final class NamedClusterMonitor: Sendable {
         self.lookMilliseconds = lookMilliseconds
     }
 
-    package func open(_ id: RequestID, _ name: String, _ password: Secret?) { Task.detached { await self.open(id, name, password?.revealed) } }
+    package func open(_ id: RequestID, _ name: String, _ password: Secret?) {
+        tasks.add { await self.open(id, name, password?.revealed) }
+    }
 
     // MARK: Polling
 
@@ -50,7 +53,7 @@ package final class NamedClusterMonitor: Sendable {
         }
         // Each member takes a connection.
         if isWatched { DescriptorLimit.raise() }
-        Task.detached { [self] in
+        tasks.add { [self] in
             let pages: [ClusterBook.Page]
             do { pages = try book.pages() } catch { return mailbox.post(.clusters(.unreadable("\(error)"))) }
             state.withLock { state in
@@ -66,7 +69,7 @@ package final class NamedClusterMonitor: Sendable {
                 guard isWatched else { return }
                 state.followers = pages.compactMap { page in
                     guard case .success(let file) = page.content else { return nil }
-                    return Task.detached { await self.follow(page.name, file, round) }
+                    return tasks.start { await self.follow(page.name, file, round) }
                 }
             }
         }
@@ -176,9 +179,10 @@ package struct OpenedCluster: Sendable {
 package final class EndingSessions: Sendable {
     private struct State {
         var last = 0
-        var ending: [Int: (runner: any CommandRunner, task: Task<Void, Never>)] = [:]
+        var ending: [Int: (runner: any CommandRunner, task: ChildTask<Void>)] = [:]
     }
 
+    private let tasks = TaskTree.started()
     private let state = Mutex(State())
 
     package init() {}
@@ -188,7 +192,7 @@ package final class EndingSessions: Sendable {
         state.withLock { state in
             state.last += 1
             let number = state.last
-            let task = Task.detached {
+            let task = tasks.start {
                 await runner.stop()
                 self.state.withLock { _ = $0.ending.removeValue(forKey: number) }
             }
@@ -196,7 +200,7 @@ package final class EndingSessions: Sendable {
         }
     }
 
-    package func ended() async { for (_, task) in state.withLock({ Array($0.ending.values) }) { await task.value } }
+    package func ended() async { for (_, task) in state.withLock({ Array($0.ending.values) }) { await task.ended() } }
 
     package func abandon() { for (runner, _) in state.withLock({ Array($0.ending.values) }) { runner.abandon() } }
 }

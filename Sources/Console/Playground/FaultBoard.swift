@@ -1,5 +1,6 @@
 import QuarterdeckConnections
 import QuarterdeckPlatform
+import QuarterdeckSystem
 import QuarterdeckValues
 import Server
 import Synchronization
@@ -20,26 +21,27 @@ package actor FaultBoard {
     }
 
     let host: any NodeHost
+    /// The parent of the timers that end faults.
+    private let tasks: TaskTree
     private let report: @Sendable (News) -> Void
     package private(set) var active: [ActiveFault] = [] {
         didSet { if active != oldValue { report(.faults(active)) } }
     }
     private var lastID = 0
-    private var timers: [Int: Task<Void, Never>] = [:]
+    private var timers: [Int: ChildTask<Void>] = [:]
     /// Running operations: one at a time for each node, and one plan at a time. Nodes and plans do not wait for each other, since a node that starts on a stuck
     /// disk comes up only when a new plan frees the disk.
-    private var tails: [Work: Task<Void, Never>] = [:]
+    private var tails: [Work: Latch] = [:]
     private enum Work: Hashable { case plan, node(UInt64) }
     /// Includes nodes that ended by themselves.
     private let dead = Mutex<Set<UInt64>>([])
 
     /// - Parameter report: called on any thread. It must return at once.
-    package init(host: any NodeHost, report: @escaping @Sendable (News) -> Void) {
+    package init(host: any NodeHost, in tasks: TaskTree, report: @escaping @Sendable (News) -> Void) {
+        self.tasks = tasks
         self.host = host
         self.report = report
     }
-
-    deinit { for timer in timers.values { timer.cancel() } }
 
     /// Takes the news of the host from its owner.
     package nonisolated func receive(_ event: NodeEvent) {
@@ -132,12 +134,6 @@ package actor FaultBoard {
         return "\(name(node)) restarted"
     }
 
-    /// Cancels the timers. Active faults stay, since the host ends next.
-    package func stop() {
-        for timer in timers.values { timer.cancel() }
-        timers = [:]
-    }
-
     // MARK: Effects
 
     private func begin(_ fault: Fault) async throws {
@@ -199,9 +195,9 @@ package actor FaultBoard {
     private func setTimer(_ id: Int, _ milliseconds: Int64?) {
         timers.removeValue(forKey: id)?.cancel()
         guard let milliseconds else { return }
-        timers[id] = Task { [weak self] in
+        timers[id] = tasks.start {
             guard (try? await Task.sleep(for: .milliseconds(milliseconds))) != nil else { return }
-            await self?.timeIsUp(id)
+            await self.timeIsUp(id)
         }
     }
 
@@ -226,13 +222,12 @@ package actor FaultBoard {
     private var plan: FaultPlan { FaultBoard.plan(of: active.map(\.fault), nodes: host.nodes.map(\.id)) }
 
     private func inOrder(_ key: Work, _ work: @escaping @Sendable () async throws -> Void) async throws {
-        let before = tails[key]
-        let task = Task {
-            await before?.value
-            try await work()
-        }
-        tails[key] = Task { _ = try? await task.value }
-        try await task.value
+        let done = Latch()
+        let before = tails.updateValue(done, forKey: key)
+        defer { done.open() }
+        await before?.waitIgnoringCancellation()
+        // A node must not be left half started or half stopped.
+        try await ignoringCancellation(work)
     }
 
     private nonisolated func isDead(_ node: UInt64) -> Bool { dead.withLock { $0.contains(node) } }

@@ -126,12 +126,12 @@ package final class ChildProcess: Sendable {
         }
     }
 
-    /// The end, if it comes in time.
-    package func ended(withinMilliseconds milliseconds: Int) async -> End? {
+    /// The end, if it comes in time. With `isCancellable`, a cancelled task stops waiting.
+    package func ended(withinMilliseconds milliseconds: Int, isCancellable: Bool = false) async -> End? {
         let deadline = ContinuousClock.now + .milliseconds(milliseconds)
         while true {
             if let end { return end }
-            guard ContinuousClock.now < deadline else { return nil }
+            guard ContinuousClock.now < deadline, !(isCancellable && Task.isCancelled) else { return nil }
             try? await Task.sleep(for: .milliseconds(5))
         }
     }

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
 
@@ -35,7 +36,7 @@ package final class MetricsFeed: Sendable {
         var before: [UInt64: (reading: MetricsReading, at: Int64)] = [:]
         var clocks: [UInt64: ServerClock] = [:]
         var contacts: [UInt64: PeerContacts] = [:]
-        var loop: Task<Void, Never>?
+        var loop: ChildTask<Void>?
         var periodMilliseconds: Int64?
     }
 
@@ -65,12 +66,12 @@ package final class MetricsFeed: Sendable {
     }
 
     /// nil: stop.
-    package func setPeriod(milliseconds: Int64?) {
+    package func setPeriod(milliseconds: Int64?, in tasks: TaskTree) {
         state.withLock { state in
             guard state.periodMilliseconds != milliseconds else { return }
             state.periodMilliseconds = milliseconds
             state.loop?.cancel()
-            state.loop = milliseconds.map { period in Task.detached { await self.run(period) } }
+            state.loop = milliseconds.map { period in tasks.start { await self.run(period) } }
         }
     }
 

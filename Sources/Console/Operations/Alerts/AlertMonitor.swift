@@ -1,17 +1,12 @@
 import QuarterdeckConnections
 import QuarterdeckPlatform
 import QuarterdeckProcesses
+import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
 
 /// Checks the alert rules every ten seconds against the reports about the cluster. It sends no requests to the cluster.
 package final class AlertMonitor: Sendable {
-    /// The connections to the session. The closures hold weak references, since the mailbox refers to this object.
-    struct Ways: Sendable {
-        var post: @Sendable (DataEvent) -> Void
-        var tell: @Sendable (ClusterEvent.Kind) -> Void
-    }
-
     private struct Call {
         var alert: Alert
         var isOn: Bool
@@ -20,9 +15,6 @@ package final class AlertMonitor: Sendable {
     private struct State {
         var watch: AlertWatch
         var active: [Alert] = []
-        /// Alerts whose command has not run yet.
-        var calls: [Call] = []
-        var isCalling = false
     }
 
     private static let rowMilliseconds: Int64 = 10_000
@@ -31,19 +23,23 @@ package final class AlertMonitor: Sendable {
 
     private let cluster: String
     private let settings: AlertSettings
-    private let ways: Ways
+    private let mailbox: Mailbox
+    /// Alerts whose command has not run yet.
+    private let calls = AsyncStream.makeStream(of: Call.self, bufferingPolicy: .bufferingNewest(AlertMonitor.callLimit))
     private let state = Mutex(State(watch: AlertWatch(now: Clock.now())))
 
-    init(cluster: String, settings: AlertSettings, ways: Ways) {
+    init(cluster: String, settings: AlertSettings, mailbox: Mailbox) {
         self.cluster = cluster
         self.settings = settings
-        self.ways = ways
+        self.mailbox = mailbox
+        mailbox.tap("alerts") { [weak self] in self?.receive($0) }
     }
 
     /// Called by the thread that posts the event. Returns at once.
     func receive(_ event: DataEvent) { state.withLock { $0.watch.receive(event, at: Clock.now()) } }
 
     func run() async {
+        async let _ = runCommands()
         while !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(AlertMonitor.rowMilliseconds), tolerance: .seconds(1))
             guard !Task.isCancelled else { return }
@@ -65,10 +61,11 @@ package final class AlertMonitor: Sendable {
             return AlertNews(active: active, began: began, ended: ended, rings: settings.ringsBell && !(began.isEmpty && ended.isEmpty))
         }
         guard let news else { return }
-        ways.post(.alerts(news))
-        for alert in news.began { ways.tell(.note("alert: \(alert.reason) \(alert.remedy)", isBad: true)) }
-        for alert in news.ended { ways.tell(.note("alert ended: \(alert.reason)", isBad: false)) }
-        call(news.began.map { Call(alert: $0, isOn: true) } + news.ended.map { Call(alert: $0, isOn: false) })
+        mailbox.post(.alerts(news))
+        for alert in news.began { mailbox.publish(.event(.note("alert: \(alert.reason) \(alert.remedy)", isBad: true))) }
+        for alert in news.ended { mailbox.publish(.event(.note("alert ended: \(alert.reason)", isBad: false))) }
+        for alert in news.began { calls.continuation.yield(Call(alert: alert, isOn: true)) }
+        for alert in news.ended { calls.continuation.yield(Call(alert: alert, isOn: false)) }
     }
 
     /// The alerts by everything that is known now, for a caller that checks once.
@@ -82,27 +79,9 @@ package final class AlertMonitor: Sendable {
     // MARK: The person's command
 
     /// Runs the commands one at a time, in the order of the alerts.
-    private func call(_ alerts: [Call]) {
-        guard let command = settings.command, !alerts.isEmpty else { return }
-        let mustStart = state.withLock { state in
-            state.calls = Array((state.calls + alerts).suffix(AlertMonitor.callLimit))
-            defer { state.isCalling = true }
-            return !state.isCalling
-        }
-        guard mustStart else { return }
-        Task.detached { [self] in
-            while let call = nextCall() { await run(command, call.alert, isOn: call.isOn) }
-        }
-    }
-
-    private func nextCall() -> Call? {
-        state.withLock { state in
-            if state.calls.isEmpty {
-                state.isCalling = false
-                return nil
-            }
-            return state.calls.removeFirst()
-        }
+    private func runCommands() async {
+        guard let command = settings.command else { return }
+        for await call in calls.stream where !Task.isCancelled { await run(command, call.alert, isOn: call.isOn) }
     }
 
     private func run(_ command: String, _ alert: Alert, isOn: Bool) async {
@@ -116,14 +95,17 @@ package final class AlertMonitor: Sendable {
         environment["QUARTERDECK_ALERT_REMEDY"] = alert.remedy
         do {
             let process = try await ChildProcess.start(["/bin/sh", "-c", command], environment: environment, takesInput: false, line: { _ in }, ended: { _, _ in })
-            guard let end = await process.ended(withinMilliseconds: AlertMonitor.callMilliseconds) else {
+            let limit = AlertMonitor.callMilliseconds
+            guard let end = await process.ended(withinMilliseconds: limit, isCancellable: true) else {
+                // The session has ended. A notification that is on its way may still go out.
+                if Task.isCancelled { return }
                 // The process leads a session of its own, so that this ends its children, too.
                 kill(-process.pid, SIGKILL)
-                return ways.post(.notice("alert-command: ended after \(AlertMonitor.callMilliseconds / 1_000) s", isBad: true))
+                return mailbox.post(.notice("alert-command: ended after \(AlertMonitor.callMilliseconds / 1_000) s", isBad: true))
             }
-            if end.status != 0 { ways.post(.notice("alert-command failed: \(end.text)", isBad: true)) }
+            if end.status != 0 { mailbox.post(.notice("alert-command failed: \(end.text)", isBad: true)) }
         } catch {
-            ways.post(.notice("alert-command: \(error)", isBad: true))
+            mailbox.post(.notice("alert-command: \(error)", isBad: true))
         }
     }
 }

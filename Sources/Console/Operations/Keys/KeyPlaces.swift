@@ -8,9 +8,12 @@ import Server
 
 /// The keys at other places that a person named: a snapshot file or another cluster. Opened places stay open.
 actor KeyPlaces {
-    private var opened: [String: Task<any KeySource, any Error>] = [:]
+    private var opened: [String: ChildTask<any KeySource>] = [:]
     private var clients: [EtcdClient] = []
     private static let limit = 8
+    private let tasks: TaskTree
+
+    init(in tasks: TaskTree) { self.tasks = tasks }
 
     /// - Parameter progress: called from another thread while a large file is read.
     func source(of point: KeyPoint, own: any KeySource, progress: @escaping @Sendable (String) -> Void = { _ in }) async throws -> (any KeySource, Revision) {
@@ -25,10 +28,11 @@ actor KeyPlaces {
     private func source(at text: String, _ progress: @escaping @Sendable (String) -> Void) async throws -> any KeySource {
         if let task = opened[text] { return try await task.value }
         guard opened.count < KeyPlaces.limit else { throw CommandFailure(description: "\(KeyPlaces.limit) other places are open already") }
-        let task = Task.detached { try await self.open(text, progress) }
+        let task = tasks.start { try await self.open(text, progress) }
         opened[text] = task
         do { return try await task.value } catch {
-            opened[text] = nil
+            // If only this reader has given up, the place goes on opening for the next one.
+            if !Task.isCancelled { opened[text] = nil }
             throw error
         }
     }
@@ -47,8 +51,7 @@ actor KeyPlaces {
         } else {
             let path = Paths.expanded(text)
             if FileManager.default.fileExists(atPath: path) {
-                // This blocks while it reads the file, so it needs its own task.
-                return try await Task.detached { FileKeys(keys: try SnapshotKeys(path) { progress("reading \(text): \(100 * $0.doneBytes / max(1, $0.totalBytes)) %") }) }.value
+                return try await KeyPlaces.read(path, named: text, progress)
             }
             if text.contains("/"), !text.contains("://") { throw CommandFailure(description: "there is no file \(text)") }
             options = ConnectionOptions(endpoints: try ListText.words(text).map { try ConnectionOptions.checked(endpoint: $0) })
@@ -59,8 +62,18 @@ actor KeyPlaces {
         return ClientKeys(client: client)
     }
 
+    /// It blocks while it reads the file, so it runs outside of the actor.
+    private static func read(
+        _ path: String, named text: String, _ progress: @escaping @Sendable (String) -> Void
+    ) async throws -> FileKeys {
+        let keys = try SnapshotKeys(path) { step in
+            try Task.checkCancellation()
+            progress("reading \(text): \(100 * step.doneBytes / max(1, step.totalBytes)) %")
+        }
+        return FileKeys(keys: keys)
+    }
+
     func close() async {
-        for task in opened.values { task.cancel() }
         for client in clients { await client.close() }
     }
 }

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckSystem
 import QuarterdeckValues
 
 /// Reads keys for the console. All requests are bounded: 1,000 keys at most.
@@ -10,11 +11,15 @@ final class KeyReader: Sendable {
     let mailbox: Mailbox
     /// The readable part of the key space. nil: all of it.
     private let scope: KeyScope?
-    let places = KeyPlaces()
+    let places: KeyPlaces
     /// The time at which a revision was created, if known.
     let time: @Sendable (Int64) -> Moment?
 
-    init(_ source: any KeySource, scope: KeyScope?, mailbox: Mailbox, time: @escaping @Sendable (Int64) -> Moment? = { _ in nil }) {
+    init(
+        _ source: any KeySource, scope: KeyScope?, mailbox: Mailbox, in tasks: TaskTree,
+        time: @escaping @Sendable (Int64) -> Moment? = { _ in nil }
+    ) {
+        places = KeyPlaces(in: tasks)
         self.source = source
         self.scope = scope
         self.mailbox = mailbox

@@ -13,8 +13,7 @@ package final class SnapshotRunner: CommandRunner {
         var keys: KeyReader?
         /// Commands that arrived before the file was read.
         var waiting: [ClusterCommand] = []
-        var tasks: [Task<Void, Never>] = []
-        var searching: Task<Void, Never>?
+        var searching: ChildTask<Void>?
         var isStopped = false
         var failure: String?
     }
@@ -22,6 +21,7 @@ package final class SnapshotRunner: CommandRunner {
     private let path: String
     private let cluster: ClusterState
     private let mailbox: Mailbox
+    private let tasks = TaskTree.started()
     private let state = Mutex(State())
 
     package init(_ path: String, mailbox: Mailbox) {
@@ -50,7 +50,7 @@ package final class SnapshotRunner: CommandRunner {
                     tell(nil, "reading \(100 * progress.doneBytes / max(1, progress.totalBytes)) %")
                 }
                 tell(keys, nil)
-                let reader = KeyReader(FileKeys(keys: keys), scope: nil, mailbox: mailbox)
+                let reader = KeyReader(FileKeys(keys: keys), scope: nil, mailbox: mailbox, in: tasks)
                 let waiting = state.withLock { state in
                     state.keys = reader
                     defer { state.waiting = [] }
@@ -86,15 +86,15 @@ package final class SnapshotRunner: CommandRunner {
         }
         guard let keys else { return }
         switch command {
-        case .loadDirectory(let request): run { await keys.loadDirectory(request) }
-        case .loadValue(let id, let key, let point): run { await keys.loadValue(id, key, point) }
-        case .loadHistory(let id, let key, let modRevision, let limit): run { await keys.loadHistory(id, key, modRevision, limit) }
-        case .countPrefix(let id, let prefix, let samples): run { await keys.countPrefix(id, prefix, samples) }
+        case .loadDirectory(let request): tasks.add { await keys.loadDirectory(request) }
+        case .loadValue(let id, let key, let point): tasks.add { await keys.loadValue(id, key, point) }
+        case .loadHistory(let id, let key, let modRevision, let limit): tasks.add { await keys.loadHistory(id, key, modRevision, limit) }
+        case .countPrefix(let id, let prefix, let samples): tasks.add { await keys.countPrefix(id, prefix, samples) }
         case .search(let id, let prefix, let pattern, let limit, let revision): search { await keys.search(id, prefix, pattern, limit, revision: revision) }
         case .past(.compare(let id, let prefix, let from, let to, let limit)): search { await keys.compare(id, prefix, from, to, limit) }
         case .registry(.count(let prefix)): search { await keys.countRegistry(prefix) }
         case .cancelSearch, .past(.endComparison), .registry(.stop): search(nil)
-        case .past(.survey): run { await keys.survey() }
+        case .past(.survey): tasks.add { await keys.survey() }
         case .past(.find(let id, _)): answer(id, "a snapshot does not record times: give a revision")
         case .followKeys(let isOn): if isOn { mailbox.post(.following(.live)) }
         case .openWatch(let id, _, _): mailbox.post(.watch(id, .failed("a snapshot does not change")))
@@ -123,27 +123,16 @@ package final class SnapshotRunner: CommandRunner {
 
     private func answer(_ id: RequestID, _ failure: String) { mailbox.post(.finished(CommandResult(request: id, outcome: .failed(failure)))) }
 
-    private func run(_ work: @escaping @Sendable () async -> Void) {
-        state.withLock { state in
-            guard !state.isStopped else { return }
-            if state.tasks.count > 256 { state.tasks.removeFirst(128) } // long done; only for cancelling at the end
-            state.tasks.append(Task.detached { await work() })
-        }
-    }
-
     private func search(_ work: (@Sendable () async -> Void)?) {
         state.withLock { state in
             state.searching?.cancel()
-            state.searching = state.isStopped ? nil : work.map { work in Task.detached { await work() } }
+            state.searching = work.map { tasks.start($0) }
         }
     }
 
     package func stop() async {
-        let tasks = state.withLock { state in
-            state.isStopped = true
-            return state.tasks + [state.searching].compactMap(\.self)
-        }
-        for task in tasks { task.cancel() }
+        abandon()
+        await tasks.stop()
         await state.withLock { $0.keys }?.places.close()
     }
 

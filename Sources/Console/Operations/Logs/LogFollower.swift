@@ -11,8 +11,7 @@ import Synchronization
 final class LogFollower: Sendable {
     private struct State {
         var last = 0
-        var readers: [Int: (source: LogSource, task: Task<Void, Never>)] = [:]
-        var isStopped = false
+        var readers: [Int: (source: LogSource, task: ChildTask<Void>)] = [:]
     }
 
     /// The number of old lines with which a source begins.
@@ -24,8 +23,13 @@ final class LogFollower: Sendable {
     private let names: @Sendable () -> [UInt64: String]
     private let state = Mutex(State())
     private let retries: SleepGroup
+    private let tasks: TaskTree
 
-    init(_ funnel: LogFunnel, retries: SleepGroup, names: @escaping @Sendable () -> [UInt64: String]) {
+    /// - Parameter tasks: cancelling them ends the programs.
+    init(
+        _ funnel: LogFunnel, retries: SleepGroup, in tasks: TaskTree, names: @escaping @Sendable () -> [UInt64: String]
+    ) {
+        self.tasks = tasks
         self.funnel = funnel
         self.retries = retries
         self.names = names
@@ -40,7 +44,6 @@ final class LogFollower: Sendable {
             if stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR { return "\(path) is a folder" }
         }
         return state.withLock { state in
-            if state.isStopped { return "the console ends" }
             for (number, reader) in state.readers where reader.source.place == source.place || source.givenName != nil && reader.source.givenName == source.givenName {
                 reader.task.cancel()
                 state.readers[number] = nil
@@ -50,7 +53,7 @@ final class LogFollower: Sendable {
             let number = state.last
             state.readers[number] = (
                 source,
-                Task.detached { [self] in
+                tasks.start { [self] in
                     await read(source)
                     self.state.withLock { _ = $0.readers.removeValue(forKey: number) }
                 }
@@ -69,16 +72,6 @@ final class LogFollower: Sendable {
             }
             return !ended.isEmpty
         }
-    }
-
-    /// Returns after the programs have ended.
-    func stop() async {
-        let tasks = state.withLock { state in
-            state.isStopped = true
-            return state.readers.values.map(\.task)
-        }
-        for task in tasks { task.cancel() }
-        for task in tasks { await task.value }
     }
 
     // MARK: One source

@@ -27,6 +27,7 @@ package final class FlightRecorder {
     private let writer: SegmentWriter
     private let changes: ConsoleChanges?
     private let mailbox = Mailbox()
+    private let tasks = TaskTree.started()
     private let lines: Lines
     private let say: (String) -> Void
     private var writes: WriteSample?
@@ -56,10 +57,11 @@ package final class FlightRecorder {
     package func run(signals: SignalInbox) {
         mailbox.tap("recorder") { [lines] event in lines.thinner.withLock { $0.receive(event, at: Clock.now()) } }
         let monitor = ClusterMonitor(client: client, cluster: cluster, host: nil, mailbox: mailbox, metricsEndpoints: connection.metricsEndpoints, isUnattended: true)
-        let logs = LogFollower(LogFunnel(mailbox, limit: 10_000), retries: SleepGroup()) { monitor.memberNames() }
+        let logs = LogFollower(LogFunnel(mailbox, limit: 10_000), retries: SleepGroup(), in: tasks) { monitor.memberNames() }
         for source in sources { if let problem = logs.follow(source) { say("the log of \(source.name) is not read: \(problem)") } }
         if changes == nil { say("not seen: changes from consoles: this file system has no named pipes") }
-        let work = start(monitor), begin = Clock.monotonicNanoseconds()
+        start(monitor)
+        let begin = Clock.monotonicNanoseconds()
         var isEnding = false
         while !isEnding {
             _ = qd_wait([signals.descriptor], 1, FlightRecorder.tickNanoseconds)
@@ -69,29 +71,20 @@ package final class FlightRecorder {
             if isEnding || !isEarly || !lines.thinner.withLock({ $0.cluster.members.isEmpty }) { tick() }
         }
         writer.end(at: Clock.now())
-        work.cancel()
-        let stopped = Completion()
-        Task.detached {
-            await logs.stop()
-            stopped.complete()
-        }
+        let stopped = Completion.after { [tasks] in await tasks.stop() }
         _ = qd_wait([stopped.descriptor], 1, FlightRecorder.tickNanoseconds)
     }
 
-    private func start(_ monitor: ClusterMonitor) -> Task<Void, Never> {
-        let mailbox = mailbox, ways = AlertMonitor.Ways(post: { mailbox.post($0) }, tell: { monitor.tell($0) })
-        let alerts = AlertMonitor(cluster: cluster.name, settings: AlertSettings(), ways: ways)
-        mailbox.tap("alerts") { alerts.receive($0) }
-        let writes = WriteSampler(client: client, scope: KeyScope(client: client)) { mailbox.post(.writes($0)) }
+    private func start(_ monitor: ClusterMonitor) {
+        let mailbox = mailbox
+        let alerts = AlertMonitor(cluster: cluster.name, settings: AlertSettings(), mailbox: mailbox)
+        let scope = KeyScope(client: client, in: tasks)
+        let writes = WriteSampler(client: client, scope: scope) { mailbox.post(.writes($0)) }
         let reads = ReadCheck(client: client, members: { monitor.voters() }, post: { mailbox.post(.stalledReads($0)) })
-        return Task.detached {
-            await withTaskGroup { group in
-                group.addTask { await monitor.run() }
-                group.addTask { await alerts.run() }
-                group.addTask { await writes.run() }
-                group.addTask { await reads.run() }
-            }
-        }
+        tasks.add { await monitor.run() }
+        tasks.add { await alerts.run() }
+        tasks.add { await writes.run() }
+        tasks.add { await reads.run() }
     }
 
     private func tick() {

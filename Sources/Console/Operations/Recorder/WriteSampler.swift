@@ -121,14 +121,11 @@ struct WriteSampler: Sendable {
     private func add(_ access: KeyAccess, _ revisions: ClosedRange<Int64>, to tally: inout WriteTally) async throws {
         let streams = access.keys.intervals.prefix(WriteSampler.rangeLimit).map { client.watch(WatchQuery($0.range, startRevision: Revision(revisions.lowerBound))) }
         // The last revision may have changed no key of a range, so only the time ends its watch.
-        let limit = Task {
-            try await Task.sleep(for: WriteSampler.patience)
+        async let _ = {
+            guard (try? await Task.sleep(for: WriteSampler.patience)) != nil else { return }
             for stream in streams { stream.cancel() }
-        }
-        defer {
-            limit.cancel()
-            for stream in streams { stream.cancel() }
-        }
+        }()
+        defer { for stream in streams { stream.cancel() } }
         let events = try await withThrowingTaskGroup(of: [Client.WatchEvent].self) { group in
             for stream in streams { group.addTask { try await WriteSampler.events(of: stream, upTo: revisions.upperBound) } }
             return try await group.reduce(into: []) { $0 += $1 }

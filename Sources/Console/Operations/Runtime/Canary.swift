@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckConnections
 import QuarterdeckPlatform
+import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
 
@@ -22,11 +23,10 @@ final class Canary: Sendable {
         var isWished = false
         /// Runs by itself until this time, in nanoseconds.
         var armedUntil: Int64 = 0
-        var run: Task<Void, Never>?
+        var isRunning = false
         /// The client of the current run.
         var client: EtcdClient?
         var key: String?
-        var isClosed = false
         var configuration: ClientConfiguration
         // The current run:
         /// Writes in the order in which they were due. nil: no answer yet. The first one has the number `firstWrite`.
@@ -37,12 +37,17 @@ final class Canary: Sendable {
     }
 
     private let quietNanoseconds: Int64
+    private let tasks: TaskTree
     private let outages: OutageMeter
     private let post: @Sendable (DataEvent) -> Void
     private let state: Mutex<State>
 
     /// - Parameter quiet: the time without trouble after which it stops by itself. It must exceed the time limit of a write, so that a stall is noticed.
-    init(configuration: ClientConfiguration, quiet: TimeSpan = .seconds(10), outages: OutageMeter = OutageMeter(), post: @escaping @Sendable (DataEvent) -> Void) {
+    init(
+        configuration: ClientConfiguration, in tasks: TaskTree, quiet: TimeSpan = .seconds(10),
+        outages: OutageMeter = OutageMeter(), post: @escaping @Sendable (DataEvent) -> Void
+    ) {
+        self.tasks = tasks
         state = Mutex(State(configuration: configuration))
         quietNanoseconds = quiet.nanoseconds
         self.outages = outages
@@ -74,25 +79,17 @@ final class Canary: Sendable {
         client?.logIn(as: user, password: password)
     }
 
-    var isRunning: Bool { state.withLock { $0.run != nil } }
+    var isRunning: Bool { state.withLock { $0.isRunning } }
 
-    /// Stops at once, without deleting its key. Returns this key, if there is one.
-    @discardableResult
-    func close() -> String? {
-        let (run, key) = state.withLock { state in
-            state.isClosed = true
-            return (state.run, state.key)
-        }
-        run?.cancel()
-        return key
-    }
+    /// The key of the current run. A cancelled run does not delete it.
+    var key: String? { state.withLock { $0.key } }
 
     private func start() {
         let hasStarted = state.withLock { state in
-            guard state.run == nil, !state.isClosed else { return false }
+            guard !state.isRunning else { return false }
             (state.writes, state.firstWrite, state.ledger, state.toldCheck) = ([], 0, CanaryLedger(), CanaryCheck())
-            state.run = Task.detached { await self.run() }
-            return true
+            state.isRunning = tasks.add { await self.run() }
+            return state.isRunning
         }
         if hasStarted { post(.isCanaryOn(true)) }
     }
@@ -112,7 +109,14 @@ final class Canary: Sendable {
         guard let client = made else { return }
         let key = Canary.prefix + String(UInt32.random(in: 0x10_0000...0xff_ffff), radix: 16)
         state.withLock { $0.key = key }
-        let watcher = Mutex<Task<Void, Never>?>(nil)
+        let firstAnswer = Latch()
+        await alongside({ await self.watch(key, client, after: firstAnswer) }) {
+            await keepWriting(key, client, firstAnswer)
+        }
+        await client.close()
+    }
+
+    private func keepWriting(_ key: String, _ client: EtcdClient, _ firstAnswer: Latch) async {
         outages.join()
         await withDiscardingTaskGroup { group in
             var due = Clock.monotonicNanoseconds()
@@ -121,7 +125,7 @@ final class Canary: Sendable {
             while isWanted {
                 let this = (number: number, due: due)
                 state.withLock { $0.writes.append(nil) }
-                group.addTask { await self.write(this.number, this.due, key, client) }
+                group.addTask { await self.write(this.number, this.due, key, client, firstAnswer) }
                 number += 1
                 due += Canary.periodNanoseconds
                 let now = Clock.monotonicNanoseconds()
@@ -129,7 +133,6 @@ final class Canary: Sendable {
                 if now - due > Canary.timeoutNanoseconds { due = now }
                 if now >= tellDue {
                     tellDue = now + Canary.batchNanoseconds
-                    watch(key, client, watcher)
                     tell()
                 }
                 let wait = due - Clock.monotonicNanoseconds()
@@ -138,7 +141,6 @@ final class Canary: Sendable {
             if Task.isCancelled { group.cancelAll() }
         }
         outages.leave()
-        watch(key, client, watcher)
         tell()
         if !Task.isCancelled {
             // The watch receives the last write, or makes no more progress without a quorum.
@@ -147,21 +149,19 @@ final class Canary: Sendable {
             tell()
             _ = try? await client.delete(DeleteCommand(.single(Key(key))), options: CallOptions(timeout: .seconds(5)))
         }
-        watcher.withLock { $0 }?.cancel()
-        await client.close()
     }
 
     private func ended() {
         let mustRunAgain = state.withLock { state in
-            (state.run, state.client, state.key) = (nil, nil, nil)
-            return (state.isWished || state.armedUntil > Clock.monotonicNanoseconds()) && !state.isClosed
+            (state.isRunning, state.client, state.key) = (false, nil, nil)
+            return (state.isWished || state.armedUntil > Clock.monotonicNanoseconds()) && !Task.isCancelled
         }
         post(.isCanaryOn(false))
         // It was started again while it ended.
         if mustRunAgain { start() }
     }
 
-    private func write(_ number: Int, _ due: Int64, _ key: String, _ client: EtcdClient) async {
+    private func write(_ number: Int, _ due: Int64, _ key: String, _ client: EtcdClient, _ firstAnswer: Latch) async {
         let dueWall = Clock.nowMicroseconds() - (Clock.monotonicNanoseconds() - due) / 1_000
         let attempts = Mutex(1)
         outages.began(due)
@@ -178,6 +178,7 @@ final class Canary: Sendable {
                 state.armedUntil = max(state.armedUntil, Clock.monotonicNanoseconds() + quietNanoseconds)
             }
         }
+        if answer != nil { firstAnswer.open() }
     }
 
     /// Posts the writes that have their answers, up to the first one without an answer. Also posts the check if it has changed.
@@ -196,22 +197,18 @@ final class Canary: Sendable {
     }
 
     /// Opens the watch after the first acknowledgement, from whose revision it starts.
-    private func watch(_ key: String, _ client: EtcdClient, _ watcher: borrowing Mutex<Task<Void, Never>?>) {
+    private func watch(_ key: String, _ client: EtcdClient, after firstAnswer: Latch) async {
+        await firstAnswer.wait()
         guard let start = state.withLock({ $0.ledger.start }) else { return }
-        watcher.withLock { task in
-            guard task == nil else { return }
-            task = Task.detached {
-                let stream = client.watch(WatchQuery(.single(Key(key)), startRevision: Revision(start)))
-                do {
-                    for try await batch in stream {
-                        let revisions = batch.events.filter { $0.kind == .put }.map(\.kv.modRevision.rawValue)
-                        // A progress report covers everything up to its revision. Events cover everything up to the last of them.
-                        self.state.withLock { $0.ledger.saw(revisions, upTo: batch.isProgress ? batch.header.revision.rawValue : revisions.last ?? 0) }
-                    }
-                } catch {
-                    // The revisions were compacted, or this run has ended. Writes without an event stay unconfirmed.
-                }
+        do {
+            for try await batch in client.watch(WatchQuery(.single(Key(key)), startRevision: Revision(start))) {
+                let revisions = batch.events.filter { $0.kind == .put }.map(\.kv.modRevision.rawValue)
+                // A progress report covers everything up to its revision. Events cover all up to the last of them.
+                let end = batch.isProgress ? batch.header.revision.rawValue : revisions.last ?? 0
+                state.withLock { $0.ledger.saw(revisions, upTo: end) }
             }
+        } catch {
+            // The revisions were compacted, or this run has ended. Writes without an event stay unconfirmed.
         }
     }
 }

@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckConnections
+import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
 
@@ -9,12 +10,13 @@ final class CheckLoop: Sendable {
     /// The pause after a round that has left a check open, and after one that has found a failure.
     private static let pauseMilliseconds: (open: Int64, failed: Int64) = (1_000, 2_000)
     /// A stream of changes must not cause a stream of rounds.
-    private static let shortestPauseMilliseconds = 250
+    private static let shortestPauseMilliseconds: Int64 = 250
 
     let collector: EvidenceCollector
     /// The pause while all claims hold.
     private let calmMilliseconds: Int64
-    private let changes = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    /// Opens when something has changed since the last round began.
+    private let change = Mutex(Latch())
     private let outline = Mutex<[Outline]>([])
 
     /// The facts about a member whose change makes the last round obsolete.
@@ -37,7 +39,7 @@ final class CheckLoop: Sendable {
         calmMilliseconds = isUnattended ? 30_000 : 10_000
     }
 
-    func wake() { changes.continuation.yield() }
+    func wake() { change.withLock { $0 }.open() }
 
     /// Takes each state that the monitor publishes.
     func observe(_ cluster: ClusterState) {
@@ -57,17 +59,15 @@ final class CheckLoop: Sendable {
                     await collector.hashLargeStoreIfDue()
                 }
             }
-            var timer: Task<Void, Never>?
-            defer { timer?.cancel() }
-            wake()
-            for await _ in changes.stream {
-                timer?.cancel()
+            while !Task.isCancelled {
+                let changed = Latch()
+                change.withLock { $0 = changed }
                 let look = await collector.look()
                 if Task.isCancelled { return }
                 await report(look)
-                let pause = pauseMilliseconds(after: look)
-                timer = Task { if (try? await Task.sleep(for: .milliseconds(pause))) != nil { wake() } }
-                try? await Task.sleep(for: .milliseconds(CheckLoop.shortestPauseMilliseconds))
+                let shortest = CheckLoop.shortestPauseMilliseconds
+                try? await Task.sleep(for: .milliseconds(shortest))
+                await changed.wait(within: .milliseconds(pauseMilliseconds(after: look) - shortest))
             }
         }
     }

@@ -4,6 +4,7 @@ import QuarterdeckBackup
 import QuarterdeckConnections
 import QuarterdeckPlatform
 import QuarterdeckPlayground
+import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
 
@@ -20,17 +21,13 @@ final class ClusterMonitor: ObserverSink {
         var addresses: [UInt64: MemberAddress] = [:]
         /// The member that answers at each of the given endpoints.
         var places: [Endpoint: UInt64] = [:]
-        var pollers: [UInt64: Task<Void, Never>] = [:]
-        var followers: [UInt64: Task<Void, Never>] = [:]
-        /// The sleeping loops, so that all can be woken.
-        var sleepers: [Int: Task<Void, Never>] = [:]
-        var lastSleeper = 0
+        var pollers: [UInt64: ChildTask<Void>] = [:]
+        var followers: [UInt64: ChildTask<Void>] = [:]
         var lastAnswer: Moment?
         var revisions = RevisionClock()
         var lastFailure = ClusterMonitor.noFailure
         /// The cluster answers, but does not accept the login. Until it does, no call returns data.
         var loginRefusal: (since: Moment, reason: String)?
-        var onMemberLost: @Sendable (UInt64) -> Void = { _ in }
         var lostAt: [UInt64: Moment] = [:]
         /// Members that refuse connections.
         var refused: Set<UInt64> = []
@@ -46,7 +43,6 @@ final class ClusterMonitor: ObserverSink {
         var pagePlaces: [UInt64: Endpoint] = [:]
         var isPublishing = false
         var hasToldPolling = false
-        var hasEnded = false
         /// The cluster whose members are shown. nil: no list of members has arrived yet.
         var clusterID: ClusterID?
         /// The answers of other clusters in the collector's last round.
@@ -89,6 +85,9 @@ final class ClusterMonitor: ObserverSink {
     private let probe: MemberProbe
     private let feed: ObserverFeed
     private let checks: CheckLoop
+    /// The children of `run`.
+    private let tasks = TaskTree()
+    private let pauses = SleepGroup()
     /// The endpoints of metrics, if they are not the members' client addresses.
     private let metricsEndpoints: [Endpoint]
     /// The shortest time between two counts of all keys.
@@ -105,7 +104,7 @@ final class ClusterMonitor: ObserverSink {
         self.mailbox = mailbox
         probe = MemberProbe(client, limit: .seconds(1))
         self.metricsEndpoints = metricsEndpoints
-        feed = ObserverFeed(client: client, mailbox: mailbox)
+        feed = ObserverFeed(client: client, mailbox: mailbox, in: tasks)
         var cluster = cluster
         cluster.periodMilliseconds = ClusterMonitor.quietMilliseconds
         cluster.checks = ClusterChecks()
@@ -117,29 +116,45 @@ final class ClusterMonitor: ObserverSink {
         tracker.followsWrites = !isUnattended
         countPeriodMilliseconds = isUnattended ? 60_000 : 1_000
         state = Mutex(State(tracker: tracker))
+        mailbox.subscribe { [weak self] in self?.receive($0) }
+        mailbox.tap("monitor") { [weak self] in self?.receive($0) }
     }
 
     // MARK: From other threads
 
-    /// Takes an event of an embedded node. Called from its threads.
-    func post(_ event: NodeEvent) {
-        let (lost, call) = state.withLock { state -> (Bool, @Sendable (UInt64) -> Void) in
-            state.tracker.receive(event)
-            publish(&state)
-            var lost = false
-            if event.process != .running, event.process != .starting {
-                state.lostAt[event.node] = Moment(milliseconds: event.atMilliseconds)
-                lost = true
-            }
-            return (lost, state.onMemberLost)
+    private func receive(_ news: SessionNews) {
+        switch news {
+        case .event(let kind): change { $0.note(kind, at: Clock.now()) }
+        case .outage(let outage): change { $0.receive(outage) }
+        case .nodeWillEnd(let member): state.withLock { $0.tracker.willChange(member) }
+        case .node(let event): receive(event)
+        case .memberLost: checkMembership()
         }
-        guard lost else { return }
-        call(event.node)
-        checkMembership()
     }
 
-    func onMemberLost(_ call: @escaping @Sendable (UInt64) -> Void) { state.withLock { $0.onMemberLost = call } }
-    func willChange(_ member: UInt64) { state.withLock { $0.tracker.willChange(member) } }
+    private func receive(_ event: DataEvent) {
+        switch event {
+        case .changes(_, let revision):
+            state.withLock { state in
+                state.tracker.sawRevision(revision)
+                state.revisions.saw(revision, at: Clock.now())
+            }
+        // `quarterdeck apply` on this machine restarts members on purpose.
+        case .members(.deployment(_?)): for member in cluster.members { excuse(member.id, seconds: 60) }
+        default: break
+        }
+    }
+
+    private func receive(_ event: NodeEvent) {
+        let isLost = event.process != .running && event.process != .starting
+        state.withLock { state in
+            state.tracker.receive(event)
+            publish(&state)
+            if isLost { state.lostAt[event.node] = Moment(milliseconds: event.atMilliseconds) }
+        }
+        if isLost { mailbox.publish(.memberLost(event.node)) }
+    }
+
     /// The user is changing the member, so it may be slow or gone for this long.
     func excuse(_ member: UInt64, seconds: Int64) { checks.collector.excuse(member, milliseconds: seconds * 1_000) }
     /// nil: the endpoints lead to one cluster, as far as is known.
@@ -180,27 +195,6 @@ final class ClusterMonitor: ObserverSink {
         state.withLock { state in state.tracker.state.leader.flatMap { $0.isUp ? state.endpoints[$0.id] : nil } }
     }
 
-    func tell(_ kind: ClusterEvent.Kind) {
-        state.withLock { state in
-            state.tracker.note(kind, at: Clock.now())
-            publish(&state)
-        }
-    }
-
-    func receive(_ news: OutageNews) {
-        state.withLock { state in
-            state.tracker.receive(news)
-            publish(&state)
-        }
-    }
-
-    func sawRevision(_ revision: Int64) {
-        state.withLock { state in
-            state.tracker.sawRevision(revision)
-            state.revisions.saw(revision, at: Clock.now())
-        }
-    }
-
     /// The time at which a revision was created, if this console observed it.
     func time(of revision: Int64) -> Moment? { state.withLock { $0.revisions.time(of: revision) } }
 
@@ -209,17 +203,17 @@ final class ClusterMonitor: ObserverSink {
 
     /// Reads the list of members out of turn. A member that has ended may have been removed, and then it does not count for the quorum.
     func checkMembership() {
-        guard state.withLock({ $0.lastAnswer != nil && !$0.hasEnded }) else { return }
-        Task.detached { [weak self, client] in
+        guard state.withLock({ $0.lastAnswer != nil }) else { return }
+        tasks.add { [self] in
             guard let list = try? await client.members(isLinearizable: false, options: CallOptions(timeout: .seconds(1))) else { return }
-            await self?.learn(list)
+            await learn(list)
         }
     }
 
     /// Polls the members now.
     func refresh() {
         checks.wake()
-        for sleeper in state.withLock({ Array($0.sleepers.values) }) { sleeper.cancel() }
+        pauses.wakeAll()
     }
 
     private func publish(_ state: inout State) {
@@ -244,9 +238,8 @@ final class ClusterMonitor: ObserverSink {
         if state.tracker.hasEvents { return publish(&state) }
         guard !state.isPublishing else { return }
         state.isPublishing = true
-        Task.detached { [weak self] in
-            try? await Task.sleep(for: .milliseconds(ClusterMonitor.gatherMilliseconds))
-            guard let self else { return }
+        tasks.add {
+            guard (try? await Task.sleep(for: .milliseconds(ClusterMonitor.gatherMilliseconds))) != nil else { return }
             self.state.withLock { state in
                 state.isPublishing = false
                 self.publish(&state)
@@ -259,17 +252,6 @@ final class ClusterMonitor: ObserverSink {
             body(&state.tracker)
             publish(&state)
         }
-    }
-
-    private func sleep(milliseconds: Int64) async {
-        let task = Task { _ = try? await Task.sleep(for: .milliseconds(milliseconds)) }
-        let number = state.withLock { state in
-            state.lastSleeper += 1
-            state.sleepers[state.lastSleeper] = task
-            return state.lastSleeper
-        }
-        await withTaskCancellationHandler { await task.value } onCancel: { task.cancel() }
-        state.withLock { _ = $0.sleepers.removeValue(forKey: number) }
     }
 
     private func period() -> Int64 {
@@ -286,7 +268,9 @@ final class ClusterMonitor: ObserverSink {
 
     // MARK: The whole cluster
 
+    /// Returns after the task was cancelled, when all of the monitor's loops have ended.
     func run() async {
+        async let children: Void = tasks.run()
         if let host {
             state.withLock { state in
                 for node in host.nodes {
@@ -297,7 +281,7 @@ final class ClusterMonitor: ObserverSink {
             startPollers()
         }
         setMetricsPeriod()
-        async let checking: Void = checks.run { await self.receive($0) }
+        tasks.add { [self] in await checks.run { await self.receive($0) } }
         while !Task.isCancelled {
             if let host {
                 let statuses = host.statuses()
@@ -318,12 +302,9 @@ final class ClusterMonitor: ObserverSink {
             await countKeys()
             updateConnection()
             setMetricsPeriod()
-            await sleep(milliseconds: period())
+            await pauses.sleep(milliseconds: period())
         }
-        state.withLock { $0.hasEnded = true }
-        for task in state.withLock({ Array($0.pollers.values) + Array($0.followers.values) }) { task.cancel() }
-        setMetricsPeriod()
-        await checking
+        await children
     }
 
     /// The collector has asked all endpoints, so it decides which cluster they mean.
@@ -386,7 +367,7 @@ final class ClusterMonitor: ObserverSink {
             return true
         }
         // The call below retries until its time limit, but a refused connection can be reported at once.
-        let report = Task { await reportRefusal() }
+        let report = tasks.start { await self.reportRefusal() }
         defer { report.cancel() }
         do {
             await learn(try await client.members(isLinearizable: false))
@@ -396,7 +377,7 @@ final class ClusterMonitor: ObserverSink {
             if text.hasSuffix(ServiceError.notSupportedForLearner.message) { text = ConnectionState.onlyLearner }
             if (error as? EtcdError)?.isService(.authFailed) == true {
                 refusedLogin(text)
-            } else if await !report.value {
+            } else if (try? await report.value) != true {
                 state.withLock { ($0.lastFailure, $0.loginRefusal) = (text, nil) }
             }
             return false
@@ -537,7 +518,6 @@ final class ClusterMonitor: ObserverSink {
 
     private func startPollers() {
         state.withLock { state in
-            guard !state.hasEnded else { return }
             for (member, poller) in state.pollers where state.endpoints[member] == nil {
                 poller.cancel()
                 state.pollers[member] = nil
@@ -547,8 +527,8 @@ final class ClusterMonitor: ObserverSink {
                 state.followers[member] = nil
             }
             for member in state.endpoints.keys where state.pollers[member] == nil {
-                state.pollers[member] = Task.detached { await self.poll(member) }
-                state.followers[member] = Task.detached { [feed] in await feed.follow(member, for: self) }
+                state.pollers[member] = tasks.start { await self.poll(member) }
+                state.followers[member] = tasks.start { [feed] in await feed.follow(member, for: self) }
             }
         }
     }
@@ -613,7 +593,7 @@ final class ClusterMonitor: ObserverSink {
     }
 
     private func poll(_ member: UInt64) async {
-        while !Task.isCancelled, await look(at: member) { await sleep(milliseconds: untilNextBeat(of: member)) }
+        while !Task.isCancelled, await look(at: member) { await pauses.sleep(milliseconds: untilNextBeat(of: member)) }
     }
 
     /// Polls the member. Returns after its new figures were sent.
@@ -681,7 +661,7 @@ final class ClusterMonitor: ObserverSink {
     /// Handles a member that did not answer. Reports a refused connection once to those who wait for the member.
     private func isLost(_ member: UInt64, _ silence: MemberSilence) {
         let isRefusal = silence.cause == .refused, reason = silence.reason
-        let call = state.withLock { state -> (@Sendable (UInt64) -> Void)? in
+        let isNews = state.withLock { state in
             // The reason for a lost cluster comes from the endpoints that the person gave.
             let isGiven = state.endpoints[member].map { client.configuration.endpoints.contains($0) } ?? false
             if isGiven || host != nil || state.lastFailure == ClusterMonitor.noFailure { state.lastFailure = reason }
@@ -690,13 +670,11 @@ final class ClusterMonitor: ObserverSink {
             }
             state.tracker.missed(member, reason: reason, isRefusal: isRefusal && state.addresses[member]?.isRefusalProof == true, at: Clock.now())
             publish(&state)
-            guard isRefusal, state.refused.insert(member).inserted else { return nil }
+            guard isRefusal, state.refused.insert(member).inserted else { return false }
             state.lostAt[member] = Clock.now()
-            return state.onMemberLost
+            return true
         }
-        guard let call else { return }
-        call(member)
-        checkMembership()
+        if isNews { mailbox.publish(.memberLost(member)) }
     }
 
     private func hasAnswered(_ member: UInt64, _ state: inout State, at now: Moment) {
@@ -744,7 +722,6 @@ final class ClusterMonitor: ObserverSink {
     private func setMetricsPeriod() {
         // Our own nodes of a playground push these figures.
         let (isWatched, isNeeded) = state.withLock { state in
-            if state.hasEnded { return (false, false) }
             // Soon after a member stopped answering, the leader's page shows whether it still works.
             let isInDoubt = host == nil && state.tracker.unstableUntil > Clock.now()
                 && state.tracker.state.members.contains { !$0.isUp && $0.hasStarted || $0.hearsLeader == false }
@@ -754,7 +731,8 @@ final class ClusterMonitor: ObserverSink {
             if feed == nil, isWatched || isNeeded { feed = makeMetricsFeed() }
             return feed
         }
-        feed?.setPeriod(milliseconds: isWatched ? ClusterMonitor.metricsWatchedMilliseconds : isNeeded ? ClusterMonitor.metricsQuietMilliseconds : nil)
+        let quiet = isNeeded ? ClusterMonitor.metricsQuietMilliseconds : nil
+        feed?.setPeriod(milliseconds: isWatched ? ClusterMonitor.metricsWatchedMilliseconds : quiet, in: tasks)
     }
 
     private func makeMetricsFeed() -> MetricsFeed {

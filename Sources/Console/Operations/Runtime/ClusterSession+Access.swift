@@ -19,11 +19,11 @@ extension ClusterSession {
 
     func perform(_ command: AccessCommand) {
         switch command {
-        case .load(let revision): accountReading.replace { await self.loadAccounts(unlessRevision: revision) }
-        case .logIn(let id, let user, let password): background { await self.logIn(id, user, password) }
-        case .change(let id, let steps): background { await self.changeAccess(id, steps) }
-        case .enable(let id, let password): background { await self.enableAuthentication(id, password) }
-        case .disable(let id): background { await self.disableAuthentication(id) }
+        case .load(let revision): replace(.accounts) { await self.loadAccounts(unlessRevision: revision) }
+        case .logIn(let id, let user, let password): tasks.add { await self.logIn(id, user, password) }
+        case .change(let id, let steps): tasks.add { await self.changeAccess(id, steps) }
+        case .enable(let id, let password): tasks.add { await self.enableAuthentication(id, password) }
+        case .disable(let id): tasks.add { await self.disableAuthentication(id) }
         }
     }
 

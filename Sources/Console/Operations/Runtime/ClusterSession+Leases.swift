@@ -19,15 +19,15 @@ extension ClusterSession {
 
     func perform(_ command: LeaseCommand) {
         switch command {
-        case .list: background { await self.listLeases() }
-        case .read(let questions): background { await self.readLeases(questions) }
-        case .examine(let id, let lease): background { await self.examineLease(id, lease) }
-        case .grant(let id, let seconds): background { await self.grantLease(id, seconds) }
-        case .renew(let id, let lease): background { await self.renewLease(id, lease) }
-        case .keepRenewing(let id, let lease, let isOn): background { await self.keepRenewing(id, lease, isOn) }
-        case .revoke(let id, let lease, let undoLimit): background { await self.revokeLease(id, lease, undoLimit) }
-        case .revive(let id, let lease): background { await self.reviveLease(id, lease) }
-        case .attach(let id, let key, let target, let former): background { await self.attach(id, key, target, insteadOf: former) }
+        case .list: tasks.add { await self.listLeases() }
+        case .read(let questions): tasks.add { await self.readLeases(questions) }
+        case .examine(let id, let lease): tasks.add { await self.examineLease(id, lease) }
+        case .grant(let id, let seconds): tasks.add { await self.grantLease(id, seconds) }
+        case .renew(let id, let lease): tasks.add { await self.renewLease(id, lease) }
+        case .keepRenewing(let id, let lease, let isOn): tasks.add { await self.keepRenewing(id, lease, isOn) }
+        case .revoke(let id, let lease, let undoLimit): tasks.add { await self.revokeLease(id, lease, undoLimit) }
+        case .revive(let id, let lease): tasks.add { await self.reviveLease(id, lease) }
+        case .attach(let id, let key, let target, let former): tasks.add { await self.attach(id, key, target, insteadOf: former) }
         }
     }
 
@@ -195,7 +195,7 @@ extension ClusterSession {
             if isOn {
                 // The first renewal shows whether the lease exists, and whether this user may renew it.
                 _ = try await renewOnce(id, lease)
-                renewals.start(lease, client: client) { [weak self] error in
+                renewals.start(lease, client: client, in: tasks) { [weak self] error in
                     guard let self, error as? EtcdError != .closed else { return }
                     self.tell(.renewing(self.renewals.leases))
                     self.mailbox.post(.notice("lease \(name) is no longer renewed: \(Self.text(of: error))", isBad: true))

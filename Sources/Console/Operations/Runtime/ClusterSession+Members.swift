@@ -17,9 +17,9 @@ extension ClusterSession {
         switch command.act {
         case .saveSnapshot(let member, _, let path): saveSnapshot(command.request, of: member, to: path)
         case .stopSnapshot:
-            snapshot.withLock { $0 }?.cancel()
+            cancel(.snapshot)
             finish(command.request, .done(revision: nil, detail: nil), since: Clock.monotonicNanoseconds())
-        default: background { await self.carryOut(command) }
+        default: tasks.add { await self.carryOut(command) }
         }
     }
 
@@ -134,21 +134,17 @@ extension ClusterSession {
     private func saveSnapshot(_ id: RequestID, of member: UInt64, to path: String) {
         let start = Clock.monotonicNanoseconds()
         let full = Paths.expanded(path)
-        let isFree = snapshot.withLock { task in
-            guard task == nil else { return false }
-            task = Task.detached {
-                let outcome: CommandResult.Outcome
-                do {
-                    outcome = .done(revision: nil, detail: try await self.receiveSnapshot(id, of: member, to: full))
-                } catch is CancellationError {
-                    outcome = .failed("stopped: nothing was kept")
-                } catch {
-                    outcome = .failed(Self.text(of: error))
-                }
-                self.snapshot.withLock { $0 = nil }
-                self.finish(id, outcome, since: start)
+        let isFree = startUnlessRunning(.snapshot) {
+            let outcome: CommandResult.Outcome
+            do {
+                outcome = .done(revision: nil, detail: try await self.receiveSnapshot(id, of: member, to: full))
+            } catch is CancellationError {
+                outcome = .failed("stopped: nothing was kept")
+            } catch {
+                outcome = .failed(Self.text(of: error))
             }
-            return true
+            self.release(.snapshot)
+            self.finish(id, outcome, since: start)
         }
         if !isFree { finish(id, .failed("another snapshot is being saved"), since: start) }
     }

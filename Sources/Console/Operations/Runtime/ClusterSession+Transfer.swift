@@ -10,23 +10,19 @@ extension ClusterSession {
     func perform(_ command: TransferCommand) {
         let start = Clock.monotonicNanoseconds()
         if command.act == .stop {
-            transfer.withLock { $0 }?.cancel()
+            cancel(.transfer)
             return finish(command.request, .done(revision: nil, detail: nil), since: start)
         }
-        let isFree = transfer.withLock { task in
-            guard task == nil else { return false }
-            task = Task.detached {
-                var preview: TransferPreview?
-                let outcome: CommandResult.Outcome
-                do { outcome = try await self.carryOut(command.act, &preview) } catch is CancellationError {
-                    outcome = .done(revision: nil, detail: command.act.stopped)
-                } catch {
-                    outcome = Self.outcome(of: error)
-                }
-                self.transfer.withLock { $0 = nil }
-                self.finish(command.request, outcome, since: start, preview: preview)
+        let isFree = startUnlessRunning(.transfer) {
+            var preview: TransferPreview?
+            let outcome: CommandResult.Outcome
+            do { outcome = try await self.carryOut(command.act, &preview) } catch is CancellationError {
+                outcome = .done(revision: nil, detail: command.act.stopped)
+            } catch {
+                outcome = Self.outcome(of: error)
             }
-            return true
+            self.release(.transfer)
+            self.finish(command.request, outcome, since: start, preview: preview)
         }
         if !isFree { finish(command.request, .failed("another file is being read or written"), since: start) }
     }

@@ -7,8 +7,10 @@ import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
 
-/// Carries out the commands of the UI with one cluster. It always uses the client library, also for embedded nodes. Every command has its own task. Answers go
-/// to the mailbox.
+/// Carries out the commands of the UI with one cluster. It always uses the client library, also for embedded nodes.
+///
+/// The monitor, the alerts and each command are children of one task. They post to the mailbox for the screen, and
+/// publish `SessionNews` there for each other.
 package final class ClusterSession: CommandRunner {
     let client: EtcdClient
     let mailbox: Mailbox
@@ -35,32 +37,20 @@ package final class ClusterSession: CommandRunner {
     let renewals = LeaseRenewals()
     /// Finds the result of a write without an answer.
     let inquiry = Inquiry()
-    let accountReading = LatestTask()
-    /// The running snapshot.
-    let snapshot = Mutex<Task<Void, Never>?>(nil)
-    /// The running export or import of keys.
-    let transfer = Mutex<Task<Void, Never>?>(nil)
-    private let stopping = Mutex<Task<Void, Never>?>(nil)
+    let tasks = TaskTree.started()
+    let slots = Mutex<[Slot: ChildTask<Void>]>([:])
+    /// Oldest first.
+    let previews = Mutex<[ChildTask<Void>]>([])
+    private let stopped = Latch()
     private let state = Mutex(State())
 
-    /// Running work that a later command replaces or ends.
     private struct State {
-        var search: Task<Void, Never>?
-        var comparison: Task<Void, Never>?
-        var follow: Task<Void, Never>?
-        var registry: Task<Void, Never>?
         /// Whether serializable reads are enough.
         var readsOld = false
-        var workload: (task: Task<Void, Never>, workload: Workload)?
+        var workload: Workload?
         var watches: [WatchID: WatchPump] = [:]
-        /// Reads for previews and histories, oldest first. Those that the person has scrolled past are cancelled.
-        var previews: [Task<Void, Never>] = []
-        var background: [Task<Void, Never>] = []
-        var isStopped = false
+        var isStopping = false
     }
-
-    /// The number of previews that may run at the same time.
-    private static let previewLimit = 3
 
     /// - Parameters:
     ///   - playground: the options with which the nodes of `host` were started.
@@ -77,7 +67,7 @@ package final class ClusterSession: CommandRunner {
         } catch {
             throw CommandFailure(description: "\(error)")
         }
-        scope = KeyScope(client: client)
+        scope = KeyScope(client: client, in: tasks)
         bookmarks = Bookmarks(cluster: cluster.name)
         self.mailbox = mailbox
         self.host = host
@@ -85,50 +75,44 @@ package final class ClusterSession: CommandRunner {
         journal = Journal(logs ?? LogFunnel(mailbox)) { [past] in past.note(change: $0) }
         let monitor = ClusterMonitor(client: client, cluster: cluster, host: host, mailbox: mailbox, metricsEndpoints: connection.metricsEndpoints)
         self.monitor = monitor
-        faults = host.map { host in
-            FaultBoard(host: host) { news in
+        faults = host.map { [tasks] host in
+            FaultBoard(host: host, in: tasks) { news in
                 switch news {
                 case .faults(let active): mailbox.post(.faults(active))
-                case .event(let kind): monitor.tell(kind)
-                case .willEnd(let node): monitor.willChange(node)
+                case .event(let kind): mailbox.publish(.event(kind))
+                case .willEnd(let node): mailbox.publish(.nodeWillEnd(node))
                 }
             }
         }
-        keys = KeyReader(ClientKeys(client: client), scope: scope, mailbox: mailbox) { [weak monitor] in monitor?.time(of: $0) }
-        outages = OutageMeter { [weak monitor] in monitor?.receive($0) }
-        canary = Canary(configuration: configuration, outages: outages) { mailbox.post($0) }
+        keys = KeyReader(ClientKeys(client: client), scope: scope, mailbox: mailbox, in: tasks) { monitor.time(of: $0) }
+        outages = OutageMeter { mailbox.publish(.outage($0)) }
+        canary = Canary(configuration: configuration, in: tasks, outages: outages) { mailbox.post($0) }
         recorder = SessionRecorder(program: "quarterdeck \(Version.text)") { [weak mailbox] event in mailbox?.post(event) }
         recorder.hear(.cluster(cluster), at: Clock.now())
         mailbox.tap("recorder") { [recorder] event in recorder.hear(event, at: Clock.now()) }
-        let ways = AlertMonitor.Ways(post: { [weak mailbox] in mailbox?.post($0) }, tell: { [weak monitor] in monitor?.tell($0) })
-        alerts = AlertMonitor(cluster: cluster.name, settings: settings, ways: ways)
+        alerts = AlertMonitor(cluster: cluster.name, settings: settings, mailbox: mailbox)
         alerts.receive(.cluster(cluster))
-        mailbox.tap("alerts") { [alerts] event in alerts.receive(event) }
-        mailbox.tap("apply") { [weak monitor] event in
-            // `quarterdeck apply` on this machine restarts members on purpose.
-            guard case .members(.deployment(_?)) = event, let monitor else { return }
-            for member in monitor.cluster.members { monitor.excuse(member.id, seconds: 60) }
-        }
         // Old lines arrive all at once.
-        self.logs = LogFollower(LogFunnel(mailbox, limit: 10_000), retries: retries) { [weak monitor] in monitor?.memberNames() ?? [:] }
+        self.logs = LogFollower(LogFunnel(mailbox, limit: 10_000), retries: retries, in: tasks) { monitor.memberNames() }
         self.logSources = logSources
         scenarios = host.map { ScenarioController(host: $0, playground: playground, first: scenario, firstPage: firstPage) }
     }
-
 
     // MARK: CommandRunner
 
     package func start() {
         let monitor = monitor
-        monitor.onMemberLost { [weak self] member in self?.memberLost(member) }
+        mailbox.subscribe { [weak self] news in
+            if case .memberLost(let member) = news { self?.memberLost(member) }
+        }
         scope.onChange { [weak self] access in self?.accessChanged(access) }
         if let host {
             mailbox.post(.faultSupport(host.faultSupport))
-            host.observe { [weak monitor, weak faults] event in
+            host.observe { [mailbox, weak faults] event in
                 faults?.receive(event)
-                monitor?.post(event)
+                mailbox.publish(.node(event))
             }
-            background { [mailbox] in
+            tasks.add { [mailbox] in
                 do {
                     try await host.start()
                     self.scenarios?.begin(in: self)
@@ -138,13 +122,13 @@ package final class ClusterSession: CommandRunner {
             }
         }
         for source in logSources { if let problem = logs.follow(source) { mailbox.post(.notice("the log of \(source.name) is not read: \(problem)", isBad: true)) } }
-        background { await monitor.run() }
+        tasks.add { await monitor.run() }
         if host == nil {
-            background { [client, mailbox] in await DeploymentFeed(client: client, mailbox: mailbox).run() }
-            background { await self.proveLogin() }
-            background { [past] in await past.run { monitor.cluster } }
+            tasks.add { [client, mailbox] in await DeploymentFeed(client: client, mailbox: mailbox).run() }
+            tasks.add { await self.proveLogin() }
+            tasks.add { [past] in await past.run { monitor.cluster } }
         }
-        background { [alerts] in await alerts.run() }
+        tasks.add { [alerts] in await alerts.run() }
     }
 
     package func perform(_ command: ClusterCommand) {
@@ -156,70 +140,65 @@ package final class ClusterSession: CommandRunner {
         if host != nil, command.change?.disturbsNodes == true { canary.arm() }
         journal.began(command)
         switch command {
-        case .loadDirectory(let request): background { await self.keys.loadDirectory(request) }
+        case .loadDirectory(let request): tasks.add { await self.keys.loadDirectory(request) }
         case .loadValue(let id, let key, let point):
             let isOld = readsOld
             preview { await self.keys.loadValue(id, key, point, isOld: isOld) }
         case .loadHistory(let id, let key, let modRevision, let limit):
             let isOld = readsOld
             preview { await self.keys.loadHistory(id, key, modRevision, limit, isOld: isOld) }
-        case .loadLease(let id): background { await self.loadLease(id) }
-        case .countPrefix(let id, let prefix, let samples): background { await self.keys.countPrefix(id, prefix, samples) }
+        case .loadLease(let id): tasks.add { await self.loadLease(id) }
+        case .countPrefix(let id, let prefix, let samples): tasks.add { await self.keys.countPrefix(id, prefix, samples) }
         case .search(let id, let prefix, let pattern, let limit, let revision):
             let isOld = readsOld
-            replace(\.search) { await self.keys.search(id, prefix, pattern, limit, revision: revision, isOld: isOld) }
-        case .cancelSearch: replace(\.search, with: nil)
+            replace(.search) { await self.keys.search(id, prefix, pattern, limit, revision: revision, isOld: isOld) }
+        case .cancelSearch: end(.search)
         case .past(let command): perform(command)
         case .followKeys(let isOn):
-            if isOn {
-                guard state.withLock({ $0.follow == nil }) else { return }
-                replace(\.follow) { await self.followKeys() }
-            } else {
-                replace(\.follow, with: nil)
-            }
-        case .tryAccess(let key): background { await self.tryAccess(key) }
+            if isOn { startUnlessRunning(.following) { await self.followKeys() } } else { end(.following) }
+        case .tryAccess(let key): tasks.add { await self.tryAccess(key) }
         case .readOld(let isOn): state.withLock { $0.readsOld = isOn }
 
-        case .put(let id, let key, let value, let lease, let expecting): background { await self.put(id, key, value, lease, expecting) }
-        case .delete(let id, let key, let expecting): background { await self.delete(id, key, expecting) }
+        case .put(let id, let key, let value, let lease, let expecting): tasks.add { await self.put(id, key, value, lease, expecting) }
+        case .delete(let id, let key, let expecting): tasks.add { await self.delete(id, key, expecting) }
         case .rename(let id, let from, let to, let value, let lease, let modRevision):
-            background { await self.rename(id, from, to, value, lease, modRevision) }
-        case .move(let id, let move): background { await self.move(id, move) }
-        case .deleteKeys(let id, let keys): background { await self.deleteKeys(id, keys) }
-        case .deleteUnguarded(let id, let keys): background { await self.deleteUnguarded(id, keys) }
-        case .deletePrefix(let id, let prefix, let undoLimit): background { await self.deletePrefix(id, prefix, undoLimit) }
-        case .restore(let id, let keys): background { await self.restore(id, keys) }
+            tasks.add { await self.rename(id, from, to, value, lease, modRevision) }
+        case .move(let id, let move): tasks.add { await self.move(id, move) }
+        case .deleteKeys(let id, let keys): tasks.add { await self.deleteKeys(id, keys) }
+        case .deleteUnguarded(let id, let keys): tasks.add { await self.deleteUnguarded(id, keys) }
+        case .deletePrefix(let id, let prefix, let undoLimit): tasks.add { await self.deletePrefix(id, prefix, undoLimit) }
+        case .restore(let id, let keys): tasks.add { await self.restore(id, keys) }
 
         case .leases(let command): perform(command)
         case .access(let command): perform(command)
 
         case .openWatch(let id, let target, let revision): openWatch(id, target, revision)
-        case .closeWatch(let id): state.withLock { $0.watches.removeValue(forKey: id) }?.stop()
-        case .saveEvents(let id, let path, let events): background { await self.saveEvents(id, path, events) }
+        case .closeWatch(let id): closeWatch(id)
+        case .saveEvents(let id, let path, let events): tasks.add { await self.saveEvents(id, path, events) }
 
         case .restartNode(let id, let member): control(id) { try await $0.restart(member) }
         case .addFault(let id, let fault, let milliseconds): control(id) { try await $0.add(fault, milliseconds: milliseconds) }
         case .healFault(let id, let fault): control(id) { try await $0.heal(fault) }
         case .healAllFaults(let id): control(id) { try await $0.healAll() }
         case .runScenario(let id, let name): runScenario(id, name)
-        case .stopScenario(let id): background { await self.stopScenario(id) }
+        case .stopScenario(let id): tasks.add { await self.stopScenario(id) }
         case .lesson(let control): scenarios?.perform(control, in: self)
-        case .record(let id, let path): background { self.record(id, path) }
+        case .record(let id, let path): tasks.add { self.record(id, path) }
         case .readLog(let id, let source): answer(id, logs.follow(source), "reading \(source.name)")
         case .endLog(let id, let name): answer(id, logs.end(name) ? nil : "no log called \(name) is read", "\(name) is read no longer")
         case .replay: break
         case .report(let topic): past.reports?.report(topic)
-        case .transferLeadership(let id, let member): background { await self.transferLeadership(id, to: member) }
+        case .transferLeadership(let id, let member): tasks.add { await self.transferLeadership(id, to: member) }
         case .members(let command): perform(command)
         case .setWorkload(let id, let settings): setWorkload(id, settings)
         case .setCanary(let id, let isOn):
             canary.setWished(isOn)
             finish(id, .done(revision: nil, detail: nil), since: Clock.monotonicNanoseconds())
         case .scrapeMetrics(let isOn): monitor.scrapeMetrics(isOn)
-        case .registry(.count(let prefix)): replace(\.registry) { await self.keys.countRegistry(prefix) }
-        case .registry(.stop): replace(\.registry, with: nil)
+        case .registry(.count(let prefix)): replace(.registry) { await self.keys.countRegistry(prefix) }
+        case .registry(.stop): end(.registry)
         case .transfer(let command): perform(command)
-        case .keyText(let command): background { await self.perform(command) }
+        case .keyText(let command): tasks.add { await self.perform(command) }
         case .bookmarks(let command): bookmarks.perform(command, telling: mailbox)
         case .refresh:
             scope.forget()
@@ -231,43 +210,36 @@ package final class ClusterSession: CommandRunner {
 
     package var recordingFolder: RecordingFolder? { past.folder }
 
-    /// A lesson stops the session before the console leaves it. The second call waits for the first.
+    /// Cancels the session's task, and returns when nothing of the session runs any more. A lesson stops the session
+    /// before the console leaves it, so a second call waits for the first.
     package func stop() async {
-        let ending = stopping.withLock { known -> Task<Void, Never> in
-            let task = known ?? Task.detached { await self.end() }
-            known = task
-            return task
+        if !state.withLock({ exchange(&$0.isStopping, with: true) }) {
+            await ignoringCancellation { await self.shutDown() }
+            stopped.open()
         }
-        await ending.value
+        await stopped.waitIgnoringCancellation()
     }
 
-    private func end() async {
+    private func shutDown() async {
         recorder.end()
-        let (tasks, workload) = state.withLock { state -> ([Task<Void, Never>], Workload?) in
-            state.isStopped = true
-            for watch in state.watches.values { watch.stop() }
-            return (state.background + state.previews + [state.search, state.comparison, state.follow, state.registry, state.workload?.task].compactMap { $0 }, state.workload?.workload)
-        }
-        for task in tasks { task.cancel() }
-        for task in [snapshot.withLock({ $0 }), transfer.withLock({ $0 })].compactMap(\.self) {
-            // The task removes its incomplete file.
-            task.cancel()
-            await task.value
-        }
-        await logs.stop()
-        await keys.places.close()
-        await scenarios?.close()
-        await faults?.stop()
-        monitor.scrapeMetrics(false)
-        let canaryKey = canary.close()
+        let workload = state.withLock { $0.workload }
+        let canaryKey = canary.key
+        let lesson = scenarios?.close()
+        tasks.cancel()
+        // These remove their incomplete files and end their commands, before the client and the nodes go.
+        for task in slots.withLock({ [$0[.snapshot], $0[.transfer]] }) + [lesson] { await task?.ended() }
         if host == nil {
             // In an attached cluster, try to delete the canary's key in the short time that is left.
             let limit = CallOptions(timeout: .milliseconds(150))
-            if let workload { _ = try? await client.delete(DeleteCommand(.prefix(Key(workload.keyPrefix))), options: limit) }
-            if let canaryKey { _ = try? await client.delete(DeleteCommand(.single(Key(canaryKey))), options: limit) }
+            let ranges = [workload.map { KeyRange.prefix(Key($0.keyPrefix)) }, canaryKey.map { .single(Key($0)) }]
+            for case let range? in ranges { _ = try? await client.delete(DeleteCommand(range), options: limit) }
         }
         await client.close()
+        // An operation on a node with a stuck disk ends only with the node.
         await host?.shutDown()
+        await tasks.stop()
+        await keys.places.close()
+        mailbox.disconnect()
     }
 
     package func abandon() {
@@ -311,11 +283,11 @@ package final class ClusterSession: CommandRunner {
 
     private func perform(_ command: PastCommand) {
         switch command {
-        case .find(let id, let at): background { await self.findRevision(id, at) }
-        case .survey: background { await self.keys.survey() }
-        case .compare(let id, let prefix, let from, let to, let limit): replace(\.comparison) { await self.keys.compare(id, prefix, from, to, limit) }
-        case .endComparison: replace(\.comparison, with: nil)
-        case .bringBack(let id, let choice, let from): background { await self.bringBack(id, choice, from) }
+        case .find(let id, let at): tasks.add { await self.findRevision(id, at) }
+        case .survey: tasks.add { await self.keys.survey() }
+        case .compare(let id, let prefix, let from, let to, let limit): replace(.comparison) { await self.keys.compare(id, prefix, from, to, limit) }
+        case .endComparison: end(.comparison)
+        case .bringBack(let id, let choice, let from): tasks.add { await self.bringBack(id, choice, from) }
         }
     }
 
@@ -327,35 +299,6 @@ package final class ClusterSession: CommandRunner {
         finish(id, .failed("etcd does not record times, and \(age): give a revision"), since: start)
     }
 
-    // MARK: Tasks
-
-    func background(_ work: @escaping @Sendable () async -> Void) {
-        state.withLock { state in
-            guard !state.isStopped else { return }
-            if state.background.count > 256 { state.background.removeFirst(128) } // Old tasks have ended long ago. The list is only for cancelling at the end.
-            state.background.append(Task.detached { await work() })
-        }
-    }
-
-    private func preview(_ work: @escaping @Sendable () async -> Void) {
-        state.withLock { state in
-            guard !state.isStopped else { return }
-            state.previews.append(Task.detached { await work() })
-            if state.previews.count > ClusterSession.previewLimit { state.previews.removeFirst().cancel() }
-        }
-    }
-
-    private func replace(_ path: WritableKeyPath<State, Task<Void, Never>?> & Sendable, with work: (@Sendable () async -> Void)?) {
-        state.withLock { state in
-            state[keyPath: path]?.cancel()
-            state[keyPath: path] = state.isStopped ? nil : work.map { work in Task.detached { await work() } }
-        }
-    }
-
-    private func replace(_ path: WritableKeyPath<State, Task<Void, Never>?> & Sendable, _ work: @escaping @Sendable () async -> Void) {
-        replace(path, with: work)
-    }
-
     func loadLease(_ id: UInt64) async {
         guard let info = try? await client.lease(LeaseID(Int64(bitPattern: id))) else { return } // the next look at the key asks again
         mailbox.post(.lease(LeaseState(id: id, grantedSeconds: info.grantedSeconds, leftSeconds: info.remainingSeconds.clamped(to: -1...Int64(Bounds.count.upperBound)), sampledAt: Clock.now())))
@@ -364,14 +307,16 @@ package final class ClusterSession: CommandRunner {
     // MARK: Watches
 
     private func openWatch(_ id: WatchID, _ target: WatchTarget, _ revision: Int64?) {
-        let pump = WatchPump(id: id, target: target, fromRevision: revision, client: client, mailbox: mailbox, monitor: monitor, retries: retries)
-        let old = state.withLock { state -> WatchPump? in
-            guard !state.isStopped else { return nil }
-            defer { state.watches[id] = pump }
-            return state.watches[id]
-        }
-        old?.stop()
-        pump.start()
+        let pump = WatchPump(
+            id: id, target: target, fromRevision: revision, client: client, mailbox: mailbox, monitor: monitor,
+            retries: retries, tasks: tasks)
+        state.withLock { $0.watches[id] = pump }
+        replace(.watch(id)) { await pump.run() }
+    }
+
+    private func closeWatch(_ id: WatchID) {
+        state.withLock { $0.watches[id] = nil }
+        end(.watch(id))
     }
 
     private func memberLost(_ member: UInt64) {
@@ -385,15 +330,15 @@ package final class ClusterSession: CommandRunner {
     /// Reloads the key tree and its watches for the new readable part.
     private func accessChanged(_ access: KeyAccess) {
         mailbox.post(.access(access))
-        guard state.withLock({ $0.follow != nil }) else { return }
-        replace(\.follow) { await self.followKeys() }
+        guard slots.withLock({ $0[.following] != nil }) else { return }
+        replace(.following) { await self.followKeys() }
     }
 
     /// Uses this login for everything in this session.
     func logIn(as user: String, password: String) {
         client.logIn(as: user, password: password)
         canary.logIn(as: user, password: password)
-        state.withLock { $0.workload }?.workload.logIn(as: user, password: password)
+        state.withLock { $0.workload }?.logIn(as: user, password: password)
         scope.startAnew()
         retries.wakeAll()
         monitor.refresh()
@@ -411,7 +356,7 @@ package final class ClusterSession: CommandRunner {
     // MARK: Nodes
 
     private func control(_ id: RequestID, _ work: @escaping @Sendable (FaultBoard) async throws -> String) {
-        background {
+        tasks.add {
             let start = Clock.monotonicNanoseconds()
             let outcome: CommandResult.Outcome
             if let faults = self.faults {
@@ -430,7 +375,7 @@ package final class ClusterSession: CommandRunner {
 
     private func transferLeadership(_ id: RequestID, to member: UInt64) async {
         let start = Clock.monotonicNanoseconds()
-        monitor.tell(.transferRequested(from: monitor.leaderName(), to: monitor.name(of: member)))
+        mailbox.publish(.event(.transferRequested(from: monitor.leaderName(), to: monitor.name(of: member))))
         do {
             guard let endpoint = monitor.leaderEndpoint() else { throw NodeHostError("no leader is known to ask") }
             try await write(id, { try await client.moveLeader(to: MemberID(member), options: CallOptions(endpoint: endpoint)) }) {
@@ -458,29 +403,22 @@ package final class ClusterSession: CommandRunner {
     /// Starts the load, or changes the running one.
     func startLoad(_ settings: WorkloadSettings) throws {
         if let problem = settings.problem { throw NodeHostError(problem) }
-        if let running = state.withLock({ $0.workload }) { return running.workload.change(settings) }
+        if let running = state.withLock({ $0.workload }) { return running.change(settings) }
         let workload = try Workload(configuration: client.configuration, settings: settings, leader: { [monitor] in monitor.leaderEndpoint() }, outages: outages, post: { [weak self] sample in
             var sample = sample
             // The next load is already running.
             if sample.isFinal, self?.state.withLock({ $0.workload }) != nil { sample.isFinal = false }
             self?.mailbox.post(.workload(sample))
         })
-        state.withLock { state in
-            guard !state.isStopped else { return }
-            state.workload = (Task.detached { await workload.run() }, workload)
-        }
-        monitor.tell(.workload(isOn: true))
+        state.withLock { $0.workload = workload }
+        tasks.add { await workload.run() }
+        mailbox.publish(.event(.workload(isOn: true)))
     }
 
     /// The load reads everything back and cleans up in the background. Its last sample reports the end.
     func stopLoad() {
-        let running = state.withLock { state in
-            defer { state.workload = nil }
-            return state.workload
-        }
-        running?.workload.stop()
-        if let running { background { await withTaskCancellationHandler { await running.task.value } onCancel: { running.task.cancel() } } }
-        monitor.tell(.workload(isOn: false))
+        state.withLock { $0.workload.take() }?.stop()
+        mailbox.publish(.event(.workload(isOn: false)))
     }
 
     // MARK: Answers

@@ -58,12 +58,11 @@ extension ClusterSession {
         let access = scope.access
         let all = access.keys.intervals, followed = all.prefix(ClusterSession.followLimit)
         if followed.count < all.count { mailbox.post(.notice("\(all.count) ranges may be read: changes are followed in \(followed.count)", isBad: true)) }
-        let mailbox = mailbox, monitor = monitor, scope = scope
+        let mailbox = mailbox, scope = scope, tasks = tasks
         let board = Board(streams: followed.count, mailbox)
-        let batcher = FrameBatcher<KeyChange> { changes in
+        let batcher = FrameBatcher<KeyChange>(in: tasks) { changes in
             // The changes of several streams may be out of order.
             let revision = changes.reduce(0) { max($0, $1.summary.modRevision) }
-            monitor.sawRevision(revision)
             mailbox.post(.changes(changes, revision: revision))
         }
         let watches = followed.enumerated().map { index, keys in
@@ -71,7 +70,7 @@ extension ClusterSession {
                 batcher.flush()
                 board.receive(index, news)
                 // The user has lost a permission. The scope finds the readable ranges, and the watches start again.
-                if case .stopped(_, isRefusal: true, _) = news { Task.detached { _ = try? await scope.learn(insteadOf: access) } }
+                if case .stopped(_, isRefusal: true, _) = news { tasks.add { _ = try? await scope.learn(insteadOf: access) } }
             } deliver: { batch in
                 guard !batch.isProgress else { return }
                 batcher.add(

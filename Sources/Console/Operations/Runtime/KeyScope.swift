@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
 
@@ -11,14 +12,18 @@ final class KeyScope: Sendable {
         /// The last value that was sent to the console.
         var reported = KeyAccess.all
         var tried: [KeyRange] = []
-        var learning: Task<KeyAccess, any Error>?
+        var learning: ChildTask<KeyAccess>?
         var onChange: @Sendable (KeyAccess) -> Void = { _ in }
     }
 
     private let client: EtcdClient
+    private let tasks: TaskTree
     private let state = Mutex(State())
 
-    init(client: EtcdClient) { self.client = client }
+    init(client: EtcdClient, in tasks: TaskTree) {
+        self.client = client
+        self.tasks = tasks
+    }
 
     /// - Parameter listener: called after each change, on any thread.
     func onChange(_ listener: @escaping @Sendable (KeyAccess) -> Void) { state.withLock { $0.onChange = listener } }
@@ -56,14 +61,10 @@ final class KeyScope: Sendable {
     /// Finds the readable part after `refused` turned out to be wrong.
     @discardableResult
     func learn(insteadOf refused: KeyAccess) async throws -> KeyAccess {
-        let task = state.withLock { state -> Task<KeyAccess, any Error>? in
+        let task = state.withLock { state -> ChildTask<KeyAccess>? in
             if state.access != refused { return nil }
             if let learning = state.learning { return learning }
-            let task = Task {
-                let answer: Result<KeyAccess, any Error>
-                do { answer = .success(try await ask()) } catch { answer = .failure(error) }
-                return try learned(answer)
-            }
+            let task = tasks.start { try await self.learned(.awaiting { try await self.ask() }) }
             state.learning = task
             return task
         }

@@ -75,8 +75,8 @@ final class LastingWatch: Sendable {
     /// Runs until the task is cancelled.
     func run() async {
         await withTaskCancellationHandler {
-            let asking = Task { await self.keepAsking() }
-            defer { asking.cancel() }
+            // The end of this scope cancels it.
+            async let _ = keepAsking()
             var pause = Backoff()
             while !Task.isCancelled {
                 let opened = Clock.monotonicNanoseconds()

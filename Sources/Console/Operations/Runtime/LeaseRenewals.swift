@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
 
@@ -11,7 +12,7 @@ final class LeaseRenewals: Sendable {
     var leases: [UInt64] { streams.withLock { $0.keys.sorted() } }
 
     /// - Parameter onEnd: called with the reason if the renewal ends by itself.
-    func start(_ lease: UInt64, client: EtcdClient, onEnd: @escaping @Sendable (any Error) -> Void) {
+    func start(_ lease: UInt64, client: EtcdClient, in tasks: TaskTree, onEnd: @escaping @Sendable (any Error) -> Void) {
         let stream = streams.withLock { streams -> LeaseKeepAlive? in
             guard streams[lease] == nil else { return nil }
             let stream = client.renewLease(LeaseID(Int64(bitPattern: lease)))
@@ -19,11 +20,12 @@ final class LeaseRenewals: Sendable {
             return stream
         }
         guard let stream else { return }
-        Task.detached { [weak self] in
+        tasks.add {
             do {
                 for try await _ in stream {}
             } catch {
-                self?.streams.withLock { _ = $0.removeValue(forKey: lease) }
+                if Task.isCancelled { return }
+                self.streams.withLock { _ = $0.removeValue(forKey: lease) }
                 onEnd(error)
             }
         }
@@ -31,16 +33,4 @@ final class LeaseRenewals: Sendable {
 
     /// The lease then expires unless another client renews it.
     func stop(_ lease: UInt64) { streams.withLock { $0.removeValue(forKey: lease) }?.cancel() }
-}
-
-/// Runs one task at a time. A new task cancels the one before.
-final class LatestTask: Sendable {
-    private let task = Mutex<Task<Void, Never>?>(nil)
-
-    func replace(with work: @escaping @Sendable () async -> Void) {
-        task.withLock { task in
-            task?.cancel()
-            task = Task.detached { await work() }
-        }
-    }
 }

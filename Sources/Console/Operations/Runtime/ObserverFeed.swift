@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckConnections
 import QuarterdeckPlatform
+import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
 
@@ -33,9 +34,11 @@ final class ObserverFeed: Sendable {
 
     private let client: EtcdClient
     private let mailbox: Mailbox
+    private let tasks: TaskTree
     private let pending = Mutex(Pending())
 
-    init(client: EtcdClient, mailbox: Mailbox) {
+    init(client: EtcdClient, mailbox: Mailbox, in tasks: TaskTree) {
+        self.tasks = tasks
         self.client = client
         self.mailbox = mailbox
     }
@@ -107,11 +110,11 @@ final class ObserverFeed: Sendable {
             return !pending.isFlushDue
         }
         guard mustWait else { return }
-        Task.detached { [weak self, weak sink] in
-            try? await Task.sleep(for: .milliseconds(ObserverFeed.sampleIntervalMilliseconds))
-            guard let self else { return }
+        tasks.add {
+            let pause = Duration.milliseconds(ObserverFeed.sampleIntervalMilliseconds)
+            guard (try? await Task.sleep(for: pause)) != nil else { return }
             self.pending.withLock { $0.isFlushDue = false }
-            if let sink { self.flush(sink) }
+            self.flush(sink)
         }
     }
 

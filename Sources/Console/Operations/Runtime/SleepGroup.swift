@@ -1,32 +1,13 @@
+import QuarterdeckSystem
 import Synchronization
 
 /// Pauses that can be ended early, all together.
 final class SleepGroup: Sendable {
-    private struct State {
-        var last = 0
-        var sleepers: [Int: Task<Void, Never>] = [:]
-    }
+    private let wakeUp = Mutex(Latch())
 
-    private let state = Mutex(State())
+    func sleep(milliseconds: Int64) async { await wakeUp.withLock { $0 }.wait(within: .milliseconds(milliseconds)) }
 
-    func sleep(milliseconds: Int64) async {
-        let task = Task { _ = try? await Task.sleep(for: .milliseconds(milliseconds)) }
-        let number = state.withLock { state in
-            state.last += 1
-            state.sleepers[state.last] = task
-            return state.last
-        }
-        await withTaskCancellationHandler {
-            await task.value
-        } onCancel: {
-            task.cancel()
-        }
-        state.withLock { _ = $0.sleepers.removeValue(forKey: number) }
-    }
-
-    func wakeAll() {
-        for sleeper in state.withLock({ Array($0.sleepers.values) }) { sleeper.cancel() }
-    }
+    func wakeAll() { wakeUp.withLock { exchange(&$0, with: Latch()) }.open() }
 }
 
 /// Pauses that double from a quarter of a second up to half a minute. After a long success, they start again with the shortest one.

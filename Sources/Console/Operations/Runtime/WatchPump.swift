@@ -18,9 +18,13 @@ final class FrameBatcher<Item: Sendable>: Sendable {
 
     private static var frameNanoseconds: Int64 { 33_000_000 }
     private let state = Mutex(State())
+    private let tasks: TaskTree
     private let pass: @Sendable ([Item]) -> Void
 
-    init(_ pass: @escaping @Sendable ([Item]) -> Void) { self.pass = pass }
+    init(in tasks: TaskTree, _ pass: @escaping @Sendable ([Item]) -> Void) {
+        self.tasks = tasks
+        self.pass = pass
+    }
 
     func add(_ items: [Item]) {
         let now = Clock.monotonicNanoseconds()
@@ -32,9 +36,8 @@ final class FrameBatcher<Item: Sendable>: Sendable {
         }
         guard let wait else { return }
         if wait == 0 { return flush() }
-        Task.detached {
-            try? await Task.sleep(for: .nanoseconds(wait))
-            self.flush()
+        tasks.add {
+            if (try? await Task.sleep(for: .nanoseconds(wait))) != nil { self.flush() }
         }
     }
 
@@ -55,15 +58,17 @@ final class FrameBatcher<Item: Sendable>: Sendable {
 final class WatchPump: Sendable {
     private let watch: LastingWatch
     private let monitor: ClusterMonitor
-    private let task = Mutex<Task<Void, Never>?>(nil)
 
-    init(id: WatchID, target: WatchTarget, fromRevision: Int64?, client: EtcdClient, mailbox: Mailbox, monitor: ClusterMonitor, retries: SleepGroup) {
+    init(
+        id: WatchID, target: WatchTarget, fromRevision: Int64?, client: EtcdClient, mailbox: Mailbox,
+        monitor: ClusterMonitor, retries: SleepGroup, tasks: TaskTree
+    ) {
         self.monitor = monitor
         let range: KeyRange = switch target {
         case .key(let key): .single(key)
         case .prefix(let prefix): .prefix(prefix)
         }
-        let batcher = FrameBatcher<QuarterdeckValues.WatchEvent> { events in mailbox.post(.watch(id, .events(events))) }
+        let batcher = FrameBatcher<QuarterdeckValues.WatchEvent>(in: tasks) { mailbox.post(.watch(id, .events($0))) }
         watch = LastingWatch(client: client, range: range, from: fromRevision, wantsPrevious: true, retries: retries, lostAt: { monitor.lostAt($0) }) { news in
             // Show earlier events first.
             batcher.flush()
@@ -90,8 +95,7 @@ final class WatchPump: Sendable {
         }
     }
 
-    func start() { task.withLock { $0 = Task.detached { [watch] in await watch.run() } } }
-    func stop() { task.withLock { $0 }?.cancel() }
+    func run() async { await watch.run() }
     func memberLost(_ member: UInt64) { watch.memberLost(member, monitor.name(of: member)) }
 }
 

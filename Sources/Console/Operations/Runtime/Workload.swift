@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckConnections
 import QuarterdeckPlatform
+import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
 
@@ -60,7 +61,6 @@ final class Workload: Sendable {
         var keys: WorkloadKeys
         var checker: ConsistencyChecker
         var second = Second()
-        var workers: [Task<Void, Never>] = []
         var isStopping = false
         /// `.none`: not granted yet. Keys that were written before get the lease with their next value.
         var lease = LeaseID.none
@@ -109,7 +109,6 @@ final class Workload: Sendable {
             state.schedule = WorkloadSchedule(settings, at: Clock.monotonicNanoseconds())
             state.keys.change(settings)
         }
-        adjustWorkers()
     }
 
     func logIn(as user: String, password: String) { client.logIn(as: user, password: password) }
@@ -121,41 +120,47 @@ final class Workload: Sendable {
 
     /// Runs until `stop` is called. If its task is cancelled, it ends at once and leaves its keys.
     func run() async {
-        adjustWorkers()
-        let granting = Task { [client] in
-            let grant = try await client.grantLease(ttlSeconds: Workload.leaseSeconds)
-            state.withLock { $0.lease = grant.id }
-        }
-        outages.join()
-        await withTaskCancellationHandler {
-            var due = Clock.monotonicNanoseconds()
-            var seconds = 0
-            while !isOver {
-                seconds += 1
-                if seconds % Workload.renewalSeconds == 0 { Task { [client] in try await client.keepLeaseAliveOnce(state.withLock { $0.lease }) } }
-                due += 1_000_000_000
-                while !isOver, Clock.monotonicNanoseconds() < due {
-                    await sleep(until: due)
-                    outages.look()
-                }
-                // The final sample includes the operations after the last full second.
-                if !isOver { report(isFinal: false) }
-            }
-            // Wait for the answers of running operations.
-            for worker in state.withLock({ $0.workers }) { await worker.value }
+        await alongside({ await self.holdLease() }) {
+            outages.join()
+            await runClients()
             outages.leave()
             guard !Task.isCancelled else { return }
             await readBack()
-            _ = try? await client.delete(DeleteCommand(.prefix(Key(keyPrefix))), options: CallOptions(timeout: .seconds(5)))
+            let limit = CallOptions(timeout: .seconds(5))
+            _ = try? await client.delete(DeleteCommand(.prefix(Key(keyPrefix))), options: limit)
             let lease = state.withLock { $0.lease }
-            if lease != .none { _ = try? await client.revokeLease(lease, options: CallOptions(timeout: .seconds(5))) }
+            if lease != .none { _ = try? await client.revokeLease(lease, options: limit) }
             report(isFinal: true)
-        } onCancel: {
-            granting.cancel()
-            for worker in state.withLock({ $0.workers }) { worker.cancel() }
         }
-        granting.cancel()
         await client.close()
+    }
+
+    private func holdLease() async {
+        guard let lease = try? await client.grantLease(ttlSeconds: Workload.leaseSeconds).id else { return }
+        state.withLock { $0.lease = lease }
+        while (try? await Task.sleep(for: .seconds(Workload.renewalSeconds))) != nil {
+            _ = try? await client.keepLeaseAliveOnce(lease)
+        }
+    }
+
+    /// Starts the clients that the settings ask for, and reports each second. Returns when all have their answers.
+    private func runClients() async {
+        await withDiscardingTaskGroup { group in
+            var clients = 0
+            var due = Clock.monotonicNanoseconds() + 1_000_000_000
+            while !isOver {
+                while clients < state.withLock({ $0.settings.clients }) {
+                    group.addTask { [clients] in await self.work(clients) }
+                    clients += 1
+                }
+                await sleep(until: due)
+                outages.look()
+                // The final sample includes the operations after the last full second.
+                guard Clock.monotonicNanoseconds() >= due, !isOver else { continue }
+                report(isFinal: false)
+                due += 1_000_000_000
+            }
+        }
     }
 
     private var isOver: Bool { Task.isCancelled || state.withLock { $0.isStopping } }
@@ -169,17 +174,6 @@ final class Workload: Sendable {
     private func now() -> Int64 { (Clock.monotonicNanoseconds() - started) / 1_000 }
 
     // MARK: Clients
-
-    /// Starts missing clients. Surplus clients end by themselves.
-    private func adjustWorkers() {
-        state.withLock { state in
-            guard !state.isStopping else { return }
-            while state.workers.count < state.settings.clients {
-                let number = state.workers.count
-                state.workers.append(Task.detached { await self.work(number) })
-            }
-        }
-    }
 
     private func work(_ number: Int) async {
         while !isOver {

@@ -1,5 +1,6 @@
 import QuarterdeckConnections
 import QuarterdeckPlayground
+import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
 
@@ -15,7 +16,7 @@ package final class ScenarioController: Sendable {
     private let state = Mutex(State())
 
     private struct State {
-        var run: (name: String, task: Task<Void, Never>, stage: SessionStage, runner: ScenarioRunner)?
+        var run: (name: String, task: ChildTask<Void>, stage: SessionStage, runner: ScenarioRunner)?
         /// Of the running scenario, or of the summary of the last one.
         var reader: LessonReader?
         var isAttended = false
@@ -62,15 +63,14 @@ package final class ScenarioController: Sendable {
                 case .progress(let progress): session.mailbox.post(.scenario(progress))
                 case .caption: break
                 case .step(let step):
-                    if step.failed { session.monitor.tell(.note("scenario \(scenario.name): \(step.detail)", isBad: true)) }
+                    if step.failed { session.mailbox.publish(.event(.note("scenario \(scenario.name): \(step.detail)", isBad: true))) }
                 }
             }
-            if !isLesson { session.monitor.tell(.note("scenario \(scenario.name) starts: \(scenario.title)", isBad: false)) }
-            let task = Task.detached { [weak self, weak session, firstPage] in
+            if !isLesson { session.mailbox.publish(.event(.note("scenario \(scenario.name) starts: \(scenario.title)", isBad: false))) }
+            let task = session.tasks.start { [self] in
                 let report = await runner.run(from: firstPage)
-                guard let self, let session else { return }
                 self.state.withLock { $0.run = nil }
-                if !isLesson { session.monitor.tell(.note("scenario \(scenario.name) \(report.summary)", isBad: report.outcome == .failed)) }
+                if !isLesson { session.mailbox.publish(.event(.note("scenario \(scenario.name) \(report.summary)", isBad: report.outcome == .failed))) }
                 if !self.state.withLock({ $0.isClosed || $0.isLeaving }) { runner.showSummary(report) }
             }
             (state.run, state.reader) = ((scenario.name, task, stage, runner), reader)
@@ -91,19 +91,19 @@ package final class ScenarioController: Sendable {
     package func stop() async -> Bool {
         guard let run = state.withLock({ $0.run }) else { return false }
         run.task.cancel()
-        await run.task.value
+        await run.task.ended()
         return true
     }
 
-    /// Called at the end of the console. Returns when the commands of a lesson have ended.
-    package func close() async {
+    /// Called before the session's tasks are cancelled, so that a scenario restores nothing.
+    /// - Returns: the task of a lesson. Its commands must end before the nodes do.
+    func close() -> ChildTask<Void>? {
         let run = state.withLock { state in
             state.isClosed = true
             return state.run
         }
         run?.stage.abandon()
-        run?.task.cancel()
-        if first?.isLesson == true { await run?.task.value }
+        return first?.isLesson == true ? run?.task : nil
     }
 
     // MARK: The reader's keys
@@ -125,7 +125,7 @@ package final class ScenarioController: Sendable {
             if runner != nil, let next = lesson.flatMap({ Course().name(after: $0.name) }) { return replace(session) { (try Course().lesson(next).lesson, 0) } }
             // The end of the course leaves a playground, without the lesson's faults.
             state.withLock { ($0.reader, $0.isLeaving) = (nil, runner != nil) }
-            session.background { [self] in
+            session.tasks.add { [self] in
                 _ = await stop()
                 state.withLock { $0.isLeaving = false }
                 session.mailbox.post(.lesson(nil))
@@ -141,6 +141,7 @@ package final class ScenarioController: Sendable {
     /// Ends this playground, and starts a new one with a lesson on the same ports.
     private func replace(_ session: ClusterSession, by next: @escaping @Sendable () throws -> (lesson: Scenario, page: Int)) {
         guard !state.withLock({ exchange(&$0.isLeaving, with: true) }) else { return }
+        // This task outlives the session, so it cannot be one of its children.
         Task.detached { [self] in
             do {
                 let (lesson, page) = try next()

@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckConnections
 import QuarterdeckPlayground
+import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
 
@@ -22,7 +23,7 @@ package final class SessionStage: ScenarioStage {
 
     private struct State {
         var answers: [UInt64: Answer] = [:]
-        var tasks: [Task<Void, Never>] = []
+        var tasks: [ChildTask<Void>] = []
         var isLoading = false
         var hasWritten = false
         /// The console ends together with its nodes, so nothing has to be restored.
@@ -70,16 +71,16 @@ package final class SessionStage: ScenarioStage {
         }
         let pause = Duration.milliseconds(isLesson ? SessionStage.lessonLookMilliseconds : SessionStage.lookMilliseconds)
         var tasks = nodes.map { node in
-            Task.detached { [weak self] in
-                while !Task.isCancelled, let self {
+            session.tasks.start { [self] in
+                while !Task.isCancelled {
                     await self.ask(node.id)
                     try? await Task.sleep(for: pause)
                 }
             }
         }
-        tasks.append(Task.detached { [weak self] in
+        tasks.append(session.tasks.start { [self] in
             var count = 0
-            while !Task.isCancelled, let self {
+            while !Task.isCancelled {
                 let leader = self.views().agreedLeader, now = Clock.now().milliseconds
                 self.log.change { $0.tally.saw(leader: leader?.id, term: leader?.term ?? 0, at: now) }
                 // The canary stops by itself after some time without trouble.

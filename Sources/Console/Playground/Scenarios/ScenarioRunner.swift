@@ -1,4 +1,5 @@
 import QuarterdeckConnections
+import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
 
@@ -93,11 +94,10 @@ package final class ScenarioRunner: Sendable {
         if Task.isCancelled { outcome = .stopped } else if state.withLock({ $0.firstFailure != nil }) { outcome = .failed }
         let seconds = Double(Clock.monotonicNanoseconds() - start) / 1e9
         let end = Clock.now().milliseconds
-        // In a separate task, so that the clean-up is not cancelled, too.
-        await Task.detached { [stage, processes] in
+        await ignoringCancellation { [stage, processes] in
             await processes.end()
             await stage.end()
-        }.value
+        }
         let result = summarize(outcome, seconds: seconds, until: end)
         switch outcome {
         case .passed: tell(.passed)
