@@ -72,11 +72,8 @@ struct AlertsReport {
         let session = opened.runner
         session.start()
         let (cluster, signal) = watch()
-        let health = cluster.health(at: Clock.now()), alerts = session.alerts.report(), flag = Completion()
-        Task.detached {
-            await session.stop()
-            flag.complete()
-        }
+        let health = cluster.health(at: Clock.now()), alerts = session.alerts.report()
+        let flag = Completion.after { await session.stop() }
         while !flag.isComplete {
             _ = qd_wait([flag.descriptor, signals.descriptor], 2, -1)
             if signals.take().contains(where: \.asksToEnd) { throw ExitCode(130) }

@@ -69,11 +69,9 @@ struct ConsoleSession {
 
     /// Stops the runner that the console ended with, and waits for those of clusters that it had left; a second signal, or five seconds, end the wait.
     private func finish(_ end: ConsoleEnd, _ runner: any CommandRunner, _ ending: EndingSessions) throws {
-        let flag = Completion()
-        Task.detached {
+        let flag = Completion.after {
             await runner.stop()
             await ending.ended()
-            flag.complete()
         }
         let start = Clock.monotonicNanoseconds()
         var descriptors = [signals.descriptor, flag.descriptor]

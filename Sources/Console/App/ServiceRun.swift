@@ -43,7 +43,7 @@ struct ServiceRun {
             if exitsOnStop { isOver.complete() }
         }
         let server = Mutex<ControlServer?>(nil)
-        Task.detached { [socket] in
+        _ = Completion.after { [socket] in
             await group.start(Array(group.services.indices))
             // Orders come after the start.
             guard let socket else { return }
@@ -75,11 +75,7 @@ struct ServiceRun {
 
     /// Passes the signal on, and waits. A second one kills.
     private func end(_ group: ServiceGroup, _ signal: ProcessSignal?) throws {
-        let hasEnded = Completion()
-        Task.detached {
-            await group.end(by: signal?.number ?? SIGINT)
-            hasEnded.complete()
-        }
+        let hasEnded = Completion.after { await group.end(by: signal?.number ?? SIGINT) }
         if signal == .interrupt, isatty(STDERR_FILENO) == 1 { Say.error("\nending all services; ^C again kills them") }
         var deadline: Int64?
         while !hasEnded.isComplete {

@@ -35,7 +35,7 @@ extension SnapshotCommand {
                 client = try EtcdClient(configuration: configuration)
             } catch { throw CommandFailure(description: "\(error)") }
             // One endpoint may be a load balancer in front of two clusters.
-            _ = try waiting { try await client.requireOneCluster() }
+            _ = try blocking { try await client.requireOneCluster() }
             guard options.endpoints.count == 1 else {
                 let endpoints = options.endpoints.joined(separator: ", ")
                 let reason = "snapshot must be requested to one selected node, not multiple: \(endpoints)"
@@ -45,7 +45,7 @@ extension SnapshotCommand {
             let hasTimeout = connection.commandTimeout != nil || ProcessInfo.processInfo.environment["ETCDCTL_COMMAND_TIMEOUT"]?.isEmpty == false
             let timeout = hasTimeout ? configuration.requestTimeout : nil
             let path = file
-            let size = try waiting {
+            let size = try blocking {
                 do {
                     let meter = ProgressLine()
                     defer { meter.clear() }
@@ -155,21 +155,4 @@ extension SnapshotCommand {
             Say.out("Restored \(outcome.entries) entries up to revision \(outcome.revision) as member \(outcome.member) of cluster \(outcome.cluster) in \(dataDir ?? "\(name).etcd")")
         }
     }
-}
-
-/// Runs `body` and waits for it, as a command does that has nothing else to do.
-private func waiting<T: Sendable>(_ body: @escaping @Sendable () async throws -> T) throws -> T {
-    let outcome = Outcome<T>()
-    let done = DispatchSemaphore(value: 0)
-    Task.detached {
-        do { outcome.result = .success(try await body()) } catch { outcome.result = .failure(error) }
-        done.signal()
-    }
-    done.wait()
-    return try outcome.result!.get()
-}
-
-private final class Outcome<T: Sendable>: @unchecked Sendable {
-    // @unchecked: written before the semaphore is signalled, read after.
-    var result: Result<T, any Error>?
 }

@@ -141,13 +141,17 @@ package final class BackupService: Sendable {
 
     /// Nothing that was heard is lost even without this: the next run fetches it again.
     private func end(_ writer: DeltaWriter, _ board: BackupBoard) async {
-        let last = Task.detached { try await writer.flush() }
-        let limit = Task.detached {
-            try await Task.sleep(for: .seconds(5))
-            last.cancel()
+        await ignoringCancellation { [log] in
+            await race {
+                do {
+                    try await writer.flush()
+                } catch {
+                    log.warning("the last changes were not written: the next run fetches them")
+                }
+            } against: {
+                try? await Task.sleep(for: .seconds(5))
+            }
         }
-        do { try await last.value } catch { log.warning("the last changes were not written: the next run fetches them") }
-        limit.cancel()
         board.update { $0.state.isRunning = false }
         board.note()
     }

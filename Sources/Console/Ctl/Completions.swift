@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckConnections
 import QuarterdeckPlatform
+import QuarterdeckSystem
 
 /// What may stand at the cursor: commands, flags, their values, and what the cluster has: keys, users, roles, members, leases.
 package struct Completions: Sendable {
@@ -34,18 +35,7 @@ package struct Completions: Sendable {
 
     /// The same for the main thread, which has nothing else to do.
     package func offersInTime(_ words: [String]) -> [String] {
-        let found = Found(), done = DispatchSemaphore(value: 0)
-        Task.detached {
-            found.offers = await self.offers(words)
-            done.signal()
-        }
-        done.wait()
-        return found.offers
-    }
-
-    private final class Found: @unchecked Sendable {
-        // @unchecked: written before the semaphore is signalled, read after.
-        var offers: [String] = []
+        blocking { await self.offers(words) }
     }
 
     /// The flag that waits for its value.

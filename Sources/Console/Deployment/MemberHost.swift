@@ -198,8 +198,7 @@ struct MemberHost: Sendable {
 
     /// In a session of its own, which outlives this process if it must: what was begun is brought to its end.
     static func shell(_ line: String, limitMilliseconds: Int = limitMilliseconds) async throws -> Result {
-        // A task of its own: one that is cancelled would not wait.
-        try await Task.detached {
+        try await ignoringCancellation {
             let lines = Lines()
             let process = try await ChildProcess.start(
                 ["/bin/sh", "-c", line], environment: ChildProcess.nodeEnvironment, takesInput: false, line: { lines.append($0) }, ended: { _, _ in })
@@ -208,7 +207,7 @@ struct MemberHost: Sendable {
                 throw HostFailure(description: "no end after \(limitMilliseconds / 1_000) s: \(line.prefix(80))")
             }
             return Result(status: end.signal.map { 128 + $0 } ?? end.code, lines: lines.all)
-        }.value
+        }
     }
 }
 

@@ -26,6 +26,7 @@ package final class ClusterCollector: Sendable {
     private let evidence: EvidenceCollector
     private let slow: SlowFigures
     private let remark: @Sendable (String) -> Void
+    private let tasks = TaskTree.started()
     private let memory = Mutex(Memory())
 
     /// - Parameters:
@@ -46,7 +47,7 @@ package final class ClusterCollector: Sendable {
     }
 
     package func end() async {
-        slow.end()
+        await tasks.stop()
         await client.close()
     }
 
@@ -57,7 +58,7 @@ package final class ClusterCollector: Sendable {
             if let round = memory.round, round.text == nil { return round }
             let round = Round(evidence.endpoints)
             memory.round = round
-            Task.detached {
+            tasks.add {
                 let look = await self.look(within: ClusterCollector.scrapeMilliseconds, progress: round.receive)
                 round.end(self.text(look.visits, look.cluster, at: look.at, took: ContinuousClock.now - start))
             }
@@ -99,7 +100,7 @@ package final class ClusterCollector: Sendable {
             }
             note(visit.endpoint, "its own metrics cannot be read, and fewer come from the API (\(problem))")
         }
-        slow.look { [evidence] in await evidence.hashLargeStoreIfDue() }
+        slow.look(in: tasks) { [evidence] in await evidence.hashLargeStoreIfDue() }
         return look
     }
 

@@ -1,5 +1,6 @@
 import Client
 import QuarterdeckConnections
+import QuarterdeckSystem
 import Synchronization
 
 /// One look at the cluster, for everybody who asks while it goes on.
@@ -8,12 +9,12 @@ final class Round: Sendable {
         var answers: [Visit] = []
         /// What all of them come to; nil: it goes on.
         var text: String?
-        var waiting: [AsyncStream<Void>.Continuation] = []
     }
 
     /// Those that will answer, or not.
     let expected: [Endpoint]
     private let state = Mutex(State())
+    private let ended = Latch()
 
     init(_ expected: [Endpoint]) { self.expected = expected }
 
@@ -26,29 +27,12 @@ final class Round: Sendable {
     }
 
     func end(_ text: String) {
-        let waiting = state.withLock { state in
-            state.text = text
-            defer { state.waiting = [] }
-            return state.waiting
-        }
-        for continuation in waiting { continuation.finish() }
+        state.withLock { $0.text = text }
+        ended.open()
     }
 
     /// Returns when it is over, or after this time.
-    func wait(_ limit: Duration) async {
-        let (end, continuation) = AsyncStream.makeStream(of: Void.self)
-        let isOver = state.withLock { state in
-            if state.text == nil { state.waiting.append(continuation) }
-            return state.text != nil
-        }
-        if isOver { return }
-        let alarm = Task {
-            try? await Task.sleep(for: limit)
-            continuation.finish()
-        }
-        for await _ in end {}
-        alarm.cancel()
-    }
+    func wait(_ limit: Duration) async { await ended.wait(within: limit) }
 
     /// Who has not answered yet has not answered.
     var answers: [Visit] {

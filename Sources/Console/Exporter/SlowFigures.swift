@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckConnections
+import QuarterdeckSystem
 import QuarterdeckValues
 import Synchronization
 
@@ -16,8 +17,7 @@ final class SlowFigures: Sendable {
     private struct State {
         var leases: Int?
         var keys: [[UInt8]: Keys] = [:]
-        var task: Task<Void, Never>?
-        var isOver = false
+        var task: ChildTask<Void>?
         var due: ContinuousClock.Instant?
         var remarks: [String: String] = [:]
     }
@@ -40,22 +40,15 @@ final class SlowFigures: Sendable {
         self.remark = remark
     }
 
-    func end() {
-        state.withLock { state in
-            state.isOver = true
-            state.task?.cancel()
-        }
-    }
-
     /// What has begun.
-    func ended() async { await state.withLock { $0.task }?.value }
+    func ended() async { await state.withLock { $0.task }?.ended() }
 
     /// Begins, if it is time for it.
     /// - Parameter more: other slow work, which runs afterwards.
-    func look(and more: @escaping @Sendable () async -> Void) {
+    func look(in tasks: TaskTree, and more: @escaping @Sendable () async -> Void) {
         state.withLock { state in
-            guard !state.isOver, state.task == nil, state.due.map({ ContinuousClock.now >= $0 }) ?? true else { return }
-            state.task = Task.detached {
+            guard state.task == nil, state.due.map({ ContinuousClock.now >= $0 }) ?? true else { return }
+            state.task = tasks.start {
                 let start = ContinuousClock.now
                 await self.read()
                 await more()

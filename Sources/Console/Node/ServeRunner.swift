@@ -34,11 +34,10 @@ enum ServeRunner {
         // Lists are made on the clients' loops, so two cores get two of them. A playground's nodes share the cores.
         let leastLoops = console == nil ? min(2, System.coreCount) : 1
         let clientGroup = MultiThreadedEventLoopGroup(numberOfThreads: max(leastLoops, min(4, System.coreCount / 2)))
-        let started = Completion()
         let configuration = options.node
         // A console that does not say how things stand is not there any more, and its end is ours.
         if let console, wait(for: console.hasOrdered, or: signals) { return 130 }
-        Task.detached {
+        let started = Completion.after {
             var environment = NodeEnvironment(clientGroup: clientGroup, replicaGroup: replicaGroup, logger: logger)
             environment.disk = disk
             console?.faults.govern(&environment)
@@ -75,7 +74,6 @@ enum ServeRunner {
             } catch {
                 outcome.withLockedValue { $0 = .failure(error) }
             }
-            started.complete()
         }
         let isInterrupted = wait(for: started, or: signals)
         guard let result = outcome.withLockedValue({ $0 }) else { return 130 }
@@ -96,7 +94,7 @@ enum ServeRunner {
             logger.info("stopping")
             manager?.tell("STOPPING=1")
             let isAlone = console?.hasAskedToStop.isComplete != true
-            Task.detached { await node.stop(handingOver: isAlone) }
+            _ = Completion.after { await node.stop(handingOver: isAlone) }
             // A second signal ends the wait for a clean stop.
             if wait(for: ended, or: signals) { return 130 }
         }

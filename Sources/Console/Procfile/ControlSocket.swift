@@ -203,17 +203,14 @@ package final class ControlServer: Sendable {
             turn.lock()
             defer { turn.unlock() }
             let chosen = order.verb.takesNames ? all.indices.filter { order.names.contains(all[$0]) } : Array(all.indices)
-            let done = DispatchSemaphore(value: 0)
-            Task.detached { [group] in
+            blocking { [group] in
                 switch order.verb {
                 case .start: await group.start(chosen)
                 case .stop, .stopAll: await group.stop(chosen)
                 case .restart, .restartAll: await group.restart(chosen)
                 case .list, .status: break
                 }
-                done.signal()
             }
-            done.wait()
         }
         return ControlAnswer(services: group.conditions)
     }

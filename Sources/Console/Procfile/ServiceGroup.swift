@@ -161,17 +161,12 @@ package final class ServiceGroup: Sendable {
     private func stopInTurn(_ chosen: [Int], by signal: Int32) async {
         await withTaskGroup(of: Void.self) { group in
             for index in chosen {
-                let (turn, end) = AsyncStream.makeStream(of: Void.self)
+                let stopped = Latch()
                 group.addTask {
                     await self.stop(index, by: signal)
-                    end.finish()
+                    stopped.open()
                 }
-                let alarm = Task {
-                    try? await Task.sleep(for: ServiceGroup.turn)
-                    end.finish()
-                }
-                for await _ in turn {}
-                alarm.cancel()
+                await stopped.wait(within: ServiceGroup.turn)
             }
         }
     }
@@ -244,11 +239,8 @@ package final class ServiceGroup: Sendable {
         }
         guard let process else { return }
         process.signal(signal)
-        let killer = Task { [self] in
-            try await Task.sleep(for: settings.patience)
-            tell(index, .killed)
-            process.killTree()
-        }
+        // The end of this scope cancels it.
+        async let _ = forceEnd(process, index, after: settings.patience)
         await withCheckedContinuation { continuation in
             let hasEnded = state.withLock { state in
                 guard state.lives[index].process === process else { return true }
@@ -257,7 +249,12 @@ package final class ServiceGroup: Sendable {
             }
             if hasEnded { continuation.resume() }
         }
-        killer.cancel()
+    }
+
+    private func forceEnd(_ process: ChildProcess, _ index: Int, after patience: Duration) async {
+        guard (try? await Task.sleep(for: patience)) != nil else { return }
+        tell(index, .killed)
+        process.killTree()
     }
 
     private func lookForRest() {

@@ -147,7 +147,7 @@ enum CheckCommands {
 
     /// Draws how far `body` is, for a person who waits.
     private static func showing(_ text: @escaping @Sendable () -> String, _ body: () async throws -> Tally) async throws -> Tally {
-        let display = Task {
+        let display: TaskTree.Work = {
             let line = ProgressLine()
             while !Task.isCancelled {
                 line.show(text())
@@ -155,11 +155,7 @@ enum CheckCommands {
             }
             line.clear()
         }
-        let result: Result<Tally, any Error>
-        do { result = .success(try await body()) } catch { result = .failure(error) }
-        display.cancel()
-        await display.value
-        return try result.get()
+        return try await alongside(display, body)
     }
 
     private static func cleanUp(_ session: Session, _ prefix: [UInt8], _ flags: FlagSet, compacts: Bool) async throws {

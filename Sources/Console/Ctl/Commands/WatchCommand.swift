@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckPlatform
+import QuarterdeckSystem
 
 /// `watch`, also with several watches and commands typed line by line (`-i`), and with a command for each event (`-- COMMAND`).
 enum WatchCommand {
@@ -109,6 +110,8 @@ enum WatchCommand {
             }
             feed.yield(.endOfLines)
         }
+        let watches = TaskTree()
+        async let _ = watches.run()
         var streams: [WatchStream] = []
         for await input in inputs {
             let line: String
@@ -134,7 +137,9 @@ enum WatchCommand {
                 }
                 let stream = session.client.watch(query, options: CallOptions(requiresLeader: true))
                 streams.append(stream)
-                Task { do { try await follow(stream, order, session, invocation) } catch { feed.yield(.failed(error)) } }
+                watches.add {
+                    do { try await follow(stream, order, session, invocation) } catch { feed.yield(.failed(error)) }
+                }
             case "progress": for stream in streams { stream.requestProgress() }
             case nil: output.complain("Invalid command: \(line) (watch and progress supported)")
             default: output.complain("Invalid command \(line) (only support watch)")
