@@ -82,7 +82,6 @@ enum ServeRunner {
         case .success(let running): node = running
         case .failure(let error): throw CommandFailure(description: error.description)
         }
-        if !options.locksMemory { qd_unmap_unused_code() }
         let ended = Completion()
         let failure = NIOLockedValueBox<NodeError?>(nil)
         node.ended.whenSuccess { error in

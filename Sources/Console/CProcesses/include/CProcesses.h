@@ -50,7 +50,3 @@ uint32_t qd_wait(const int *descriptors, int count, int64_t timeout_ns);
 void qd_stop_job(void);
 /// Adds the signals that qd_install_signals takes.
 void qd_add_caught_signals(sigset_t *set);
-
-/// Unmaps the read-only pages of the program and its libraries. Pages that are used again come back from the page cache, so a server does not keep
-/// the code of its start and the loader's tables mapped.
-void qd_unmap_unused_code(void);
