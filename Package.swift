@@ -1,73 +1,352 @@
-// swift-tools-version: 6.1
+// swift-tools-version: 6.2
 import PackageDescription
 
-/// A module has the name of its folder, with `Quarterdeck` before it where no library product offers it: SwiftPM compares the names of all targets in a
-/// graph of packages, used or not, and a program may well have a module called `Wire` or `UI`.
-func core(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target { target(name, in: "ClusterCore", dependencies) }
+// MARK: Names
 
-func target(_ name: String, in group: String, _ dependencies: [Target.Dependency] = []) -> Target {
-    let folder = name.hasPrefix("Quarterdeck") && !umbrellas.contains(name) ? String(name.dropFirst("Quarterdeck".count)) : name
-    return .target(name: name, dependencies: dependencies, path: "Sources/\(group)/\(folder)", exclude: excluded(folder))
+/// The modules that the libraries offer. Each has its folder's name.
+let offered: Set = [
+    "Base", "Raft", "Log", "Store", "Replica", "Server", "PosixDisk", "LMDBBackend", "QuarterdeckCluster",
+    "ClusterCore", "Client", "QuarterdeckClient",
+]
+
+/// Any other module has a prefix: `Wire` is `QuarterdeckWire`, and `CLMDB` is `CQuarterdeckLMDB`. SwiftPM refuses two
+/// targets of one name in a build, and a program may well have its own `Wire`.
+func moduleName(_ path: String) -> String {
+    let folder = String(path.split(separator: "/").last ?? "")
+    if offered.contains(folder) { return folder }
+    let isC = folder.hasPrefix("C") && folder.dropFirst().first?.isUppercase == true
+    return isC ? "CQuarterdeck" + folder.dropFirst() : "Quarterdeck" + folder
 }
 
-/// Each imports all that a library product shows.
-let umbrellas = ["QuarterdeckCluster", "ClusterCore", "QuarterdeckClient"]
-
-/// Files that live beside the code for people, not for the compiler.
-func excluded(_ target: String) -> [String] {
-    switch target {
-    case "Raft", "Log", "Store", "Auth", "Replica", "GRPC", "BoltFile", "UI": ["DESIGN.md"]
-    case "Server": ["DESIGN.md", "API/DESIGN.md"]
-    case "Wire": ["Protos", "regenerate.sh"]
-    case "Kubernetes": ["DESIGN.md", "fields.txt", "make-fields"]
-    default: []
+/// A product of another package, or one of our modules by its folder's name.
+func dependency(_ name: String) -> Target.Dependency {
+    let program = TargetDependencyCondition.when(traits: ["Everything", "Program", "PlantedFaults"])
+    let services = TargetDependencyCondition.when(traits: ["Everything", "ServiceSupport"])
+    return switch name {
+    case _ where name.hasPrefix("NIO"): .product(name: name, package: "swift-nio")
+    case "SwiftProtobuf": .product(name: name, package: "swift-protobuf")
+    case "Algorithms": .product(name: name, package: "swift-algorithms")
+    case "DequeModule", "HeapModule": .product(name: name, package: "swift-collections")
+    case "Logging": .product(name: name, package: "swift-log")
+    case "ArgumentParser": .product(name: name, package: "swift-argument-parser", condition: program)
+    case "ServiceLifecycle": .product(name: name, package: "swift-service-lifecycle", condition: services)
+    case "CoreMetrics", "MetricsTestKit": .product(name: name, package: "swift-metrics", condition: services)
+    case "Tracing", "InMemoryTracing": .product(name: name, package: "swift-distributed-tracing", condition: services)
+    default: .target(name: moduleName(name))
     }
 }
 
-func tests(_ name: String, _ dependencies: [Target.Dependency], exclude: [String] = [], settings: [SwiftSetting] = []) -> Target {
-    .testTarget(name: name, dependencies: dependencies, path: "Tests/\(name)", exclude: exclude, swiftSettings: settings)
-}
+// MARK: Settings
 
-let nio: [Target.Dependency] = [
-    .product(name: "NIOCore", package: "swift-nio"),
-    .product(name: "NIOPosix", package: "swift-nio"),
-    .product(name: "NIOConcurrencyHelpers", package: "swift-nio"),
+/// The tests link the modules that are shipped. A section for each function lets the linker drop what only tests call.
+let shipped: [SwiftSetting] = [
+    .unsafeFlags(
+        ["-enable-testing", "-Xfrontend", "-function-sections"], .when(configuration: .release, traits: ["Everything"]))
+]
+/// Checks of exclusive access cost most in the cores: a tenth of a list. The build with planted faults keeps them.
+let core =
+    shipped + [.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release, traits: ["Everything"]))]
+/// Every request passes through the loops of `Base`, so even the quick build of `./run` optimizes it.
+let alwaysOptimized: [SwiftSetting] = [.unsafeFlags(["-Xfrontend", "-O"], .when(configuration: .release))]
+/// The tests' own code needs no optimization.
+let unoptimized: [SwiftSetting] = [
+    .unsafeFlags(
+        ["-Onone", "-no-emit-module-separately-wmo", "-index-ignore-system-modules"], .when(configuration: .release))
+]
+let plantedFaults: [SwiftSetting] = [.define("PLANTED_FAULTS", .when(traits: ["PlantedFaults"]))]
+let serviceSupport: [SwiftSetting] = [.define("SERVICE_SUPPORT", .when(traits: ["Everything", "ServiceSupport"]))]
+/// With jemalloc, a write takes a quarter less processor time than with glibc's allocator.
+let allocator: [LinkerSetting] = [.linkedLibrary("jemalloc", .when(platforms: [.linux], configuration: .release))]
+/// The program has Swift's runtime inside, so it runs where there is no Swift. Nothing looks up its symbols.
+let standalone: [LinkerSetting] = [
+    .unsafeFlags(
+        // The static Foundation needs these two libraries, which are parts of the dynamic one.
+        ["-static-stdlib", "-l_FoundationCollections", "-l_FoundationCShims", "-Xlinker", "--no-export-dynamic"],
+        .when(platforms: [.linux], configuration: .release))
 ]
 
-/// The traits with which the client works with what other services use.
-let serviceSupport: Set<String> = ["Everything", "ServiceSupport"]
+// MARK: Kinds of targets
 
-/// Binary searches among them.
-let algorithms = Target.Dependency.product(name: "Algorithms", package: "swift-algorithms")
+func module(
+    _ path: String, _ imports: [String] = [], exclude: [String] = [], settings: [SwiftSetting] = shipped,
+    linker: [LinkerSetting] = []
+) -> Target {
+    .target(
+        name: moduleName(path), dependencies: imports.map(dependency), path: "Sources/\(path)", exclude: exclude,
+        swiftSettings: settings, linkerSettings: linker)
+}
 
-/// A product that only the programs and their tests need. Whoever uses a library without these traits gets no such package.
-func ofConsole(_ product: String, _ package: String) -> Target.Dependency { .product(name: product, package: package, condition: .when(traits: programs)) }
+func cModule(_ path: String, _ imports: [String] = [], links: [String] = []) -> Target {
+    module(path, imports, settings: [], linker: links.map { .linkedLibrary($0) })
+}
 
-let programs: Set<String> = ["Everything", "Program", "PlantedFaults"]
+func system(_ path: String, _ pkgConfig: String, apt: String) -> Target {
+    .systemLibrary(name: moduleName(path), path: "Sources/\(path)", pkgConfig: pkgConfig, providers: [.apt([apt])])
+}
+
+/// A command of `quarterdeck-tools`.
+func tool(_ path: String, _ imports: [String]) -> Target {
+    .target(
+        name: moduleName(path), dependencies: imports.map(dependency), path: "Tests/\(path)", swiftSettings: shipped)
+}
+
+/// Code that several modules of tests share.
+func support(_ path: String, _ imports: [String] = []) -> Target {
+    .target(
+        name: moduleName(path), dependencies: imports.map(dependency), path: "Tests/\(path)",
+        swiftSettings: shipped + unoptimized)
+}
+
+func tests(_ name: String, _ imports: [String], exclude: [String] = [], settings: [SwiftSetting] = []) -> Target {
+    .testTarget(
+        name: name, dependencies: imports.map(dependency), path: "Tests/\(name)", exclude: exclude,
+        swiftSettings: unoptimized + settings)
+}
+
+// MARK: Targets
+
+let engine = [
+    system("ClusterCore/CISAL", "libisal", apt: "libisal-dev"),
+    system("ClusterCore/CCrypt", "libcrypt", apt: "libcrypt-dev"),
+    system("ClusterCore/CLMDB", "lmdb", apt: "liblmdb-dev"),
+    system("ClusterCore/CNghttp2", "libnghttp2", apt: "libnghttp2-dev"),
+    system("ClusterCore/COpenSSL", "libssl", apt: "libssl-dev"),
+    module("ClusterCore/Base", ["CISAL", "Algorithms"], settings: core + plantedFaults + alwaysOptimized),
+    module("ClusterCore/Crypto", ["COpenSSL"]),
+    module("ClusterCore/Platform"),
+    module("ClusterCore/Auth", ["Base", "Algorithms"], exclude: ["DESIGN.md"]),
+    module("ClusterCore/BoltFile", ["Base"], exclude: ["DESIGN.md"]),
+    module("ClusterCore/GRPC", ["Base", "CISAL", "CNghttp2"], exclude: ["DESIGN.md"]),
+    module("ClusterCore/Raft", ["Base", "DequeModule"], exclude: ["DESIGN.md"], settings: core),
+    module(
+        "ClusterCore/Store", ["Base", "CISAL", "Algorithms", "DequeModule"], exclude: ["DESIGN.md"], settings: core),
+    module("ClusterCore/TLS", ["COpenSSL", "Crypto", "NIOCore", "NIOTLS"]),
+    module("ClusterCore/Wire", ["Base", "SwiftProtobuf"], exclude: ["Protos", "regenerate.sh"]),
+    module("ClusterCore/GatewayJSON", ["Base", "Wire"]),
+    module("ClusterCore/LMDBBackend", ["Base", "CLMDB", "Platform", "Store"], settings: core),
+    module("ClusterCore/Log", ["Base", "Raft"], exclude: ["DESIGN.md"], settings: core),
+    module("ClusterCore/PosixDisk", ["Log"]),
+    module(
+        "ClusterCore/Replica", ["Auth", "Base", "Log", "Raft", "Store", "Algorithms", "DequeModule"],
+        exclude: ["DESIGN.md"], settings: core),
+    module(
+        "ClusterCore/Server",
+        [
+            "Auth", "Base", "BoltFile", "CCrypt", "Crypto", "GRPC", "GatewayJSON", "LMDBBackend", "Log", "Platform",
+            "PosixDisk", "Raft", "Replica", "Store", "TLS", "Wire", "Algorithms", "DequeModule", "Logging",
+            "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOTLS", "NIOWebSocket",
+        ], exclude: ["API/DESIGN.md", "DESIGN.md"]),
+    module(
+        "ClusterCore/Simulation",
+        [
+            "Auth", "Base", "Log", "Platform", "Raft", "Replica", "Store", "Algorithms", "ArgumentParser",
+            "DequeModule", "HeapModule",
+        ], settings: shipped + plantedFaults),
+    module(
+        "ClusterCore/QuarterdeckCluster",
+        ["Base", "LMDBBackend", "Log", "PosixDisk", "Raft", "Replica", "Server", "Store"]),
+    module("ClusterCore/ClusterCore", ["QuarterdeckCluster"]),
+]
+
+let client = [
+    module(
+        "Client/Client",
+        [
+            "Base", "Crypto", "GRPC", "TLS", "Wire", "CoreMetrics", "Logging", "NIOConcurrencyHelpers", "NIOCore",
+            "NIOPosix", "NIOTLS", "ServiceLifecycle", "Tracing",
+        ], exclude: ["DESIGN.md"], settings: shipped + serviceSupport),
+    module("Client/QuarterdeckClient", ["Base", "Client"]),
+]
+
+let console = [
+    system("Console/CYAML", "yaml-0.1", apt: "libyaml-dev"),
+    cModule("Console/CAllocator"),
+    cModule("Console/CIncluded"),
+    cModule("Console/CProcesses"),
+    cModule("Console/CNcurses", ["CProcesses"], links: ["ncursesw", "tinfo"]),
+    cModule("Console/CResolver", links: ["resolv"]),
+    module("Console/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
+    module("Console/System", ["CIncluded", "CProcesses", "CYAML", "Platform"]),
+    module("Console/Values", ["Auth", "Base", "Algorithms"]),
+    module(
+        "Console/HTTP",
+        ["Crypto", "Platform", "System", "TLS", "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix"]),
+    module("Console/Incidents", ["Base", "Values"]),
+    module(
+        "Console/Kubernetes", ["Base", "CIncluded", "Values"], exclude: ["DESIGN.md", "fields.txt", "make-fields"]),
+    module("Console/Procfile", ["Platform", "Processes", "System", "Values"]),
+    module("Console/Transfer", ["Base", "Client", "Platform", "System", "Values"]),
+    module("Console/Tunnels", ["Base", "CProcesses", "Client", "Platform", "Processes", "System", "NIOCore"]),
+    module(
+        "Console/Connections",
+        [
+            "Base", "Client", "Crypto", "Platform", "Processes", "System", "TLS", "Tunnels", "Values", "NIOCore",
+            "NIOHTTP1", "NIOPosix",
+        ]),
+    module("Console/UI", ["Auth", "Base", "Kubernetes", "Values", "Algorithms"], exclude: ["DESIGN.md"]),
+    module(
+        "Console/Backup",
+        [
+            "Base", "CISAL", "Client", "Connections", "Crypto", "HTTP", "Platform", "Processes", "Server", "Store",
+            "System", "Values",
+        ]),
+    module(
+        "Console/Node",
+        [
+            "Base", "CProcesses", "CResolver", "Client", "Connections", "HTTP", "Platform", "PosixDisk", "Replica",
+            "Server", "System", "Values", "ArgumentParser", "Logging", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
+        ]),
+    module("Console/Ctl", ["Base", "Client", "Connections", "Node", "Platform", "Server", "System"]),
+    module(
+        "Console/Deployment",
+        ["Backup", "Base", "Client", "Connections", "Platform", "Processes", "Server", "System", "Tunnels", "Values"]),
+    module("Console/Exporter", ["Backup", "Base", "Client", "Connections", "System", "Values"]),
+    module(
+        "Console/Playground",
+        [
+            "Base", "CProcesses", "Connections", "Node", "Platform", "Processes", "Raft", "Replica", "Server", "System",
+            "Values", "Logging", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
+        ]),
+    module(
+        "Console/Operations",
+        [
+            "Auth", "Backup", "Base", "CProcesses", "Client", "Connections", "Incidents", "Kubernetes", "Platform",
+            "Playground", "Processes", "Server", "Simulation", "Store", "System", "Transfer", "Values", "Algorithms",
+        ]),
+    module(
+        "Console/Terminal",
+        ["CNcurses", "CProcesses", "Connections", "Operations", "Platform", "System", "UI", "Values"]),
+    module(
+        "Console/App",
+        [
+            "Backup", "Base", "COpenSSL", "CProcesses", "Client", "Connections", "Ctl", "Deployment", "Exporter",
+            "HTTP", "Incidents", "Node", "Operations", "Platform", "Playground", "Processes", "Procfile", "Replica",
+            "Server", "Simulation", "System", "Terminal", "Transfer", "UI", "Values", "ArgumentParser", "CAllocator",
+        ], linker: allocator),
+    .executableTarget(
+        name: "quarterdeck", dependencies: [dependency("App")], path: "Sources/Console/Main", linkerSettings: standalone
+    ),
+]
+
+let tools = [
+    tool(
+        "Torture",
+        [
+            "Base", "Client", "Processes", "Server", "Simulation", "TestSupport", "ArgumentParser", "Logging",
+            "NIOCore", "NIOPosix",
+        ]),
+    tool("Benchmarks/Load", ["Base", "GRPC", "ArgumentParser", "NIOCore", "NIOPosix"]),
+    .executableTarget(
+        name: "QuarterdeckTools",
+        dependencies: [
+            dependency("Simulation"), dependency("ArgumentParser"),
+            // Without these two, the build with planted faults compiles only the cores.
+            .target(name: "QuarterdeckTorture", condition: .when(traits: ["Everything"])),
+            .target(name: "QuarterdeckLoad", condition: .when(traits: ["Everything"])),
+        ], path: "Tests/Tools"),
+    support("TestSupport", ["NIOCore", "NIOPosix"]),
+    support("TestCertificates", ["COpenSSL", "Crypto"]),
+    support("RawHTTP2"),
+    support("RawClient", ["Base", "GRPC", "RawHTTP2", "Wire", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix"]),
+]
+
+let suites = [
+    tests("AuthTests", ["Auth", "Base"]),
+    tests(
+        "BackupTests",
+        [
+            "Backup", "Base", "Client", "Connections", "HTTP", "Server", "Store", "System", "TestSupport", "Values",
+            "NIOCore", "NIOPosix",
+        ]),
+    tests("BaseTests", ["Base"]),
+    tests("BoltFileTests", ["Base", "BoltFile"]),
+    tests("ClientImportTests", ["Client"], settings: [.enableUpcomingFeature("MemberImportVisibility")]),
+    tests(
+        "ClientTests",
+        [
+            "Base", "Client", "Connections", "Crypto", "GRPC", "Operations", "TLS", "TestSupport", "Values", "Wire",
+            "CoreMetrics", "InMemoryTracing", "MetricsTestKit", "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1",
+            "NIOPosix", "ServiceLifecycle", "Tracing",
+        ], settings: serviceSupport),
+    tests("DeploymentTests", ["Base", "Client", "Deployment", "System", "TestSupport", "Values"]),
+    tests("ExporterTests", ["Base", "Client", "Exporter"]),
+    tests(
+        "FuzzTests",
+        [
+            "App", "Auth", "Base", "CNcurses", "Client", "Connections", "Crypto", "GRPC", "GatewayJSON", "Kubernetes",
+            "Log", "Node", "Operations", "Playground", "Raft", "Replica", "Server", "Store", "TLS", "Terminal",
+            "TestCertificates", "UI", "Values", "Wire", "ArgumentParser", "Logging", "NIOCore", "NIOEmbedded",
+            "NIOHTTP1", "NIOPosix",
+        ], exclude: ["README.md", "Corpus"]),
+    tests("GRPCTests", ["Base", "CNghttp2", "GRPC", "RawHTTP2"]),
+    tests("IncidentsTests", ["Incidents", "Values"]),
+    tests(
+        "IntegrationTests",
+        [
+            "Backup", "Base", "Client", "Connections", "Crypto", "GRPC", "Operations", "Playground", "Processes",
+            "RawClient", "RawHTTP2", "Server", "Simulation", "System", "TestCertificates", "TestSupport", "Torture",
+            "Transfer", "UI", "Values", "Wire", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
+        ]),
+    tests("KubernetesTests", ["Base", "Kubernetes", "Values"], exclude: ["Fixtures"]),
+    tests("LMDBBackendTests", ["Base", "LMDBBackend", "Store"]),
+    tests("LogTests", ["Base", "Log", "PosixDisk", "Raft"]),
+    tests("ProcfileTests", ["Base", "Procfile", "System", "TestSupport"]),
+    tests("RaftTests", ["Base", "Raft"]),
+    tests("ReplicaTests", ["Auth", "Base", "Log", "Raft", "Replica", "Store"]),
+    tests(
+        "ServerTests",
+        [
+            "Auth", "Base", "BoltFile", "CNghttp2", "Client", "Crypto", "GRPC", "GatewayJSON", "PosixDisk",
+            "QuarterdeckClient", "QuarterdeckCluster", "Raft", "RawClient", "RawHTTP2", "Replica", "Server", "Store",
+            "TLS", "TestCertificates", "TestSupport", "Wire", "Logging", "NIOConcurrencyHelpers", "NIOCore",
+            "NIOEmbedded", "NIOPosix", "NIOTLS",
+        ]),
+    tests("SimulationTests", ["Auth", "Base", "Log", "Raft", "Replica", "Simulation", "Store"]),
+    tests("StoreTests", ["Base", "Store"]),
+    tests("TLSTests", ["Crypto", "TLS", "TestCertificates", "NIOCore", "NIOEmbedded", "NIOTLS"]),
+    tests(
+        "TerminalTests",
+        [
+            "App", "Base", "CNcurses", "Client", "Connections", "Node", "Operations", "Platform", "Playground",
+            "Server", "System", "Terminal", "TestSupport", "UI", "Values", "ArgumentParser", "Logging",
+        ]),
+    tests("TransferTests", ["Base", "System", "Transfer", "Values"]),
+    tests("TunnelTests", ["Client", "Processes", "System", "TestCertificates", "TestSupport", "Tunnels"]),
+    tests("UITests", ["Auth", "Base", "UI", "Values"], exclude: ["Goldens"]),
+]
+
+/// `Tests/quick` builds only the tests that it runs.
+let wantedSuites = Context.environment["QUARTERDECK_TESTS"]?.split(separator: ",").map(String.init)
 
 let package = Package(
     name: "quarterdeck",
     platforms: [.macOS(.v15)],
     products: [
         .executable(name: "quarterdeck", targets: ["quarterdeck"]),
-        .executable(name: "simulate", targets: ["QuarterdeckSimulate"]),
-        .executable(name: "torture", targets: ["QuarterdeckTorture"]),
-        .executable(name: "benchmark-load", targets: ["QuarterdeckBenchmarkLoad"]),
-        .executable(name: "benchmark-outages", targets: ["QuarterdeckBenchmarkOutages"]),
-        .library(name: "ClusterCore", targets: ["ClusterCore", "QuarterdeckCluster", "Server", "Replica", "Store", "Raft", "Log", "Base", "PosixDisk", "LMDBBackend"]),
+        .executable(name: "quarterdeck-tools", targets: ["QuarterdeckTools"]),
+        .library(
+            name: "ClusterCore",
+            targets: [
+                "ClusterCore", "QuarterdeckCluster", "Server", "Replica", "Store", "Raft", "Log", "Base", "PosixDisk",
+                "LMDBBackend",
+            ]),
         .library(name: "Client", targets: ["QuarterdeckClient", "Client"]),
     ],
     traits: [
-        // Never more than one by default: before Swift 6.4 the compiler gets their names in random order, and each build may be a full one.
+        // Only one by default. Before Swift 6.4, several reach the compiler in random order, which causes full builds.
         .default(enabledTraits: ["Everything"]),
         .trait(name: "Everything", description: "What the programs need, and ServiceSupport."),
         .trait(name: "Program", description: "What the programs need, and nothing else."),
-        .trait(name: "ServiceSupport", description: "The client works with swift-service-lifecycle, swift-metrics and swift-distributed-tracing."),
-        .trait(name: "PlantedFaults", description: "Lets the simulator plant known faults in the engine, to prove that it notices them. Never for a build that serves."),
+        .trait(
+            name: "ServiceSupport",
+            description: "The client works with swift-service-lifecycle, swift-metrics and swift-distributed-tracing."),
+        .trait(
+            name: "PlantedFaults",
+            description: "The simulator can plant known faults in the engine. Never for a build that serves."),
     ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
-        // Without its two traits: SwiftPM 6.3 tells the compiler the names of several in random order, and then compiles the package anew.
+        // Without its two traits, for the same reason.
         .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
         .package(url: "https://github.com/apple/swift-algorithms", from: "1.2.1"),
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
@@ -77,199 +356,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.7.3"),
     ],
-    targets: [
-        // MARK: ClusterCore: pure cores
-        .target(name: "Base", dependencies: ["CQuarterdeckISAL", algorithms], path: "Sources/ClusterCore/Base", swiftSettings: [.define("PLANTED_FAULTS", .when(traits: ["PlantedFaults"]))]),
-        core("Raft", ["Base", .product(name: "DequeModule", package: "swift-collections")]),
-        core("Log", ["Base", "Raft"]),
-        core("Store", ["Base", "CQuarterdeckISAL", algorithms, .product(name: "DequeModule", package: "swift-collections")]),
-        core("QuarterdeckBoltFile", ["Base"]),
-        core("QuarterdeckAuth", ["Base", algorithms]),
-        core("Replica", ["Base", algorithms, "Raft", "Log", "Store", "QuarterdeckAuth", .product(name: "DequeModule", package: "swift-collections")]),
-
-        // MARK: ClusterCore: the outside
-        .systemLibrary(name: "CQuarterdeckISAL", path: "Sources/ClusterCore/CISAL", pkgConfig: "libisal", providers: [.apt(["libisal-dev"])]),
-        .systemLibrary(name: "CQuarterdeckCrypt", path: "Sources/ClusterCore/CCrypt", pkgConfig: "libcrypt", providers: [.apt(["libcrypt-dev"]), .brew(["libxcrypt"])]),
-        .systemLibrary(name: "CQuarterdeckLMDB", path: "Sources/ClusterCore/CLMDB", pkgConfig: "lmdb", providers: [.apt(["liblmdb-dev"])]),
-        .systemLibrary(name: "CQuarterdeckNghttp2", path: "Sources/ClusterCore/CNghttp2", pkgConfig: "libnghttp2", providers: [.apt(["libnghttp2-dev"])]),
-        .systemLibrary(name: "CQuarterdeckOpenSSL", path: "Sources/ClusterCore/COpenSSL", pkgConfig: "libssl", providers: [.apt(["libssl-dev"]), .brew(["openssl"])]),
-        core("QuarterdeckPlatform"),
-        core("QuarterdeckCrypto", ["CQuarterdeckOpenSSL"]),
-        core("QuarterdeckTLS", ["CQuarterdeckOpenSSL", "QuarterdeckCrypto", .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOTLS", package: "swift-nio")]),
-        core("PosixDisk", ["Base", "Log"]),
-        core("LMDBBackend", ["QuarterdeckPlatform", "Base", "Store", "CQuarterdeckLMDB"]),
-        core("QuarterdeckWire", ["Base", .product(name: "SwiftProtobuf", package: "swift-protobuf")]),
-        core("QuarterdeckGRPC", ["Base", "CQuarterdeckNghttp2", "CQuarterdeckISAL"]),
-        core("QuarterdeckGatewayJSON", ["Base", "QuarterdeckWire"]),
-        core("Server", [
-            "QuarterdeckPlatform", algorithms, "Base", "Raft", "Log", "Store", "QuarterdeckAuth", "QuarterdeckBoltFile", "Replica", "QuarterdeckWire", "QuarterdeckGatewayJSON", "QuarterdeckGRPC", "QuarterdeckCrypto", "QuarterdeckTLS", "PosixDisk", "LMDBBackend", "CQuarterdeckCrypt",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "DequeModule", package: "swift-collections"),
-            .product(name: "NIOHTTP1", package: "swift-nio"), .product(name: "NIOWebSocket", package: "swift-nio"), .product(name: "NIOTLS", package: "swift-nio"),
-        ] + nio),
-
-        core("QuarterdeckCluster", ["Server", "Replica", "Store", "Raft", "Log", "Base", "PosixDisk", "LMDBBackend"]),
-        core("ClusterCore", ["QuarterdeckCluster"]),
-
-        // MARK: Client
-        .target(name: "Client", dependencies: [
-            "Base", "QuarterdeckWire", "QuarterdeckGRPC", "QuarterdeckCrypto", "QuarterdeckTLS", .product(name: "NIOTLS", package: "swift-nio"),
-            .product(name: "Logging", package: "swift-log"),
-            .product(name: "ServiceLifecycle", package: "swift-service-lifecycle", condition: .when(traits: serviceSupport)),
-            .product(name: "CoreMetrics", package: "swift-metrics", condition: .when(traits: serviceSupport)),
-            .product(name: "Tracing", package: "swift-distributed-tracing", condition: .when(traits: serviceSupport)),
-        ] + nio, path: "Sources/Client/Client", exclude: ["DESIGN.md"], swiftSettings: [.define("SERVICE_SUPPORT", .when(traits: serviceSupport))]),
-        target("QuarterdeckClient", in: "Client", ["Base", "Client"]),
-
-        // MARK: Console
-        .target(name: "CQuarterdeckNcurses", dependencies: ["CQuarterdeckProcesses"], path: "Sources/Console/CNcurses", linkerSettings: [.linkedLibrary("ncursesw"), .linkedLibrary("tinfo")]),
-        .systemLibrary(name: "CQuarterdeckYAML", path: "Sources/Console/CYAML", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"]), .brew(["libyaml"])]),
-        .target(name: "CQuarterdeckResolver", path: "Sources/Console/CResolver", linkerSettings: [.linkedLibrary("resolv")]),
-        .target(name: "CQuarterdeckProcesses", path: "Sources/Console/CProcesses"),
-        .target(name: "CQuarterdeckIncluded", path: "Sources/Console/CIncluded"),
-        .target(name: "CQuarterdeckAllocator", path: "Sources/Console/CAllocator"),
-        target("QuarterdeckProcesses", in: "Console", ["QuarterdeckPlatform", "CQuarterdeckProcesses", .product(name: "DequeModule", package: "swift-collections")] + nio),
-        target("QuarterdeckSystem", in: "Console", ["QuarterdeckPlatform", "CQuarterdeckIncluded", "CQuarterdeckProcesses", "CQuarterdeckYAML"]),
-        target("QuarterdeckHTTP", in: "Console", ["QuarterdeckPlatform", "QuarterdeckSystem", "QuarterdeckCrypto", "QuarterdeckTLS", .product(name: "NIOHTTP1", package: "swift-nio")] + nio),
-        target("QuarterdeckTunnels", in: "Console", [
-            "QuarterdeckPlatform", "Base", "Client", "CQuarterdeckProcesses", "QuarterdeckProcesses", "QuarterdeckSystem", .product(name: "NIOCore", package: "swift-nio"),
-        ]),
-        // Without `Server`, so that it compiles beside it.
-        target("QuarterdeckConnections", in: "Console", [
-            "QuarterdeckPlatform", "Base", "Client", "QuarterdeckCrypto", "QuarterdeckTLS", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckTunnels", "QuarterdeckValues",
-            .product(name: "NIOHTTP1", package: "swift-nio"),
-        ] + nio),
-        target("QuarterdeckNode", in: "Console", [
-            "QuarterdeckPlatform", "Base", "Replica", "PosixDisk", "Client", "Server", "CQuarterdeckProcesses", "CQuarterdeckResolver", "QuarterdeckSystem", "QuarterdeckHTTP", "QuarterdeckConnections", "QuarterdeckValues",
-            ofConsole("ArgumentParser", "swift-argument-parser"), .product(name: "Logging", package: "swift-log"),
-        ] + nio),
-        target("QuarterdeckValues", in: "Console", ["Base", "QuarterdeckAuth", algorithms]),
-        target("QuarterdeckIncidents", in: "Console", ["Base", "QuarterdeckValues"]),
-        target("QuarterdeckTransfer", in: "Console", ["QuarterdeckPlatform", "Base", "Client", "QuarterdeckSystem", "QuarterdeckValues"]),
-        target("QuarterdeckKubernetes", in: "Console", ["Base", "CQuarterdeckIncluded", "QuarterdeckValues"]),
-        target("QuarterdeckPlayground", in: "Console", [
-            "QuarterdeckPlatform", "Base", "Raft", "Replica", "Server", "CQuarterdeckProcesses", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckNode", "QuarterdeckValues",
-            .product(name: "Logging", package: "swift-log"),
-        ] + nio),
-        target("QuarterdeckOperations", in: "Console", [
-            "QuarterdeckPlatform", algorithms, "Base", "QuarterdeckAuth", "Store", "Client", "Server", "CQuarterdeckProcesses", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckPlayground", "QuarterdeckValues",
-            "QuarterdeckKubernetes", "QuarterdeckTransfer", "QuarterdeckBackup", "QuarterdeckIncidents", "QuarterdeckSimulation",
-        ]),
-        target("QuarterdeckUI", in: "Console", ["Base", "QuarterdeckAuth", "QuarterdeckKubernetes", "QuarterdeckValues", algorithms]),
-        target("QuarterdeckTerminal", in: "Console", [
-            "QuarterdeckPlatform", "CQuarterdeckNcurses", "CQuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckValues", "QuarterdeckOperations", "QuarterdeckUI",
-        ]),
-        target("QuarterdeckCtl", in: "Console", ["QuarterdeckPlatform", "Base", "Client", "Server", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckNode"]),
-        target("QuarterdeckBackup", in: "Console", [
-            "QuarterdeckPlatform", algorithms, "Base", "Store", "Replica", "QuarterdeckBoltFile", "QuarterdeckCrypto", "CQuarterdeckISAL", "Client", "Server", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckHTTP", "QuarterdeckConnections", "QuarterdeckValues",
-        ]),
-        target("QuarterdeckDeployment", in: "Console", [
-            "QuarterdeckPlatform", algorithms, "Base", "Client", "Server", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckBackup", "QuarterdeckConnections", "QuarterdeckTunnels", "QuarterdeckValues",
-        ]),
-        target("QuarterdeckProcfile", in: "Console", ["QuarterdeckPlatform", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckValues"]),
-        target("QuarterdeckExporter", in: "Console", ["Base", "Client", "QuarterdeckSystem", "QuarterdeckConnections", "QuarterdeckValues", "QuarterdeckBackup"]),
-        .executableTarget(name: "quarterdeck", dependencies: [
-            "QuarterdeckPlatform", "Base", "Client", "Replica", "Server", "CQuarterdeckAllocator", "CQuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckHTTP", "QuarterdeckConnections", "QuarterdeckNode", "QuarterdeckValues",
-            "QuarterdeckTransfer", "QuarterdeckPlayground", "QuarterdeckOperations", "QuarterdeckCtl", "QuarterdeckUI", "QuarterdeckTerminal", "QuarterdeckBackup", "QuarterdeckDeployment", "QuarterdeckProcfile", "QuarterdeckExporter", "QuarterdeckSimulation",
-            "QuarterdeckIncidents", "CQuarterdeckOpenSSL",
-            ofConsole("ArgumentParser", "swift-argument-parser"),
-        ], path: "Sources/Console/App", linkerSettings: [
-            // A node makes and frees many small things: with this a write takes a quarter less processor time than with glibc's allocator. The program asks for it before libc.
-            .linkedLibrary("jemalloc", .when(platforms: [.linux], configuration: .release)),
-        ]),
-
-        // MARK: Simulator
-        // A library for `quarterdeck simulate`, the tests, and the program `simulate`, which builds in a minute.
-        .target(name: "QuarterdeckSimulation", dependencies: ["QuarterdeckPlatform", algorithms, "QuarterdeckAuth", "Base", "Raft", "Log", "Store", "Replica", .product(name: "HeapModule", package: "swift-collections"),
-                                               .product(name: "DequeModule", package: "swift-collections"), ofConsole("ArgumentParser", "swift-argument-parser")],
-                path: "Sources/ClusterCore/Simulation", swiftSettings: [.define("PLANTED_FAULTS", .when(traits: ["PlantedFaults"]))]),
-        .executableTarget(name: "QuarterdeckSimulate", dependencies: ["QuarterdeckSimulation"], path: "Sources/ClusterCore/Simulate"),
-
-        // MARK: Tests
-        // Real processes under load and faults, and what their clients saw: a program, and the library of its test.
-        .executableTarget(name: "QuarterdeckTorture", dependencies: [
-            "QuarterdeckTestSupport", "Base", "Client", "QuarterdeckProcesses", "Server", "QuarterdeckSimulation", ofConsole("ArgumentParser", "swift-argument-parser"),
-            .product(name: "Logging", package: "swift-log"),
-        ] + nio, path: "Tests/Torture"),
-        // Clients that are never what limits a measurement.
-        .executableTarget(name: "QuarterdeckBenchmarkLoad", dependencies: ["Base", "QuarterdeckGRPC", ofConsole("ArgumentParser", "swift-argument-parser")] + nio, path: "Tests/Benchmarks/Load"),
-        // Programs as users of the client library write them, for the comparison with etcd's Go client.
-        .executableTarget(name: "QuarterdeckBenchmarkOutages", dependencies: ["QuarterdeckClient"], path: "Tests/Benchmarks/OutagePrograms", exclude: ["Go"]),
-        // Certificate authorities made at run time, for the tests of TLS.
-        .target(name: "QuarterdeckTestCertificates", dependencies: ["QuarterdeckCrypto", "CQuarterdeckOpenSSL"], path: "Tests/TestCertificates"),
-        // What tests of every kind need.
-        .target(name: "QuarterdeckTestSupport", dependencies: nio, path: "Tests/TestSupport"),
-        // HTTP/2 frames by hand, for tests of what no client does.
-        .target(name: "QuarterdeckRawHTTP2", path: "Tests/RawHTTP2"),
-        // A gRPC client that also says what no library says.
-        .target(name: "QuarterdeckRawClient", dependencies: ["Base", "QuarterdeckGRPC", "QuarterdeckWire", "QuarterdeckRawHTTP2"] + nio, path: "Tests/RawClient"),
-        tests("SimulationTests", ["QuarterdeckAuth", "Base", "Raft", "Log", "Store", "Replica", "QuarterdeckSimulation"]),
-        tests("BaseTests", ["Base"]),
-        tests("RaftTests", ["Base", "Raft"]),
-        tests("LogTests", ["Base", "Raft", "Log", "PosixDisk"]),
-        tests("LMDBBackendTests", ["Base", "Store", "LMDBBackend"]),
-        tests("StoreTests", ["Base", "Store"]),
-        tests("BoltFileTests", ["Base", "QuarterdeckBoltFile"]),
-        tests("AuthTests", ["Base", "QuarterdeckAuth"]),
-        tests("ReplicaTests", ["Base", "Raft", "Log", "Store", "QuarterdeckAuth", "Replica"]),
-        tests("GRPCTests", ["Base", "QuarterdeckGRPC", "QuarterdeckWire", "CQuarterdeckNghttp2", "QuarterdeckRawHTTP2"]),
-        tests("TLSTests", ["QuarterdeckTLS", "QuarterdeckCrypto", "QuarterdeckTestCertificates", .product(name: "NIOCore", package: "swift-nio"),
-                           .product(name: "NIOEmbedded", package: "swift-nio"), .product(name: "NIOTLS", package: "swift-nio")]),
-        tests("ClientTests", ["QuarterdeckTestSupport", "QuarterdeckConnections", "QuarterdeckOperations", "QuarterdeckValues", "Base", "QuarterdeckGRPC", "QuarterdeckWire", "Client",
-                              "QuarterdeckCrypto", "QuarterdeckTLS", .product(name: "NIOHTTP1", package: "swift-nio"),
-                              .product(name: "ServiceLifecycle", package: "swift-service-lifecycle", condition: .when(traits: serviceSupport)),
-                              .product(name: "MetricsTestKit", package: "swift-metrics", condition: .when(traits: serviceSupport)),
-                              .product(name: "InMemoryTracing", package: "swift-distributed-tracing", condition: .when(traits: serviceSupport))] + nio,
-              settings: [.define("SERVICE_SUPPORT", .when(traits: serviceSupport))]),
-        // A program that has the client and nothing else.
-        tests("ClientImportTests", ["Client"], settings: [.enableUpcomingFeature("MemberImportVisibility")]),
-        tests("ServerTests", ["PosixDisk", "QuarterdeckTestSupport", "QuarterdeckBoltFile", "QuarterdeckClient", "QuarterdeckCluster", "Base", "Raft", "Store", "QuarterdeckAuth", "Replica", "QuarterdeckGRPC", "CQuarterdeckNghttp2", "QuarterdeckWire", "QuarterdeckGatewayJSON", "Server", "Client", "QuarterdeckTestCertificates", "QuarterdeckRawClient", "QuarterdeckRawHTTP2",
-                              "QuarterdeckCrypto", "QuarterdeckTLS", .product(name: "Logging", package: "swift-log"),
-                              .product(name: "NIOEmbedded", package: "swift-nio"),
-                              .product(name: "NIOTLS", package: "swift-nio")] + nio),
-        // Values that an API server wrote. Read from the source folder.
-        tests("KubernetesTests", ["Base", "QuarterdeckKubernetes", "QuarterdeckValues"], exclude: ["Fixtures"]),
-        // The engine's own rules are the model for what the console says of them.
-        tests("UITests", ["QuarterdeckUI", "QuarterdeckValues", "Base", "QuarterdeckAuth"], exclude: ["Goldens"]), // read from the source folder
-        tests("IncidentsTests", ["QuarterdeckIncidents", "QuarterdeckValues"]),
-        tests("TransferTests", ["QuarterdeckTransfer", "QuarterdeckSystem", "QuarterdeckValues", "Base"]),
-        tests("BackupTests", ["QuarterdeckTestSupport", "QuarterdeckBackup", "QuarterdeckConnections", "QuarterdeckHTTP", "QuarterdeckSystem", "QuarterdeckValues", "Base", "Store", "Client", "Server"] + nio),
-        // The user's ssh and a real sshd, in front of real etcd.
-        tests("TunnelTests", ["QuarterdeckTestSupport", "QuarterdeckTestCertificates", "QuarterdeckProcesses", "QuarterdeckSystem", "QuarterdeckTunnels", "Client"]),
-        tests("DeploymentTests", ["Base", "QuarterdeckTestSupport", "QuarterdeckDeployment", "QuarterdeckSystem", "QuarterdeckValues"]),
-        tests("ProcfileTests", ["QuarterdeckTestSupport", "QuarterdeckProcfile", "QuarterdeckSystem", "Base"]),
-        tests("ExporterTests", ["QuarterdeckTestSupport", "QuarterdeckExporter", "QuarterdeckSystem", "QuarterdeckValues", "Client"]),
-        tests("TerminalTests", ["QuarterdeckPlatform", "QuarterdeckTestSupport", "quarterdeck", "QuarterdeckConnections", "QuarterdeckIncidents", "QuarterdeckNode", "QuarterdeckOperations", "QuarterdeckPlayground", "QuarterdeckSystem", "QuarterdeckTerminal", "QuarterdeckUI", "QuarterdeckValues", "Base", "CQuarterdeckNcurses", "CQuarterdeckProcesses", "Client", "Server", .product(name: "Logging", package: "swift-log"),
-                                ofConsole("ArgumentParser", "swift-argument-parser")]),
-        // Decoders of bytes from outside. The corpus is read from the source folder.
-        tests("FuzzTests", ["quarterdeck", "QuarterdeckConnections", "QuarterdeckKubernetes", "QuarterdeckNode", "QuarterdeckOperations", "QuarterdeckPlayground", "QuarterdeckSystem", "QuarterdeckTerminal", "QuarterdeckUI", "QuarterdeckValues", "CQuarterdeckNcurses", "Base", "Raft", "Log", "Store", "QuarterdeckAuth", "Replica", "QuarterdeckGRPC", "QuarterdeckWire", "QuarterdeckGatewayJSON", "Server", "Client", "QuarterdeckTestCertificates",
-                            "QuarterdeckCrypto", "QuarterdeckTLS", .product(name: "NIOEmbedded", package: "swift-nio"), .product(name: "NIOHTTP1", package: "swift-nio"),
-                            .product(name: "Logging", package: "swift-log"), ofConsole("ArgumentParser", "swift-argument-parser")] + nio,
-              exclude: ["README.md", "Corpus"]),
-        // Real processes: the program itself beside the test bundle, etcd and etcdctl.
-        tests("IntegrationTests", ["QuarterdeckTestSupport", "quarterdeck", "QuarterdeckBackup", "QuarterdeckTorture", "Base", "QuarterdeckProcesses", "QuarterdeckWire", "QuarterdeckGRPC", "QuarterdeckRawClient", "QuarterdeckRawHTTP2", "Client", "Server", "QuarterdeckSimulation", "QuarterdeckTestCertificates", "QuarterdeckConnections", "QuarterdeckOperations", "QuarterdeckPlayground", "QuarterdeckTransfer", "QuarterdeckUI", "QuarterdeckValues", "QuarterdeckCrypto"] + nio),
-    ],
+    targets: engine + client + console + tools + suites.filter { wantedSuites?.contains($0.name) ?? true },
     swiftLanguageModes: [.v6]
 )
-
-// MARK: Examples
-// A file each. IntegrationTests run them.
-let examples = ["AllKeys", "Backup", "Counter", "LeaderElection", "LifecycleService", "LiveConfiguration", "LockWithFence", "Login", "Queue", "ResumedWatch", "ServiceRegistration"]
-package.targets += examples.map { name in
-    .executableTarget(name: "QuarterdeckExample\(name)", dependencies: [
-        "QuarterdeckClient", .product(name: "ServiceLifecycle", package: "swift-service-lifecycle", condition: .when(traits: serviceSupport)),
-    ], path: "Examples", exclude: ["README.md"] + examples.filter { $0 != name }.map { "\($0).swift" }, sources: ["\(name).swift"],
-       swiftSettings: [.define("SERVICE_SUPPORT", .when(traits: serviceSupport))])
-}
-package.targets.first { $0.name == "IntegrationTests" }!.dependencies += examples.map { .target(name: "QuarterdeckExample\($0)") }
-
-// Of the modules that are ready, SwiftPM compiles the last in the alphabet first. So in `./run` the console's modules went before `Base` and all that waits for it, and at the
-// end one core compiled `Server` alone. With this they begin when `Server` can, and both cores work. No code of theirs uses `Replica`.
-if Context.environment["QUARTERDECK_QUICK"] != nil {
-    package.targets.first { $0.name == "QuarterdeckValues" }!.dependencies.append("Replica")
-}
-
-// `Tests/quick` builds only the tests that it runs.
-if let wanted = Context.environment["QUARTERDECK_TESTS"]?.split(separator: ",").map(String.init) {
-    package.targets.removeAll { $0.type == .test && !wanted.contains($0.name) }
-}

@@ -3,7 +3,7 @@ import Base
 import CQuarterdeckNcurses
 import Foundation
 @testable import QuarterdeckPlayground
-@testable import quarterdeck
+@testable import QuarterdeckApp
 @testable import QuarterdeckNode
 @testable import QuarterdeckOperations
 @testable import QuarterdeckTerminal

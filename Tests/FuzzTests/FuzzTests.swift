@@ -135,8 +135,12 @@ final class GuardedRun {
         unlink(path)
     }
 
-    /// The most that the process ever had, as Linux counts it; 0 elsewhere.
+    /// `Tests/suites` gives each suite its own process. Under `swift test`, all other suites would count, too.
+    private static let hasOwnProcess = getenv("QUARTERDECK_TEST_PORTS") != nil
+
+    /// The most that the process ever had, as Linux counts it. 0: it cannot be measured.
     private static func peakAddressSpaceBytes() -> Int {
+        guard hasOwnProcess else { return 0 }
         #if os(Linux)
         let status = open("/proc/self/status", O_RDONLY | O_CLOEXEC)
         guard status >= 0 else { return 0 }

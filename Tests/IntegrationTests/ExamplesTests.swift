@@ -3,13 +3,16 @@ import Foundation
 import QuarterdeckTestSupport
 import Testing
 
+/// The folder of the built examples. They are a package of their own, which `.ci/release` builds.
+private let examples = ProcessInfo.processInfo.environment["QUARTERDECK_EXAMPLES_DIR"]
+
 extension Integration {
     /// Every program in `Examples`, as its first comment says to call it.
-    @Suite(.serialized) struct ExamplesTests {
+    @Suite(.serialized, .enabled(if: examples != nil, "QUARTERDECK_EXAMPLES_DIR is not set")) struct ExamplesTests {
         private func example(_ name: String, _ cluster: ServeCluster, _ arguments: String..., environment: [String: String?] = [:]) throws -> ChildProcess {
             // Lines as they are written, and not when a buffer is full.
             try ChildProcess(
-                ["stdbuf", "-oL", Product.path("QuarterdeckExample" + name), "http://" + cluster.endpoints[0]] + arguments, environment: environment, in: cluster.scratch)
+                ["stdbuf", "-oL", "\(examples ?? "")/QuarterdeckExample\(name)", "http://" + cluster.endpoints[0]] + arguments, environment: environment, in: cluster.scratch)
         }
 
         /// What an example has written at its end.
@@ -23,7 +26,8 @@ extension Integration {
         }
 
         @Test func everyExampleRuns() async throws {
-            let names = try FileManager.default.contentsOfDirectory(atPath: EtcdTools.root + "/Examples").filter { $0.hasSuffix(".swift") }
+            let names = try FileManager.default.contentsOfDirectory(atPath: EtcdTools.root + "/Examples")
+                .filter { $0.hasSuffix(".swift") && $0 != "Package.swift" }
             let own = try String(contentsOfFile: #filePath, encoding: .utf8)
             for name in names { #expect(own.contains("example(\"\(name.dropLast(6))\""), "\(name) is not run here") }
         }

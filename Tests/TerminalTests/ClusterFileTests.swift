@@ -5,7 +5,7 @@ import Testing
 @testable import QuarterdeckConnections
 @testable import QuarterdeckSystem
 @testable import QuarterdeckValues
-@testable import quarterdeck
+@testable import QuarterdeckApp
 
 private let full = """
     # für die Nacht

@@ -3,7 +3,7 @@ import Base
 import Foundation
 import Server
 import Testing
-@testable import quarterdeck
+@testable import QuarterdeckApp
 @testable import QuarterdeckConnections
 @testable import QuarterdeckNode
 @testable import QuarterdeckOperations

@@ -5,7 +5,7 @@ import Testing
 
 @testable import QuarterdeckPlayground
 @testable import QuarterdeckSystem
-@testable import quarterdeck
+@testable import QuarterdeckApp
 
 /// The help of every command, and the answers to command lines with a mistake.
 @Suite struct HelpTests {

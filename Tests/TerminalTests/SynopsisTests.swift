@@ -4,7 +4,7 @@ import Testing
 
 @testable import QuarterdeckNode
 @testable import QuarterdeckSystem
-@testable import quarterdeck
+@testable import QuarterdeckApp
 
 /// What shells and the manual are told about the program.
 @Suite struct SynopsisTests {

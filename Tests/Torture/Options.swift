@@ -45,7 +45,7 @@ struct TortureOptions: Sendable {
 
     /// What repeats the run.
     var command: String {
-        "torture --seed \(seed) --duration \(seconds.formatted(.number.grouping(.never)))s --nodes \(nodeCount) --clients \(clientCount) --profile \(profile.rawValue)"
+        "quarterdeck-tools torture --seed \(seed) --duration \(seconds.formatted(.number.grouping(.never)))s --nodes \(nodeCount) --clients \(clientCount) --profile \(profile.rawValue)"
             + (engine == .etcd ? " --engine etcd" : "") + " --binary \(binary)"
     }
 }

@@ -5,8 +5,8 @@ import QuarterdeckSimulation
 extension TortureOptions.Engine: ExpressibleByArgument {}
 extension TortureOptions.Profile: ExpressibleByArgument {}
 
-@main struct TortureCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct TortureCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "torture",
         abstract: "Runs real processes under load and faults, and checks what their clients saw.",
         discussion: "Members are killed, stopped, cut off and given bad disks while clients read, write and watch. At the end the history must be "
@@ -27,7 +27,9 @@ extension TortureOptions.Profile: ExpressibleByArgument {}
     @Flag(help: "Print the summary as JSON.") var json = false
     @Flag(help: "Say nothing on standard error.") var quiet = false
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         guard let seconds = TortureCommand.seconds(duration) else { throw ValidationError("--duration \(duration): expected a time such as 90s or 5m") }
         guard (1...9).contains(nodes), (1...200).contains(clients), runs > 0 else { throw ValidationError("--nodes 1 to 9, --clients 1 to 200, --runs at least 1") }
         let first = seed ?? UInt64.random(in: 1..<1_000_000)

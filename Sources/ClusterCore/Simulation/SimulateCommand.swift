@@ -2,7 +2,7 @@ import ArgumentParser
 import Base
 import QuarterdeckPlatform
 
-/// The command `quarterdeck simulate`, and the small program `simulate`.
+/// The command `quarterdeck simulate`, and `quarterdeck-tools simulate`.
 public struct SimulateCommand: ParsableCommand {
     public static let configuration = CommandConfiguration(
         commandName: "simulate",
@@ -39,7 +39,7 @@ public struct SimulateCommand: ParsableCommand {
         guard simulated > 0, simulated <= 100_000_000 else { throw ValidationError("--simulated takes 1 to 100000000 seconds") }
         if let plant {
             guard PlantedFault.isCompiledIn else {
-                throw ValidationError("this program plants no faults: build it with swift build -c release --product simulate --traits PlantedFaults --scratch-path .build-planted")
+                throw ValidationError("this program plants no faults: Tests/simulations builds one that does")
             }
             guard plant == "all" || PlantedFault(rawValue: plant) != nil else {
                 throw ValidationError("there is no planted fault \(plant): choose all or one of \(PlantedFault.allCases.map(\.rawValue).joined(separator: ", "))")

@@ -6,6 +6,9 @@ import QuarterdeckNode
 import QuarterdeckPlatform
 import QuarterdeckSystem
 
+/// The program's entry point.
+package func runQuarterdeck() -> Never { Quarterdeck.start() }
+
 struct Quarterdeck: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "quarterdeck",

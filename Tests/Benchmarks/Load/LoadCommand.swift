@@ -5,11 +5,14 @@ import NIOCore
 import NIOPosix
 
 /// The clients of `Tests/Benchmarks/scale`. They take so little time that the server is what is measured.
-@main struct LoadCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "benchmark-load", abstract: "Asks a server on this machine for one kind of thing, many times, and prints how long it took.",
+package struct LoadCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
+        commandName: "load",
+        abstract: "Asks a server on this machine for one kind of thing, many times, and prints how long it took.",
         subcommands: [Write.self, Watch.self, Leases.self, History.self]
     )
+
+    package init() {}
 }
 
 struct Connections: ParsableArguments {

@@ -73,7 +73,7 @@ public enum CrashEnumeration {
         public var violation: Violation
         /// One line, enough to see it again.
         public var description: String {
-            "CRASH-FAIL \(place) invariant=\(violation) replay: simulate --enumerate \(place.workload.rawValue) --call \(place.call) --full"
+            "CRASH-FAIL \(place) invariant=\(violation) replay: quarterdeck simulate --enumerate \(place.workload.rawValue) --call \(place.call) --full"
         }
     }
 

@@ -1,0 +1,3 @@
+import QuarterdeckApp
+
+runQuarterdeck()
