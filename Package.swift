@@ -159,69 +159,69 @@ let client = [
 ]
 
 let console = [
-    system("Console/CYAML", "yaml-0.1", apt: "libyaml-dev"),
-    cModule("Console/CAllocator"),
-    cModule("Console/CIncluded"),
-    cModule("Console/CProcesses"),
-    cModule("Console/CNcurses", ["CProcesses"], links: ["ncursesw", "tinfo"]),
-    cModule("Console/CResolver", links: ["resolv"]),
-    module("Console/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
-    module("Console/System", ["CIncluded", "CProcesses", "CYAML", "Platform"]),
-    module("Console/Values", ["Auth", "Base", "Algorithms"]),
+    system("Console/Support/CYAML", "yaml-0.1", apt: "libyaml-dev"),
+    cModule("Console/Support/CAllocator"),
+    cModule("Console/Support/CIncluded"),
+    cModule("Console/Support/CProcesses"),
+    cModule("Console/Support/CNcurses", ["CProcesses"], links: ["ncursesw", "tinfo"]),
+    cModule("Console/Support/CResolver", links: ["resolv"]),
+    module("Console/Model", ["Auth", "Base", "Algorithms"]),
+    module("Console/Support/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
+    module("Console/Support/System", ["CIncluded", "CProcesses", "CYAML", "Platform"]),
+    module("Console/Incidents", ["Base", "Model"]),
     module(
-        "Console/HTTP",
+        "Console/Support/HTTP",
         ["Crypto", "Platform", "System", "TLS", "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix"]),
-    module("Console/Incidents", ["Base", "Values"]),
     module(
-        "Console/Kubernetes", ["Base", "CIncluded", "Values"], exclude: ["DESIGN.md", "fields.txt", "make-fields"]),
-    module("Console/Procfile", ["Platform", "Processes", "System", "Values"]),
-    module("Console/Transfer", ["Base", "Client", "Platform", "System", "Values"]),
-    module("Console/Tunnels", ["Base", "CProcesses", "Client", "Platform", "Processes", "System", "NIOCore"]),
+        "Console/Support/Kubernetes", ["Base", "CIncluded", "Model"],
+        exclude: ["DESIGN.md", "fields.txt", "make-fields"]),
+    module("Console/Support/Tunnels", ["Base", "CProcesses", "Client", "Platform", "Processes", "System", "NIOCore"]),
+    module("Console/Tools/Procfile", ["Model", "Platform", "Processes", "System"]),
+    module("Console/Tools/Transfer", ["Base", "Client", "Model", "Platform", "System"]),
     module(
         "Console/Connections",
         [
-            "Base", "Client", "Crypto", "Platform", "Processes", "System", "TLS", "Tunnels", "Values", "NIOCore",
+            "Base", "Client", "Crypto", "Model", "Platform", "Processes", "System", "TLS", "Tunnels", "NIOCore",
             "NIOHTTP1", "NIOPosix",
         ]),
-    module("Console/UI", ["Auth", "Base", "Kubernetes", "Values", "Algorithms"], exclude: ["DESIGN.md"]),
+    module("Console/UI", ["Auth", "Base", "Kubernetes", "Model", "Algorithms"], exclude: ["DESIGN.md"]),
     module(
-        "Console/Backup",
+        "Console/Tools/Backup",
         [
-            "Base", "CISAL", "Client", "Connections", "Crypto", "HTTP", "Platform", "Processes", "Server", "Store",
-            "System", "Values",
+            "Base", "CISAL", "Client", "Connections", "Crypto", "HTTP", "Model", "Platform", "Processes", "Server",
+            "Store", "System",
         ]),
     module(
-        "Console/Node",
+        "Console/Tools/Serve",
         [
-            "Base", "CProcesses", "CResolver", "Client", "Connections", "HTTP", "Platform", "PosixDisk", "Replica",
-            "Server", "System", "Values", "ArgumentParser", "Logging", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
+            "Base", "CProcesses", "CResolver", "Client", "Connections", "HTTP", "Model", "Platform", "PosixDisk",
+            "Replica", "Server", "System", "ArgumentParser", "Logging", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
         ]),
-    module("Console/Ctl", ["Base", "Client", "Connections", "Node", "Platform", "Server", "System"]),
-    module(
-        "Console/Deployment",
-        ["Backup", "Base", "Client", "Connections", "Platform", "Processes", "Server", "System", "Tunnels", "Values"]),
-    module("Console/Exporter", ["Backup", "Base", "Client", "Connections", "System", "Values"]),
     module(
         "Console/Playground",
         [
-            "Base", "CProcesses", "Connections", "Node", "Platform", "Processes", "Raft", "Replica", "Server", "System",
-            "Values", "Logging", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
+            "Base", "CProcesses", "Connections", "Model", "Platform", "Processes", "Raft", "Replica", "Serve", "Server",
+            "System", "Logging", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
         ]),
     module(
-        "Console/Operations",
+        "Console/Tools/Apply",
+        ["Backup", "Base", "Client", "Connections", "Model", "Platform", "Processes", "Server", "System", "Tunnels"]),
+    module("Console/Tools/Ctl", ["Base", "Client", "Connections", "Platform", "Serve", "Server", "System"]),
+    module("Console/Tools/Exporter", ["Backup", "Base", "Client", "Connections", "Model", "System"]),
+    module(
+        "Console/Session",
         [
-            "Auth", "Backup", "Base", "CProcesses", "Client", "Connections", "Incidents", "Kubernetes", "Platform",
-            "Playground", "Processes", "Server", "Simulation", "Store", "System", "Transfer", "Values", "Algorithms",
+            "Auth", "Backup", "Base", "CProcesses", "Client", "Connections", "Incidents", "Kubernetes", "Model",
+            "Platform", "Playground", "Processes", "Server", "Simulation", "Store", "System", "Transfer", "Algorithms",
         ]),
     module(
-        "Console/Terminal",
-        ["CNcurses", "CProcesses", "Connections", "Operations", "Platform", "System", "UI", "Values"]),
+        "Console/Terminal", ["CNcurses", "CProcesses", "Connections", "Model", "Platform", "Session", "System", "UI"]),
     module(
         "Console/App",
         [
-            "Backup", "Base", "COpenSSL", "CProcesses", "Client", "Connections", "Ctl", "Deployment", "Exporter",
-            "HTTP", "Incidents", "Node", "Operations", "Platform", "Playground", "Processes", "Procfile", "Replica",
-            "Server", "Simulation", "System", "Terminal", "Transfer", "UI", "Values", "ArgumentParser", "CAllocator",
+            "Apply", "Backup", "Base", "COpenSSL", "CProcesses", "Client", "Connections", "Ctl", "Exporter", "HTTP",
+            "Incidents", "Model", "Platform", "Playground", "Processes", "Procfile", "Replica", "Serve", "Server",
+            "Session", "Simulation", "System", "Terminal", "Transfer", "UI", "ArgumentParser", "CAllocator",
         ], linker: allocator),
     .executableTarget(
         name: "quarterdeck", dependencies: [dependency("App")], path: "Sources/Console/Main", linkerSettings: standalone
@@ -251,11 +251,12 @@ let tools = [
 ]
 
 let suites = [
+    tests("ApplyTests", ["Apply", "Base", "Client", "Model", "System", "TestSupport"]),
     tests("AuthTests", ["Auth", "Base"]),
     tests(
         "BackupTests",
         [
-            "Backup", "Base", "Client", "Connections", "HTTP", "Server", "Store", "System", "TestSupport", "Values",
+            "Backup", "Base", "Client", "Connections", "HTTP", "Model", "Server", "Store", "System", "TestSupport",
             "NIOCore", "NIOPosix",
         ]),
     tests("BaseTests", ["Base"]),
@@ -264,30 +265,29 @@ let suites = [
     tests(
         "ClientTests",
         [
-            "Base", "Client", "Connections", "Crypto", "GRPC", "Operations", "TLS", "TestSupport", "Values", "Wire",
+            "Base", "Client", "Connections", "Crypto", "GRPC", "Model", "Session", "TLS", "TestSupport", "Wire",
             "CoreMetrics", "InMemoryTracing", "MetricsTestKit", "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1",
             "NIOPosix", "ServiceLifecycle", "Tracing",
         ], settings: serviceSupport),
-    tests("DeploymentTests", ["Base", "Client", "Deployment", "System", "TestSupport", "Values"]),
     tests("ExporterTests", ["Base", "Client", "Exporter"]),
     tests(
         "FuzzTests",
         [
             "App", "Auth", "Base", "CNcurses", "Client", "Connections", "Crypto", "GRPC", "GatewayJSON", "Kubernetes",
-            "Log", "Node", "Operations", "Playground", "Raft", "Replica", "Server", "Store", "TLS", "Terminal",
-            "TestCertificates", "UI", "Values", "Wire", "ArgumentParser", "Logging", "NIOCore", "NIOEmbedded",
-            "NIOHTTP1", "NIOPosix",
+            "Log", "Model", "Playground", "Raft", "Replica", "Serve", "Server", "Session", "Store", "TLS", "Terminal",
+            "TestCertificates", "UI", "Wire", "ArgumentParser", "Logging", "NIOCore", "NIOEmbedded", "NIOHTTP1",
+            "NIOPosix",
         ], exclude: ["README.md", "Corpus"]),
     tests("GRPCTests", ["Base", "CNghttp2", "GRPC", "RawHTTP2"]),
-    tests("IncidentsTests", ["Incidents", "Values"]),
+    tests("IncidentsTests", ["Incidents", "Model"]),
     tests(
         "IntegrationTests",
         [
-            "Backup", "Base", "Client", "Connections", "Crypto", "GRPC", "Operations", "Playground", "Processes",
-            "RawClient", "RawHTTP2", "Server", "Simulation", "System", "TestCertificates", "TestSupport", "Torture",
-            "Transfer", "UI", "Values", "Wire", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
+            "Backup", "Base", "Client", "Connections", "Crypto", "GRPC", "Model", "Playground", "Processes",
+            "RawClient", "RawHTTP2", "Server", "Session", "Simulation", "System", "TestCertificates", "TestSupport",
+            "Torture", "Transfer", "UI", "Wire", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
         ]),
-    tests("KubernetesTests", ["Base", "Kubernetes", "Values"], exclude: ["Fixtures"]),
+    tests("KubernetesTests", ["Base", "Kubernetes", "Model"], exclude: ["Fixtures"]),
     tests("LMDBBackendTests", ["Base", "LMDBBackend", "Store"]),
     tests("LogTests", ["Base", "Log", "PosixDisk", "Raft"]),
     tests("ProcfileTests", ["Base", "Procfile", "System", "TestSupport"]),
@@ -307,12 +307,12 @@ let suites = [
     tests(
         "TerminalTests",
         [
-            "App", "Base", "CNcurses", "Client", "Connections", "Node", "Operations", "Platform", "Playground",
-            "Server", "System", "Terminal", "TestSupport", "UI", "Values", "ArgumentParser", "Logging",
+            "App", "Base", "CNcurses", "Client", "Connections", "Model", "Platform", "Playground", "Serve", "Server",
+            "Session", "System", "Terminal", "TestSupport", "UI", "ArgumentParser", "Logging",
         ]),
-    tests("TransferTests", ["Base", "System", "Transfer", "Values"]),
+    tests("TransferTests", ["Base", "Model", "System", "Transfer"]),
     tests("TunnelTests", ["Client", "Processes", "System", "TestCertificates", "TestSupport", "Tunnels"]),
-    tests("UITests", ["Auth", "Base", "UI", "Values"], exclude: ["Goldens"]),
+    tests("UITests", ["Auth", "Base", "Model", "UI"], exclude: ["Goldens"]),
 ]
 
 /// `Tests/quick` builds only the tests that it runs.

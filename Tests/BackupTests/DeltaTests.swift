@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 import Testing
 @testable import QuarterdeckBackup
 

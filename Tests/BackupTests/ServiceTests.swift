@@ -2,8 +2,8 @@ import Base
 import Client
 import Foundation
 import QuarterdeckConnections
+import QuarterdeckModel
 import QuarterdeckTestSupport
-import QuarterdeckValues
 import Server
 import struct Store.RangeRequest
 import Synchronization

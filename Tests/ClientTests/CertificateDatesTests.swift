@@ -1,7 +1,7 @@
 import Client
 import Foundation
 @testable import QuarterdeckConnections
-import QuarterdeckValues
+import QuarterdeckModel
 import QuarterdeckTestSupport
 import Testing
 

@@ -3,7 +3,7 @@ import QuarterdeckWire
 import Testing
 @testable import Client
 @testable import QuarterdeckConnections
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
 
 /// Answers of a cluster that is asked now and then, and the verdict on its members.
 @Suite struct ClusterSurveyTests {

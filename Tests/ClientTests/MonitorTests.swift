@@ -5,8 +5,8 @@ import QuarterdeckTestSupport
 import QuarterdeckWire
 import Testing
 @testable import QuarterdeckConnections
-@testable import QuarterdeckOperations
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 
 /// What the console knows of clusters of others, through its own monitor. Without a screen.
 private final class Watched {

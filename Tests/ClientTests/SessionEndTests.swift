@@ -2,9 +2,9 @@ import Base
 import Client
 import Foundation
 import QuarterdeckConnections
-import QuarterdeckOperations
+import QuarterdeckModel
+import QuarterdeckSession
 import QuarterdeckTestSupport
-import QuarterdeckValues
 import Testing
 
 @Suite(.serialized, .enabled(if: RealEtcd.binary != nil)) struct SessionEndTests {

@@ -2,10 +2,10 @@ import Base
 import QuarterdeckWire
 @testable import Client
 @testable import QuarterdeckConnections
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
+@testable import QuarterdeckSession
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 // What servers tell the console, from the bytes to the screen: observers' streams and status answers, metrics pages, the logs of child processes.
 

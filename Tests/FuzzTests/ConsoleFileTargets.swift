@@ -2,13 +2,13 @@ import ArgumentParser
 import Base
 import CQuarterdeckNcurses
 import Foundation
-@testable import QuarterdeckPlayground
 @testable import QuarterdeckApp
-@testable import QuarterdeckNode
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
+@testable import QuarterdeckPlayground
+@testable import QuarterdeckServe
+@testable import QuarterdeckSession
 @testable import QuarterdeckTerminal
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 @testable import Server
 
 // What the program reads of people and of its own parent: the command line and its environment, theme and scenario files, recordings, the orders of

@@ -1,7 +1,7 @@
 import Base
 import QuarterdeckKubernetes
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 // What a person types in the palette and in forms, and the values that the console shows them.
 

@@ -1,5 +1,5 @@
 import QuarterdeckIncidents
-import QuarterdeckValues
+import QuarterdeckModel
 import Testing
 
 /// Each incident begins at 03:12.

@@ -1,5 +1,5 @@
 import QuarterdeckIncidents
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Writes the recording of three members, as a recorder would: a state and the metrics every five seconds. n1 leads.
 struct Night {

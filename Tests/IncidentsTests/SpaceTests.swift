@@ -1,5 +1,5 @@
 import QuarterdeckIncidents
-import QuarterdeckValues
+import QuarterdeckModel
 import Testing
 
 @Suite struct SpaceTests {

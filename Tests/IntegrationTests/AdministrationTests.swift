@@ -4,9 +4,9 @@ import Foundation
 import QuarterdeckTestSupport
 import Testing
 @testable import QuarterdeckConnections
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 extension Integration {
     /// Leases, users and roles through the console's own session, key by key, on real etcd and on our nodes.

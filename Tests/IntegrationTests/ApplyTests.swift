@@ -5,8 +5,8 @@ import QuarterdeckTestSupport
 import Testing
 
 @testable import QuarterdeckConnections
-@testable import QuarterdeckOperations
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 
 extension Integration {
     /// `quarterdeck apply` on real processes: our own members and real etcd, under a writer.

@@ -2,9 +2,9 @@ import Client
 import Foundation
 import QuarterdeckTestSupport
 @testable import QuarterdeckConnections
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// The console without a terminal: keys go in, the screen comes out as text, and the cluster behind it is real.
 final class ConsoleBench {

@@ -2,7 +2,7 @@ import Base
 import Client
 import Foundation
 import Testing
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
 
 extension Integration {
     /// The etcdctl lines that the console shows and copies, pasted into bash.
@@ -106,7 +106,7 @@ extension Integration.EtcdctlLineTests {
             _ = try await shell.paste([try Self.line(.rename(Self.id, from: key, to: other, value: long, lease: 0, modRevision: now))])
             #expect(try await shell.content() == [other.bytes: long])
 
-            let lost = QuarterdeckValues.KeyValue(summary: KeySummary(key: key, createRevision: now, modRevision: now, version: 1), value: long)
+            let lost = QuarterdeckModel.KeyValue(summary: KeySummary(key: key, createRevision: now, modRevision: now, version: 1), value: long)
             _ = try await shell.paste([try Self.line(.restore(Self.id, [lost]))])
             #expect(try await shell.content() == [key.bytes: long, other.bytes: long])
 

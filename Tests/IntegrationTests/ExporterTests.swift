@@ -4,7 +4,7 @@ import QuarterdeckTestCertificates
 import QuarterdeckTestSupport
 import Testing
 @testable import QuarterdeckBackup
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
 
 extension Integration {
     /// `quarterdeck exporter` in front of real clusters.

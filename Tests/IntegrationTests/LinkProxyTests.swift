@@ -1,9 +1,9 @@
 import Foundation
 import QuarterdeckTestSupport
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
 @testable import QuarterdeckProcesses
-@testable import QuarterdeckValues
 
 extension Integration {
     /// The proxy between real etcd members, with members made of plain sockets.

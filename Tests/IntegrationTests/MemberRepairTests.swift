@@ -4,9 +4,9 @@ import Foundation
 import QuarterdeckTestSupport
 import Testing
 @testable import QuarterdeckConnections
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 extension Integration {
     /// The Members screen on clusters that are broken, with the runtime that a person's console has.

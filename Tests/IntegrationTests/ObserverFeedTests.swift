@@ -3,9 +3,9 @@ import Foundation
 import QuarterdeckTestSupport
 import Testing
 @testable import QuarterdeckConnections
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
-@testable import QuarterdeckValues
+@testable import QuarterdeckSession
 
 extension Integration {
     /// What the console is told of nodes by themselves, from their sockets to the mailbox.

@@ -2,9 +2,9 @@ import Base
 import Foundation
 import QuarterdeckTestSupport
 import Testing
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 extension Integration {
     /// The past and snapshots in the Keys screen, on real clusters.

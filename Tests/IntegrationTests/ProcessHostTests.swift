@@ -3,8 +3,8 @@ import QuarterdeckTestSupport
 import Server
 import Synchronization
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
-@testable import QuarterdeckValues
 
 extension Integration {
     /// The owner of nodes that are processes, without a console and with a program that starts and ends at once.

@@ -5,7 +5,7 @@ import QuarterdeckTestSupport
 import Testing
 @testable import QuarterdeckBackup
 @testable import QuarterdeckConnections
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
 
 extension Integration {
     /// The alert rules and the dashboard of `packaging/prometheus`, in a running Prometheus.

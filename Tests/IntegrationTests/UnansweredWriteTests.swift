@@ -5,10 +5,10 @@ import QuarterdeckSystem
 import QuarterdeckTestSupport
 import Testing
 @testable import QuarterdeckConnections
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 @testable import QuarterdeckTransfer
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 extension Integration {
     /// Writes whose answer never comes, on real etcd.

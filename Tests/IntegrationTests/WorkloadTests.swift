@@ -6,9 +6,9 @@ import QuarterdeckTestSupport
 import Synchronization
 import Testing
 @testable import QuarterdeckConnections
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
-@testable import QuarterdeckValues
+@testable import QuarterdeckSession
 
 extension Integration {
     /// The workload, the canary and the metrics of the console against a real embedded cluster.

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 import Testing
 
 @testable import QuarterdeckKubernetes

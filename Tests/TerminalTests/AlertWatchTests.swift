@@ -1,8 +1,8 @@
 import Base
 import Foundation
 import Testing
-@testable import QuarterdeckOperations
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 
 /// Rows for the alert rules, of what a console hears.
 @Suite struct AlertWatchTests {

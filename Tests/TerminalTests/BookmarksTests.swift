@@ -2,9 +2,9 @@ import Base
 import Foundation
 import QuarterdeckTestSupport
 import Testing
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 @testable import QuarterdeckSystem
-@testable import QuarterdeckValues
 
 @Suite struct BookmarksTests {
     private func withFile(_ body: (String) throws -> Void) throws {

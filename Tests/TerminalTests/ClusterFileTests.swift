@@ -2,10 +2,10 @@ import Base
 import Client
 import Foundation
 import Testing
-@testable import QuarterdeckConnections
-@testable import QuarterdeckSystem
-@testable import QuarterdeckValues
 @testable import QuarterdeckApp
+@testable import QuarterdeckConnections
+@testable import QuarterdeckModel
+@testable import QuarterdeckSystem
 
 private let full = """
     # für die Nacht

@@ -3,8 +3,8 @@ import Client
 import Server
 import Testing
 @testable import QuarterdeckConnections
-@testable import QuarterdeckOperations
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 
 @Suite struct ClusterTrackerTests {
     private static func at(_ milliseconds: Int64) -> Moment { Moment(milliseconds: 1_000_000 + milliseconds) }

@@ -5,12 +5,12 @@ import Server
 import Testing
 @testable import QuarterdeckApp
 @testable import QuarterdeckConnections
-@testable import QuarterdeckNode
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
+@testable import QuarterdeckServe
+@testable import QuarterdeckSession
 @testable import QuarterdeckSystem
 @testable import QuarterdeckTerminal
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 @Suite struct ServeOptionsTests {
     private func options(_ arguments: [String], _ environment: [String: String] = [:]) throws -> ServeOptions {

@@ -1,7 +1,7 @@
 import Testing
 @testable import QuarterdeckConnections
-@testable import QuarterdeckOperations
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 
 /// Histories written down by hand: sound ones pass, and every kind of planted fault is found.
 @Suite struct ConsistencyCheckerTests {

@@ -5,8 +5,8 @@ import Server
 import Synchronization
 import Testing
 @testable import QuarterdeckConnections
+@testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
-@testable import QuarterdeckValues
 
 /// A host that only remembers what it was told.
 private final class ScriptedHost: NodeHost {

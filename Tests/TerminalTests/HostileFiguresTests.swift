@@ -3,9 +3,9 @@ import Server
 import Testing
 @testable import Client
 @testable import QuarterdeckConnections
-@testable import QuarterdeckNode
-@testable import QuarterdeckOperations
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
+@testable import QuarterdeckServe
+@testable import QuarterdeckSession
 
 /// What nodes and metrics pages may say without being right: the console says something, and stays.
 @Suite struct HostileFiguresTests {

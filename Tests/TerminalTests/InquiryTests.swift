@@ -2,7 +2,7 @@ import Base
 import Client
 import Synchronization
 import Testing
-@testable import QuarterdeckOperations
+@testable import QuarterdeckSession
 
 /// What follows a write without an answer.
 @Suite struct InquiryTests {

@@ -1,6 +1,6 @@
 import Testing
-@testable import QuarterdeckOperations
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 
 @Suite struct KeyMatcherTests {
     private func matches(_ pattern: String, _ text: [UInt8]) throws -> Bool { try KeyMatcher(KeyPattern(Array(pattern.utf8), kind: .expression)).matches(text) }

@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
+@testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
-@testable import QuarterdeckValues
 
 @Suite struct LessonParserTests {
     private static let task = "  - say: s\n    task: t\n    until: /a exists\n    solution: [{put: /a b}]\n"

@@ -3,9 +3,9 @@ import QuarterdeckSystem
 import QuarterdeckTestSupport
 import Synchronization
 import Testing
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
-@testable import QuarterdeckValues
+@testable import QuarterdeckSession
 
 @Suite struct LogSourceTests {
     // MARK: As people write them

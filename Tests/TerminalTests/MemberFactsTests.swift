@@ -1,6 +1,6 @@
 import Testing
 @testable import QuarterdeckConnections
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
 
 /// What the console finds out of members beside their roles.
 @Suite struct MemberFactsTests {

@@ -2,7 +2,7 @@ import Client
 import Synchronization
 import Testing
 @testable import QuarterdeckConnections
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
 
 @Suite struct MetricsFeedTests {
     private static func page(of member: UInt64?, fsyncs: Int) -> String {

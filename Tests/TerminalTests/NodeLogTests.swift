@@ -3,9 +3,9 @@ import Foundation
 import Logging
 import Synchronization
 import Testing
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
-@testable import QuarterdeckValues
+@testable import QuarterdeckSession
 
 @Suite struct NodeLogTests {
     private static let reader = NodeLogReader(names: [0x8e9e_05c5_2164_694d: "n1", 0x0123_4567_89ab_cdef: "n2"])

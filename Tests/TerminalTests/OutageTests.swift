@@ -1,7 +1,7 @@
 import Testing
 @testable import QuarterdeckConnections
-@testable import QuarterdeckOperations
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 
 /// How long no write succeeded, and which events say so.
 @Suite struct OutageTests {

@@ -1,7 +1,7 @@
 import Testing
 
-@testable import QuarterdeckOperations
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 
 @Suite struct PlainConsoleTests {
     /// An event comes again when its first commit is known, also where there is nothing new to say.

@@ -1,10 +1,10 @@
 import Foundation
 import Synchronization
 import Testing
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 @testable import QuarterdeckSystem
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 @Suite struct RecorderTests {
     private static let start = Moment(milliseconds: 1_763_923_327_000)

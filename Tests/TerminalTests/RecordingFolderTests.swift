@@ -4,9 +4,9 @@ import QuarterdeckTestSupport
 import Testing
 
 @testable import QuarterdeckConnections
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 @testable import QuarterdeckSystem
-@testable import QuarterdeckValues
 
 /// The directory of a recorder: its writer, its reader and its replay.
 @Suite final class RecordingFolderTests {

@@ -2,8 +2,8 @@ import Foundation
 import Testing
 
 @testable import QuarterdeckConnections
-@testable import QuarterdeckOperations
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
 
 @Suite struct RecordingThinnerTests {
     private static let start = Moment(milliseconds: 1_798_167_600_000)

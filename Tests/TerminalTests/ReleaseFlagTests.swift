@@ -2,7 +2,7 @@ import Base
 import Foundation
 import Server
 import Testing
-@testable import QuarterdeckNode
+@testable import QuarterdeckServe
 @testable import QuarterdeckSystem
 
 /// Every flag of etcd 3.4.23, 3.5.1, 3.5.33, 3.6.14 and 3.7.1, with values that it takes there.

@@ -1,8 +1,8 @@
 import CQuarterdeckNcurses
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckTerminal
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// A terminal that only remembers.
 private final class FakeSink: CellSink {

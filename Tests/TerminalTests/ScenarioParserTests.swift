@@ -1,9 +1,9 @@
 import Foundation
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
 @testable import QuarterdeckTerminal
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 private let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent().path
 

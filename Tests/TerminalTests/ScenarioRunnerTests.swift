@@ -3,8 +3,8 @@ import QuarterdeckTestSupport
 import Synchronization
 import Testing
 @testable import QuarterdeckConnections
+@testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
-@testable import QuarterdeckValues
 
 private func words(_ fault: Fault) -> String {
     switch fault {

@@ -2,7 +2,7 @@ import Base
 import Foundation
 import Server
 import Testing
-@testable import QuarterdeckNode
+@testable import QuarterdeckServe
 @testable import QuarterdeckSystem
 
 @Suite struct ServeLimitTests {

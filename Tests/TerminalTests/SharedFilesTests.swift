@@ -27,7 +27,7 @@ private let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().d
         let folder = root + "/" + kind
         let names = try FileManager.default.contentsOfDirectory(atPath: folder).filter { $0.hasSuffix(".yaml") }
         let texts = try names.map { (String($0.dropLast(5)), try String(contentsOfFile: folder + "/" + $0, encoding: .utf8)) }
-        #expect(!texts.isEmpty && SharedFiles.included(kind) == Dictionary(uniqueKeysWithValues: texts), "Sources/Console/CIncluded/CIncluded.c has an entry for each file")
+        #expect(!texts.isEmpty && SharedFiles.included(kind) == Dictionary(uniqueKeysWithValues: texts), "Sources/Console/Support/CIncluded/CIncluded.c has an entry for each file")
     }
 
     @Test func aProgramThatWasCopiedElsewhereHasThemAll() throws {

@@ -2,9 +2,9 @@ import ArgumentParser
 import Foundation
 import Testing
 
-@testable import QuarterdeckNode
-@testable import QuarterdeckSystem
 @testable import QuarterdeckApp
+@testable import QuarterdeckServe
+@testable import QuarterdeckSystem
 
 /// What shells and the manual are told about the program.
 @Suite struct SynopsisTests {

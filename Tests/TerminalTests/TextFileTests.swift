@@ -1,12 +1,12 @@
 import Foundation
 import Testing
-@testable import QuarterdeckNode
-@testable import QuarterdeckOperations
+@testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
+@testable import QuarterdeckServe
+@testable import QuarterdeckSession
 @testable import QuarterdeckSystem
 @testable import QuarterdeckTerminal
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// Files as editors and Windows save them, read by what reads them in the program.
 @Suite struct TextFileTests {

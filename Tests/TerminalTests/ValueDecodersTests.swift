@@ -1,10 +1,10 @@
 import Base
 import Foundation
+import QuarterdeckModel
 import QuarterdeckSystem
-import QuarterdeckValues
 import Testing
 
-@testable import QuarterdeckOperations
+@testable import QuarterdeckSession
 
 /// Commands of the user's that make text of values.
 @Suite struct ValueDecodersTests {

@@ -1,7 +1,7 @@
 import Base
 import Foundation
+import QuarterdeckModel
 import QuarterdeckSystem
-import QuarterdeckValues
 import Testing
 @testable import QuarterdeckTransfer
 

@@ -1,7 +1,7 @@
 import Base
 import Foundation
+import QuarterdeckModel
 import QuarterdeckSystem
-import QuarterdeckValues
 @testable import QuarterdeckTransfer
 
 /// A folder that is gone with its last reference.

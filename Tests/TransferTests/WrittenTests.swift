@@ -1,6 +1,6 @@
 import Base
+import QuarterdeckModel
 import QuarterdeckSystem
-import QuarterdeckValues
 import Testing
 
 /// Values as people write them.

@@ -1,7 +1,7 @@
 import Base
 import QuarterdeckAuth
 import Testing
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
 
 /// What the console says of rights, against the engine that enforces them.
 @Suite struct AccessRulesTests {

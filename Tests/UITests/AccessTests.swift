@@ -1,8 +1,8 @@
 import Base
 import QuarterdeckAuth
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 @Suite struct AccessTests {
     enum Scene: String, CaseIterable {

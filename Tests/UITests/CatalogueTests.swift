@@ -1,7 +1,7 @@
 import Base
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 @Suite struct CatalogueTests {
     /// What keys mean in each panel of each screen, with the way to it.

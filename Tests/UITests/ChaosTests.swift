@@ -1,6 +1,6 @@
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// The Chaos view key by key: what each verb asks of the runtime, and when it asks nothing.
 @Suite struct ChaosTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// The headline and the list of claims.
 @Suite struct ClaimsTests {

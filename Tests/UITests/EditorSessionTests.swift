@@ -1,7 +1,7 @@
 import Base
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// The inline editor as a person uses it.
 @Suite struct EditorSessionTests {

@@ -1,6 +1,6 @@
 import Base
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// A session as nodes, canary and faults would tell it, written down: for pictures, for the assembler's tests and for recordings.
 /// Times are microseconds from the start.

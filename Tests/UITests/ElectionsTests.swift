@@ -1,8 +1,8 @@
 import Base
 import Foundation
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 @Suite struct ElectionsTests {
     static let start = Moment(milliseconds: 1_763_923_327_000)

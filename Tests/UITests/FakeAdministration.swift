@@ -1,5 +1,5 @@
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// The leases of a `FakeCluster`.
 struct FakeLeases {

@@ -1,6 +1,6 @@
 import Base
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// An etcd of a few lines: answers the UI's commands from a sorted array, at once and in order. Public UI types only.
 struct FakeCluster {

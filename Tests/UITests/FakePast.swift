@@ -1,5 +1,5 @@
 import Base
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
 
 /// The fake cluster's past: every version that was written while the test ran.
 extension FakeCluster {

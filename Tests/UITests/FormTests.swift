@@ -1,7 +1,7 @@
 import QuarterdeckAuth
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// The form that all others are made of: each kind of field, mistakes, refusals and small windows.
 @Suite struct FormTests {

@@ -1,6 +1,6 @@
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// Every word that a newcomer cannot know is explained, and found from where it stands.
 @Suite struct GlossaryTests {

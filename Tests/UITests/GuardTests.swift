@@ -1,7 +1,7 @@
 import Base
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// Writes that meet a limit of the server, or somebody else's.
 @Suite struct GuardTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// The recorded past in a console that is attached to the cluster.
 @Suite struct IncidentsTests {

@@ -1,7 +1,7 @@
 import Base
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// Every place where a person types, edits or copies a key, with keys of all kinds: what reaches the cluster are the bytes that were meant.
 @Suite struct KeyFormTests {

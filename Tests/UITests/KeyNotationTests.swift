@@ -1,7 +1,7 @@
 import Base
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// Keys that have been drawn, typed or copied wrongly somewhere, as bytes.
 enum NastyKeys {

@@ -1,7 +1,7 @@
 import Base
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// Keys to files and back, as a person types it.
 @Suite struct KeyTransferTests {

@@ -2,8 +2,8 @@ import Base
 import Foundation
 import Testing
 
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// What API servers stored, as a person meets it: read, edited, compared and counted.
 @Suite struct KubernetesObjectTests {

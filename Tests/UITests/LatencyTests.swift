@@ -1,6 +1,6 @@
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// Made-up minutes of the Latency view: a workload, a slow disk, a leader that dies.
 enum LatencyScene: String, CaseIterable {

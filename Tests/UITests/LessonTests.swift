@@ -1,8 +1,8 @@
 import Base
 import Testing
 
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 @Suite struct LessonTests {
     private static func page(_ status: LessonPage.Status = .task) -> LessonPage {

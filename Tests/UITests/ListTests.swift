@@ -2,8 +2,8 @@ import Base
 import QuarterdeckAuth
 import Testing
 
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// What every list has in common: movement, filter, mouse and drawing.
 @Suite struct ListTests {

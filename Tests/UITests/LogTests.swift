@@ -1,6 +1,6 @@
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 extension LogState {
     fileprivate mutating func move(_ rows: Int) {

@@ -1,6 +1,6 @@
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 extension Sample {
     /// Everything that a release tells which tells all.

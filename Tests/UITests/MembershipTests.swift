@@ -1,7 +1,7 @@
 import Foundation
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 extension Sample {
     /// A cluster that is asked from outside, some seconds after a change.

@@ -1,6 +1,6 @@
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// The steps of repairs, without a cluster: what is done next, and what is not.
 @Suite struct ProcedureTests {

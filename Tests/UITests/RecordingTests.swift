@@ -1,8 +1,8 @@
 import Base
 import Foundation
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 @Suite struct RecordingTests {
     static let start = ElectionsTests.start

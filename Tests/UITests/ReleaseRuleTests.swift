@@ -1,7 +1,7 @@
 import Testing
 
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// What etcd's guides say about changes between releases, and its sources about flags.
 @Suite struct ReleaseRuleTests {

@@ -1,6 +1,6 @@
 import Base
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// Situations worth a picture. The same ones are recorded at several sizes.
 enum Scene: String, CaseIterable {

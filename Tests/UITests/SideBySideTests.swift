@@ -1,6 +1,6 @@
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 @Suite struct SideBySideTests {
     private static func session(_ values: [String: String], size: Size = GoldenTests.sizes[1]) -> Session {

@@ -1,6 +1,6 @@
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// Half a pane of tmux: one list, and nothing done by mistake.
 @Suite struct SmallWindowTests {

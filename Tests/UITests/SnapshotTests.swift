@@ -1,7 +1,7 @@
 import Testing
 
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// The console on a snapshot file: keys, and no cluster behind them.
 @Suite struct SnapshotTests {

@@ -1,6 +1,6 @@
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// The messages while a write has no answer, and after it.
 @Suite struct UnansweredWriteTests {

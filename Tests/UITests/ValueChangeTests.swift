@@ -1,7 +1,7 @@
 import Base
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 @Suite struct ValueChangeTests {
     private static func text(_ old: String, _ new: String, width: Int = 200) -> String? {

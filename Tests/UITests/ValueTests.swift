@@ -1,7 +1,7 @@
 import Base
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 /// What is shown is what is stored, and nothing changes that the person did not change.
 @Suite struct ValueTests {

@@ -1,5 +1,5 @@
 import Testing
-@testable import QuarterdeckValues
+@testable import QuarterdeckModel
 
 /// Every combination of evidence about one member of three, and the verdict that follows.
 @Suite struct VerdictTests {

@@ -1,7 +1,7 @@
 import Base
 import Testing
+@testable import QuarterdeckModel
 @testable import QuarterdeckUI
-@testable import QuarterdeckValues
 
 @Suite struct WatchTests {
     static func event(_ number: Int64, key: String = "/k", value: String = "v") -> WatchEvent {

@@ -1,10 +1,10 @@
 import ArgumentParser
 import CQuarterdeckProcesses
 import QuarterdeckConnections
-import QuarterdeckOperations
+import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckSession
 import QuarterdeckSystem
-import QuarterdeckValues
 
 /// What happens when an alert begins and ends.
 struct AlertHookFlags: ParsableArguments {

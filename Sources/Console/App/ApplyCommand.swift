@@ -1,10 +1,10 @@
 import ArgumentParser
+import QuarterdeckApply
 import QuarterdeckConnections
-import QuarterdeckDeployment
-import QuarterdeckNode
+import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckServe
 import QuarterdeckSystem
-import QuarterdeckValues
 import Synchronization
 
 /// Makes a cluster what its file says.

@@ -2,10 +2,10 @@ import ArgumentParser
 import Base
 import Client
 import QuarterdeckConnections
-import QuarterdeckOperations
+import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckSession
 import QuarterdeckSystem
-import QuarterdeckValues
 
 /// How to reach a cluster, with etcdctl's names; the same for every command that connects.
 struct ConnectionFlags: ParsableArguments {

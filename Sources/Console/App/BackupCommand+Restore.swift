@@ -2,9 +2,9 @@ import ArgumentParser
 import QuarterdeckBackup
 import QuarterdeckConnections
 import QuarterdeckCtl
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
-import QuarterdeckValues
 import Server
 
 extension BackupCommand {

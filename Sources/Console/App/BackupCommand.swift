@@ -3,9 +3,9 @@ import Base
 import QuarterdeckBackup
 import QuarterdeckConnections
 import QuarterdeckHTTP
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
-import QuarterdeckValues
 import Server
 
 /// Backups that go on by themselves, and back to any moment of them.

@@ -1,9 +1,9 @@
 import ArgumentParser
 import QuarterdeckBackup
 import QuarterdeckConnections
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
-import QuarterdeckValues
 
 /// Where backups lie, and what they are encrypted with.
 struct BackupPlaceFlags: ParsableArguments {

@@ -1,9 +1,9 @@
 import Client
 import QuarterdeckConnections
-import QuarterdeckNode
+import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckServe
 import QuarterdeckSystem
-import QuarterdeckValues
 
 /// A cluster as other programs' settings describe it.
 package struct ClusterImport: Sendable {

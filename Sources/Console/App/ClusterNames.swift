@@ -1,9 +1,9 @@
 import ArgumentParser
 import Base
 import QuarterdeckConnections
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
-import QuarterdeckValues
 
 extension ConnectionFlags {
     /// What the command line says, over what the cluster's file does. Variables of etcdctl are for the cluster that they were set for, and say nothing here.

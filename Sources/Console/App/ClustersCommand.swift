@@ -1,9 +1,9 @@
 import ArgumentParser
 import Client
 import QuarterdeckConnections
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
-import QuarterdeckValues
 
 /// The clusters that have a name, as kubectl has contexts.
 struct ClustersCommand: ParsableCommand {

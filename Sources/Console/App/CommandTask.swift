@@ -1,8 +1,8 @@
 import ArgumentParser
 import CQuarterdeckProcesses
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
-import QuarterdeckValues
 import Synchronization
 
 /// Long work of a command without a console, in the background, while the main thread waits for signals: ^C cancels it, and it may clean up. A second ^C

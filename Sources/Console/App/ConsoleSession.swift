@@ -1,12 +1,12 @@
 import ArgumentParser
 import CQuarterdeckProcesses
 import QuarterdeckConnections
-import QuarterdeckOperations
+import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckSession
 import QuarterdeckSystem
 import QuarterdeckTerminal
 import QuarterdeckUI
-import QuarterdeckValues
 import Synchronization
 
 /// One run of the console from the command line to the last line printed: takes the terminal, runs the loop, gives the terminal back

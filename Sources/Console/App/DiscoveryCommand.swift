@@ -2,10 +2,10 @@ import ArgumentParser
 import Base
 import Client
 import QuarterdeckHTTP
-import QuarterdeckNode
+import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckServe
 import QuarterdeckSystem
-import QuarterdeckValues
 
 /// Tokens by which the first members of a new cluster find each other in one that runs already.
 struct DiscoveryCommand: ParsableCommand {

@@ -4,9 +4,9 @@ import Client
 import QuarterdeckConnections
 import QuarterdeckExporter
 import QuarterdeckHTTP
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
-import QuarterdeckValues
 
 /// A cluster's figures for Prometheus, from outside the cluster.
 struct ExporterCommand: ParsableCommand {

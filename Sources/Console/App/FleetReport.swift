@@ -1,10 +1,10 @@
 import ArgumentParser
 import CQuarterdeckProcesses
 import QuarterdeckConnections
-import QuarterdeckOperations
+import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckSession
 import QuarterdeckSystem
-import QuarterdeckValues
 
 /// `clusters --alerts`: polls all named clusters at the same time, and prints a line for each. For cron.
 struct FleetReport {

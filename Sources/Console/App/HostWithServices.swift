@@ -1,11 +1,11 @@
 import QuarterdeckConnections
-import QuarterdeckOperations
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckPlayground
 import QuarterdeckProcesses
 import QuarterdeckProcfile
+import QuarterdeckSession
 import QuarterdeckSystem
-import QuarterdeckValues
 import Server
 import Synchronization
 

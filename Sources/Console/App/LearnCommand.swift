@@ -1,7 +1,7 @@
 import ArgumentParser
-import QuarterdeckOperations
 import QuarterdeckPlatform
 import QuarterdeckPlayground
+import QuarterdeckSession
 import QuarterdeckSystem
 
 struct LearnCommand: ParsableCommand {

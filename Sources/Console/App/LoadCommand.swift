@@ -1,10 +1,10 @@
 import ArgumentParser
 import Base
 import Client
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTransfer
-import QuarterdeckValues
 
 /// Writes the keys of a file into a cluster.
 struct LoadCommand: ParsableCommand {

@@ -1,7 +1,7 @@
 import ArgumentParser
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
-import QuarterdeckValues
 
 /// Where the logs of a cluster's nodes are read.
 struct LogFlags: ParsableArguments {

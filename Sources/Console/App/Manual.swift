@@ -1,5 +1,5 @@
-import QuarterdeckNode
 import QuarterdeckPlatform
+import QuarterdeckServe
 import QuarterdeckSystem
 
 /// quarterdeck(1), made of what the commands say about themselves and of the table of `serve`'s flags.

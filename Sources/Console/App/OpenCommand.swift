@@ -1,6 +1,6 @@
 import ArgumentParser
-import QuarterdeckOperations
 import QuarterdeckPlatform
+import QuarterdeckSession
 import QuarterdeckSystem
 import Server
 

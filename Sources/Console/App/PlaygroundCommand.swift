@@ -1,9 +1,9 @@
 import ArgumentParser
-import QuarterdeckOperations
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckPlayground
+import QuarterdeckSession
 import QuarterdeckSystem
-import QuarterdeckValues
 
 struct PlaygroundCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

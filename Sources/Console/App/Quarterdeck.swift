@@ -1,9 +1,9 @@
 import ArgumentParser
-import CQuarterdeckOpenSSL
 import Base
+import CQuarterdeckOpenSSL
 import QuarterdeckCtl
-import QuarterdeckNode
 import QuarterdeckPlatform
+import QuarterdeckServe
 import QuarterdeckSystem
 
 /// The program's entry point.

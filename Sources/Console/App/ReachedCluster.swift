@@ -1,10 +1,10 @@
 import ArgumentParser
 import Client
 import QuarterdeckConnections
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTransfer
-import QuarterdeckValues
 
 /// Which cluster a command without a console is for: one of those that have a name, or any by its endpoints.
 struct ClusterFlags: ParsableArguments {

@@ -1,9 +1,9 @@
 import ArgumentParser
 import QuarterdeckConnections
-import QuarterdeckOperations
+import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckSession
 import QuarterdeckSystem
-import QuarterdeckValues
 
 struct RecordCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

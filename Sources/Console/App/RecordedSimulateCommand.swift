@@ -1,9 +1,9 @@
 import ArgumentParser
-import QuarterdeckOperations
+import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckSession
 import QuarterdeckSimulation
 import QuarterdeckSystem
-import QuarterdeckValues
 
 /// `quarterdeck simulate`: the simulator's own command, and recordings, which need the console's modules.
 struct RecordedSimulateCommand: ParsableCommand {

@@ -1,8 +1,8 @@
 import ArgumentParser
 import CQuarterdeckProcesses
 import QuarterdeckConnections
-import QuarterdeckOperations
 import QuarterdeckPlatform
+import QuarterdeckSession
 import QuarterdeckSystem
 
 struct ReplayCommand: ParsableCommand {

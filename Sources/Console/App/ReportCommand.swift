@@ -1,9 +1,9 @@
 import ArgumentParser
 import QuarterdeckConnections
 import QuarterdeckIncidents
-import QuarterdeckOperations
+import QuarterdeckModel
+import QuarterdeckSession
 import QuarterdeckSystem
-import QuarterdeckValues
 
 struct ReportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

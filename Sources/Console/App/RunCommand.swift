@@ -1,8 +1,8 @@
 import ArgumentParser
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckProcfile
 import QuarterdeckSystem
-import QuarterdeckValues
 
 /// The services of a Procfile, as goreman and foreman run them, and orders to those that run.
 struct RunCommand: ParsableCommand {

@@ -1,11 +1,11 @@
 import ArgumentParser
 import CQuarterdeckProcesses
 import QuarterdeckConnections
-import QuarterdeckOperations
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckPlayground
+import QuarterdeckSession
 import QuarterdeckSystem
-import QuarterdeckValues
 import Synchronization
 
 struct ScenarioCommand: ParsableCommand {

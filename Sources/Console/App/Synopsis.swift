@@ -1,5 +1,5 @@
 import ArgumentParser
-import QuarterdeckNode
+import QuarterdeckServe
 
 /// The program as shells and the manual see it: `Quarterdeck`, and what ArgumentParser cannot see there. `serve` has its flags, and the top has
 /// those of the playground, which starts when no command is named.

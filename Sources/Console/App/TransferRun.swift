@@ -1,10 +1,10 @@
 import ArgumentParser
 import Base
 import Client
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTransfer
-import QuarterdeckValues
 
 /// How keys are written into a cluster; the same for `load` and `copy`.
 struct WriteFlags: ParsableArguments {

@@ -3,9 +3,9 @@ import Client
 import NIOCore
 import NIOPosix
 import QuarterdeckCrypto
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckTLS
-import QuarterdeckValues
 
 /// Reads the expiry dates of a cluster's certificates: those in the client's files, and those that the members present.
 package struct CertificateDates: Sendable {

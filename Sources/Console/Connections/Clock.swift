@@ -1,5 +1,5 @@
+import QuarterdeckModel
 import QuarterdeckPlatform
-import QuarterdeckValues
 
 /// The clocks. Everything that the UI sees is wall-clock time; pacing uses the monotonic one.
 package enum Clock {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The measurements that a recording has for a span of time, and those that it lacks. A cause is ruled out only by a measurement.
 struct Coverage {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The most likely cause of an incident, with the findings that show it. The rules are tried in order: a cause comes before what it can lead to.
 struct Diagnosis {

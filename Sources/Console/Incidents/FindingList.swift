@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Findings in the order in which they were added. One that continues an earlier one of the same kind and member becomes part of it.
 struct FindingList {

@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Turns the lines of a recording into findings. It judges members by `ClusterState.verdict`, as the screens do.
 struct FindingReader {

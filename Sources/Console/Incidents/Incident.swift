@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Trouble that began together: findings of which each starts soon after the one before.
 struct Incident {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The page about one moment: what clients felt, the time line, the most likely cause, what is ruled out, and what to do.
 struct IncidentReport {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The page about the database's size: when the quota is reached, how much is history, and who writes. It goes by the last day of a recording.
 struct SpaceReport {

@@ -1,7 +1,7 @@
 import QuarterdeckConnections
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
-import QuarterdeckValues
 import Server
 import Synchronization
 

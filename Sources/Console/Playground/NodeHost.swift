@@ -1,5 +1,5 @@
 import QuarterdeckConnections
-import QuarterdeckValues
+import QuarterdeckModel
 import Server
 
 /// The nodes that the console itself started. Their data reach the console through the client library, as for any cluster. This protocol adds the abilities of

@@ -1,11 +1,11 @@
 import CQuarterdeckNcurses
 import CQuarterdeckProcesses
 import QuarterdeckConnections
-import QuarterdeckOperations
+import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckSession
 import QuarterdeckSystem
 import QuarterdeckUI
-import QuarterdeckValues
 
 /// The console's thread: keyboard, mailbox and signals in, frames out. Nothing in it waits for the cluster.
 package final class ConsoleLoop {

@@ -1,9 +1,9 @@
 import CQuarterdeckNcurses
 import CQuarterdeckProcesses
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckUI
-import QuarterdeckValues
 
 /// A value in $VISUAL or $EDITOR, by way of a file that only we can read and that does not outlive the edit.
 package enum ExternalEditor {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 public enum Action: Sendable {
     case key(KeyPress)

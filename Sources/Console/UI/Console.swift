@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The state that all screens share and may change: the place of the keyboard, the overlay, the last message, the requests under way.
 struct Console: Sendable {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The whole state of the console. Changed only by `update`, drawn only by `view`.
 public struct Model: Sendable {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension ConsoleUser {
     /// Sends the request of a key or a form. In ASK mode, a question comes first.

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A command with an answer. Each kind is a type that has the command, the receipt and the steps that follow.
 protocol Request: Sendable {

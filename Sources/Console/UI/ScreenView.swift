@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Draws the whole screen. Pure: the same model gives the same grid.
 public func view(_ model: Model) -> CellGrid { drawing(of: model).shown(in: model.glyphs) }

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 // Below 80×24 one panel has the window, without borders: half a tmux pane is where operators live. A screen needs nothing for it: it is drawn as
 // with its focused panel enlarged, into a body whose borders lie outside of what is seen (`ScreenLayout`).

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The only way a model changes. Returns what the runtime must do.
 ///

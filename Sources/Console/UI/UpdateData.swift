@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension Model {
     mutating func receive(_ event: DataEvent) {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 enum ReplayVerb: Hashable, Sendable {
     case playPause, back, forward, backMinute, forwardMinute, slower, faster, previousEvent, nextEvent, previousElection, nextElection, time, present

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The facts about the terminal, the time and the cluster. `update` changes them, and screens read them.
 struct World: Sendable {

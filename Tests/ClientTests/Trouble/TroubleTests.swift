@@ -1,6 +1,6 @@
 import Foundation
 import QuarterdeckConnections
-import QuarterdeckValues
+import QuarterdeckModel
 import Testing
 
 /// The collector and the verdict on the generated cases of `Tests/Benchmarks/trouble`, judged by a plain model.

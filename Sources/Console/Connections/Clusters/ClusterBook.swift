@@ -1,6 +1,6 @@
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
-import QuarterdeckValues
 
 /// The named clusters. Each has a file in a directory of the configuration.
 package struct ClusterBook: Sendable {

@@ -1,8 +1,8 @@
 import Base
 import Client
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
-import QuarterdeckValues
 
 /// A cluster's file in the configuration: `clusters/NAME.yaml`. The entries have the names of etcdctl's flags. The file never contains a password.
 package struct ClusterFile: Hashable, Sendable {

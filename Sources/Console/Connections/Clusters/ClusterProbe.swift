@@ -1,6 +1,6 @@
 import Base
 import Client
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Polls a named cluster. It writes nothing and reads metrics rarely, so many clusters can be polled all day.
 package final class ClusterProbe: Sendable {

@@ -1,6 +1,6 @@
 import Base
 import Client
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Decides which ports to read certificates from, and checks their dates. Open connections outlive a certificate, so a
 /// cluster works until a member has to connect again.

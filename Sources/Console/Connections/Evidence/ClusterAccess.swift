@@ -1,6 +1,6 @@
 import Base
 import Client
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The calls and the clock of `EvidenceCollector`. Tests put a model of a cluster behind it.
 package protocol ClusterAccess: Sendable {

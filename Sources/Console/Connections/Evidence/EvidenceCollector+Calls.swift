@@ -1,6 +1,6 @@
 import Base
 import Client
-import QuarterdeckValues
+import QuarterdeckModel
 
 // The calls of a round.
 extension EvidenceCollector {

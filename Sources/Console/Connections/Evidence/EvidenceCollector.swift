@@ -1,6 +1,6 @@
 import Base
 import Client
-import QuarterdeckValues
+import QuarterdeckModel
 import Synchronization
 
 /// Gathers the evidence for the claims about a cluster. The console, `--alerts`, the page of all clusters, the

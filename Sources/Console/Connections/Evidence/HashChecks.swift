@@ -1,6 +1,6 @@
 import Base
 import Client
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Decides when the voters hash their keys, and compares the hashes.
 ///

@@ -1,6 +1,6 @@
 import Base
 import Client
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Decides which cluster the endpoints mean, and checks that all of them lead to its members.
 struct IdentityChecks: Sendable {

@@ -1,6 +1,6 @@
 import Base
 import Client
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Finds members that restart again and again. Such a member may work whenever it is asked.
 struct RestartChecks: Sendable {

@@ -1,6 +1,6 @@
 import Base
 import Client
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Checks that the members have the same revision, in two ways. An idle cluster has members at the same applied index.
 /// A busy one rarely has, but a linearizable read must not return a lower revision than an earlier one.

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Collects the checks of a round. One bad answer may be a race or an election, so a suspicion stays open until a later
 /// round confirms it.

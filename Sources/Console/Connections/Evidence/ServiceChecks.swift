@@ -1,6 +1,6 @@
 import Base
 import Client
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Checks that each voter serves reads, that each member keeps up, and that the members are linked.
 struct ServiceChecks: Sendable {

@@ -1,6 +1,6 @@
 import Base
 import Client
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Everything that one endpoint has answered in one round.
 package struct Visit: Sendable {

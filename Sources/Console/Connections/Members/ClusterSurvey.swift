@@ -1,6 +1,6 @@
 import Base
 import Client
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The state of a cluster that is polled only now and then. A value without clock or I/O: it takes answers, and `ClusterState.verdict` and
 /// `ClusterState.problems` judge the result. `EvidenceCollector` uses it.

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Combines the reports about a cluster into its state and events: the consensus states that our own nodes push, the answers to Status, and the processes of
 /// the nodes that this console runs. A value without clock or I/O: every call carries its time.

@@ -1,6 +1,6 @@
 import Base
 import Client
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Reads the state of the member at one endpoint. The console, the page of all clusters and the exporter use it.
 package struct MemberProbe: Sendable {

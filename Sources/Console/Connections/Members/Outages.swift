@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A time in which no write of this console succeeded.
 package struct Outage: Hashable, Sendable {

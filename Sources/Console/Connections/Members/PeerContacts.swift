@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Computes the state of a member's connections to the other members from its metrics.
 struct PeerContacts: Sendable {

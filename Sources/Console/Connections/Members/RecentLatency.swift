@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The latencies of the last minutes, as a list of histograms.
 struct RecentLatency: Sendable {

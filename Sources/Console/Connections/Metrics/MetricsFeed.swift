@@ -1,7 +1,7 @@
 import Base
 import Client
+import QuarterdeckModel
 import QuarterdeckSystem
-import QuarterdeckValues
 import Synchronization
 
 /// Reads the members' `/metrics` periodically and reports the changes since the last reading.

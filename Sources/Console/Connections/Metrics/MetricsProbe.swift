@@ -3,8 +3,8 @@ import Client
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import QuarterdeckModel
 import QuarterdeckTLS
-import QuarterdeckValues
 
 /// Fetches `/metrics` pages. Uses TLS with the client's settings if the cluster does.
 package struct MetricsProbe: Sendable {

@@ -1,5 +1,5 @@
+import QuarterdeckModel
 import QuarterdeckPlatform
-import QuarterdeckValues
 
 /// The figures of a `/metrics` page that the console uses. They count from the start of the process.
 package struct MetricsReading: Sendable {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The time in a response of an HTTP server, in whole seconds, with the time of the request here.
 struct ServerTime: Hashable, Sendable {

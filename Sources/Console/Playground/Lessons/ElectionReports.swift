@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The nodes' reports about the latest elections, for the texts of a lesson.
 package struct ElectionReports: Sendable {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 import Synchronization
 
 /// The person who reads a lesson or scenario: the page on the screen, and the keys that turn it.

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A lesson is a scenario in which the learner acts or predicts.
 extension Scenario {

@@ -1,7 +1,7 @@
 import Base
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
-import QuarterdeckValues
 
 /// Reads the steps that lessons add to scenarios. `lessons/README.md` describes them.
 extension ScenarioParser {

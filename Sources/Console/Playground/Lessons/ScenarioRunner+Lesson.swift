@@ -1,6 +1,6 @@
 import Base
+import QuarterdeckModel
 import QuarterdeckPlatform
-import QuarterdeckValues
 import Synchronization
 
 /// The pages of a lesson, and the steps that need a learner or a command.

@@ -1,5 +1,5 @@
+import QuarterdeckModel
 import QuarterdeckSystem
-import QuarterdeckValues
 import Synchronization
 
 extension ScenarioRunner {

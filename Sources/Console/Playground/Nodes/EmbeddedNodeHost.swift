@@ -2,8 +2,8 @@ import Base
 import Logging
 import NIOConcurrencyHelpers
 import QuarterdeckConnections
+import QuarterdeckModel
 import QuarterdeckPlatform
-import QuarterdeckValues
 import Raft
 import Replica
 import Server

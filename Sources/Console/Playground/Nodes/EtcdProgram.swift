@@ -1,7 +1,7 @@
 import CQuarterdeckProcesses
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckProcesses
-import QuarterdeckValues
 import Server
 import Synchronization
 

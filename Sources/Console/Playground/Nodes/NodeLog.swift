@@ -2,7 +2,7 @@ import Base
 import Dispatch
 import Logging
 import QuarterdeckConnections
-import QuarterdeckValues
+import QuarterdeckModel
 import Synchronization
 
 /// Collects the log lines of all nodes for the Log view. Adding a line never waits. Lines are delivered ten times a second. Lines beyond the limit are counted

@@ -1,8 +1,8 @@
 import QuarterdeckConnections
-import QuarterdeckNode
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckProcesses
-import QuarterdeckValues
+import QuarterdeckServe
 import Server
 import Synchronization
 

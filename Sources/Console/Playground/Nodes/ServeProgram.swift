@@ -1,6 +1,6 @@
 import Base
+import QuarterdeckModel
 import QuarterdeckPlatform
-import QuarterdeckValues
 import Server
 
 /// `quarterdeck serve` of this program, which supports all faults.

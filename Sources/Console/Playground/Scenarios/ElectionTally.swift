@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The history of leaderships, as seen from outside. It combines frequent polls of the nodes with their own reports, if they send any. Pure: times are
 /// milliseconds of one wall clock.

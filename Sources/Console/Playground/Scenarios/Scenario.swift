@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A scripted experiment on a cluster, read from a file: actions, waits for conditions, and expectations.
 package struct Scenario: Hashable, Sendable {

@@ -1,6 +1,6 @@
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
-import QuarterdeckValues
 
 /// The scenarios: those of the program, and the person's own.
 package struct ScenarioLibrary: Sendable {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 import Synchronization
 
 /// The reports of the nodes, the canary and the load during a scenario. Any thread may add to it. The runner reads it.

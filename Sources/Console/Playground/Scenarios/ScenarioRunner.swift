@@ -1,6 +1,6 @@
 import QuarterdeckConnections
+import QuarterdeckModel
 import QuarterdeckSystem
-import QuarterdeckValues
 import Synchronization
 
 /// Runs the steps of a scenario on a stage. Each wait has a condition and a time limit. At the end, the stage is restored to its original state. A failed

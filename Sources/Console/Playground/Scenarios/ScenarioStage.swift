@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The cluster on which a scenario runs, with its faults, its load and its reports. Calls return when they have taken effect. They throw one line for the
 /// person.

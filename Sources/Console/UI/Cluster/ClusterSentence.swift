@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension ClusterReader {
     /// The state of the cluster in one line. With trouble it is the worst problem, and the next one is below it.

@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A change of the leader, or the attempt at one, and its cost. Times are microseconds since 1970.
 struct Election: Hashable, Sendable, Identifiable {

@@ -1,5 +1,5 @@
 import Algorithms
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The roles of the nodes over time, and the elections, from the reports of nodes, canary and faults. Times are microseconds since 1970. All lists are bounded.
 struct ElectionHistory: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// An election of a cluster that is polled: its outcome, and the events around it.
 struct ElectionOutline {

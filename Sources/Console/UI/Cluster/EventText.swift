@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// How an event of the cluster reads: a glyph, its colour and one line.
 struct EventText {

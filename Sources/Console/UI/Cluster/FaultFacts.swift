@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 // The effect of the active faults on the cluster, computed from their list. So it is shown before the nodes notice it.
 

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 enum LatencySource: String, CaseIterable, Hashable, Sendable {
     case put = "Put latency", get = "Get latency", walFsync = "WAL fsync", backendCommit = "Backend commit", peerRoundTrip = "Peer round trip"

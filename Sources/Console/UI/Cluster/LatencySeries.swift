@@ -1,5 +1,5 @@
 import Algorithms
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A histogram without its empty ends: a second's worth takes a tenth of the room.
 struct CompactHistogram: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Acts on nodes, faults and load, from any screen and from the palette.
 extension ConsoleUser {

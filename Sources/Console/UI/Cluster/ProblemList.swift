@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension ClusterReader {
     /// The worst first, with what the rules over the last minutes found.

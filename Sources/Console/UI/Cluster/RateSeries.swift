@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Revisions per second, from the cluster's revision against the clock: real with any workload, ours or not.
 struct RateSeries: Hashable, Sendable {

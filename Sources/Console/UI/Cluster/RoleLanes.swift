@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 enum RoleLanes {
     typealias State = MemberVerdict.State

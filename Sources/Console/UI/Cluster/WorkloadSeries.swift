@@ -1,5 +1,5 @@
 import Algorithms
-import QuarterdeckValues
+import QuarterdeckModel
 
 struct WorkloadSeries: Hashable, Sendable {
     static let seconds = 600

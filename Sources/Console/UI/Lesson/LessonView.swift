@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Draws the page of a lesson or scenario: as a panel beside the views, or else as a sheet over their end that folds to one line.
 extension Model {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 enum LessonVerb: Hashable, Sendable { case next, back, again, text, learn }
 

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A question before an act that is hard to undo. Each question is a type with its text and its act.
 protocol Question: Sendable {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 private struct FileForm: FormContent {
     let title, action: String

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Explains the keys of the screen, and the words on it. A search finds those of other screens, too.
 struct HelpPage: Overlay {

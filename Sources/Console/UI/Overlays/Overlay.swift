@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Drawn over the screen, with the keyboard. There is at most one.
 protocol Overlay: Sendable {

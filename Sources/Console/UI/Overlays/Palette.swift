@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Any action by name, orders with a key, and phrases for faults.
 struct Palette: Overlay {

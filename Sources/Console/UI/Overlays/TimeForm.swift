@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Asks for a time of the recording.
 struct TimeForm: FormContent {

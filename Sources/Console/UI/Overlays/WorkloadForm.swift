@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 struct WorkloadForm: FormContent {
     let title = "Workload"

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A screen at work. Between two actions only its `State` remains. It changes that, reads the world, and asks the console around it for all else.
 ///

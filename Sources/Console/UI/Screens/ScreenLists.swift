@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A list of a screen: where the screen keeps its cursor, and what surrounds its rows.
 struct PanelList<Owner>: Sendable {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A word of the screens, and what it means in two sentences.
 struct GlossaryWord: Hashable, Sendable {

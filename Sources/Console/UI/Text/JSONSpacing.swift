@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The blanks of a JSON value that is shown with a line for each member. They are restored when it is written, so that unchanged parts keep their bytes.
 struct JSONSpacing: Hashable, Sendable {

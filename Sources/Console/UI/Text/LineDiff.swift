@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Differences between texts by lines. Lines are compared as they are stored and shown as `ValueText` draws them.
 enum LineDiff {

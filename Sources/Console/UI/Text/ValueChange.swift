@@ -1,5 +1,5 @@
 import QuarterdeckKubernetes
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A difference between two versions of a value: the old and the new text at a path.
 struct ValueChange: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A value laid out in rows of a panel, ready to draw.
 struct ValueDocument: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// How stored text is drawn. What can be seen is drawn as it is, a backslash too; everything else gets a sign in another colour, so that
 /// values that differ look different: `\r`, `\x1b`, `\u{a0}`, and an arrow with room behind it for a tab.

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 struct Span: Hashable, Sendable {
     var text: String

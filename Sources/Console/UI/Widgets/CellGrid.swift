@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// One cell of the screen: a grapheme cluster (or the right half of a wide one) and how it looks.
 public struct Cell: Hashable, Sendable {

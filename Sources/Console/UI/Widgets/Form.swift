@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The fields of a form, and what is done with them. Keys, answers and drawing are the same for every form (`Form`).
 ///

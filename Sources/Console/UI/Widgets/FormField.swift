@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// One field of a form: its input, and how the form reads it.
 struct FormField: Sendable {

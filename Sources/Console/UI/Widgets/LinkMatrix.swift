@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Where the cells of a matrix of links are: drawing and mouse use the same.
 struct MatrixPlaces {

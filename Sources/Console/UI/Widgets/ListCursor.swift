@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A person's place in a list: the selected row, the rows in sight and the filter. Every list and every page that scrolls uses it, so they all behave the same.
 ///

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension ClusterReader {
     func drawPlaceholder(_ canvas: inout Canvas, _ inside: Rect, _ text: String, _ slot: Slot = .dim) { drawLines([[Span(text, slot)]], &canvas, inside) }

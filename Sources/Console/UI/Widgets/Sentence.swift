@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The first lines of every screen: how the cluster is, or its clients.
 struct Sentence: Hashable, Sendable {

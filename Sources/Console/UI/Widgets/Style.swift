@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 public struct RGB: Hashable, Sendable {
     public var red: UInt8

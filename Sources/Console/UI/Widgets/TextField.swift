@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// One line of text being typed. Positions count characters (grapheme clusters).
 struct TextField: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Time on the columns of the screen. All that a panel shows over time uses the same axis, so that a cause and its effect are in one column.
 ///

@@ -1,6 +1,6 @@
 import Base
 import QuarterdeckAuth
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension FormField {
     /// A user or role. etcd accepts more characters, but they cannot be typed here.

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Users, roles and permissions, and who may do what with a key.
 struct AccessScreen: Screen {

@@ -1,6 +1,6 @@
 import Base
 import QuarterdeckAuth
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// How to take back what was done to users and roles here.
 struct AccessUndo: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension AccessScreen {
     func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Changes of users, roles and permissions, with what is said of them before and after.
 struct ChangeAccess: Request, Question {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension AccessScreen {
     mutating func switchAuthentication() {

@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension AccessScreen {
     /// How often it is looked whether users or roles changed. Each look is an entry of real etcd's log.

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Faults on nodes, links, disks and clocks, what they do, and scenarios that use them.
 struct ChaosScreen: Screen {

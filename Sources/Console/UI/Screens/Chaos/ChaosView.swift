@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The Chaos view's panels. An empty rectangle is a panel that has no place.
 struct ChaosLayout: Hashable {

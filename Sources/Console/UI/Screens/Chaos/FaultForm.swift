@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The figures of a fault, its end, and its expected effect.
 struct FaultForm: FormContent {

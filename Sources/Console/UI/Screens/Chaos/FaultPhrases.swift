@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Phrases of the palette that break and heal: `kill leader`, `cut n1 n2`, `slow disk n2 20ms for 30s`, `partition n1 n2 | n3`.
 /// A phrase is a head and places. The palette offers the missing places, so that Tab and Enter lead through it.

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The progress of a scenario in words.
 extension ClusterReader {

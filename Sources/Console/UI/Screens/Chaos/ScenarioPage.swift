@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Describes a scenario before it runs.
 struct ScenarioPage: Overlay {

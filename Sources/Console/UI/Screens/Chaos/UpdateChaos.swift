@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// What only the Chaos screen does. (Kill, restart, pause, lead and workload are the Overview's verbs, with the same keys here.)
 enum ChaosVerb: ScreenVerb {

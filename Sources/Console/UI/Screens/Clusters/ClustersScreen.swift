@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// All clusters that have a name, with the state of each, and the way to them.
 struct ClustersScreen: Screen {

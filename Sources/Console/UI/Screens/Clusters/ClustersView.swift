@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension ClusterColour {
     /// The theme has a colour for each meaning, and each terminal shows those apart.

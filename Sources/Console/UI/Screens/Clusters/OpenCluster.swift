@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The console goes to another cluster: a request while its way there is prepared, and then a model of its own.
 struct OpenCluster: Request {

@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension ElectionsScreen {
     /// All elections as one JSON document: for a paper, a bug report, another program. Times in microseconds.

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// How leaders were lost and found: lanes over time, and each election with its steps and what it cost.
 struct ElectionsScreen: Screen {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension ElectionsScreen {
     func draw(_ canvas: inout Canvas, _ body: Rect) {

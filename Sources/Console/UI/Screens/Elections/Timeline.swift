@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Roles, votes, clients and phases on one time axis. It shows the present, or one election over the whole width.
 extension ElectionsScreen {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// What only the Elections screen does.
 enum ElectionsVerb: ScreenVerb {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The incidents of a recording, and the report on the selected one. The first row is the report on space.
 struct IncidentsScreen: Screen {

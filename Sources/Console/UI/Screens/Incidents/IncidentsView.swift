@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension IncidentsScreen {
     /// Longer lines are hard to read.

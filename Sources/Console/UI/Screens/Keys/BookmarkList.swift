@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 struct BookmarkList: Overlay {
     var here: Key?

@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The differences between the keys at another point and now.
 @dynamicMemberLookup

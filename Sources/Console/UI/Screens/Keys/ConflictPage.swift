@@ -1,5 +1,5 @@
 import QuarterdeckKubernetes
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Another client changed the key while it was edited. The page offers three ways out.
 struct ConflictPage: Overlay {

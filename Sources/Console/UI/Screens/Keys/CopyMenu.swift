@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Copies a part of the selected key to the clipboard, with one key press each.
 struct CopyMenu: Overlay {

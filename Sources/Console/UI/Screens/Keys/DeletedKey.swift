@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A key that is not found may have been deleted. etcd keeps its last value until the next compaction.
 extension KeysScreen {

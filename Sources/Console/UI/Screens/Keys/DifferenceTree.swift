@@ -1,6 +1,6 @@
 import Algorithms
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Keys that are not the same at two points, as a tree with counts. Costs O(rows shown · log keys) to lay out.
 struct DifferenceTree: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Several keys as one text. It is changed in $EDITOR, a page shows the changes, and then it is written.
 struct EditedKeys: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 struct DiscardEdit: Question {
     func text(_ model: Model) -> QuestionText {

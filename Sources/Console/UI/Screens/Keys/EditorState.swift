@@ -1,6 +1,6 @@
 import Base
 import QuarterdeckKubernetes
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The inline editor, and the write that it prepares.
 ///

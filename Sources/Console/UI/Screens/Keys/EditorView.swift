@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension KeysScreen {
     func drawEditor(_ canvas: inout Canvas, _ editor: EditorState, _ body: Rect) {

@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Renames all keys of a directory, or copies a key or a directory.
 struct MoveKeys: Request, Question {

@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Compares a file with the cluster. A question follows before anything is written.
 struct CompareFile: Request {

@@ -1,6 +1,6 @@
 import Algorithms
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 struct KeyRow: Hashable, Sendable {
     enum Kind: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// When to repeat a failed read: after a pause that grows.
 struct RetryPlan: Hashable, Sendable {

@@ -1,6 +1,6 @@
 import Base
 import QuarterdeckKubernetes
-import QuarterdeckValues
+import QuarterdeckModel
 
 struct UndoStep: Hashable, Sendable {
     enum Change: Hashable, Sendable {

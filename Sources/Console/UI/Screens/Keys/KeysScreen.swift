@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 struct KeysScreen: Screen {
     var state: KeysState

@@ -1,7 +1,7 @@
 import Algorithms
 import Base
 import QuarterdeckKubernetes
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The ways to show a value, by their names on the screen.
 enum ValueMode: String, Hashable, Sendable {

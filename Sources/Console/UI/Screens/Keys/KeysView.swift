@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension KeysScreen {
     func panels(in body: Rect) -> KeysLayout {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The revision that the tree shows instead of now.
 struct Past: Hashable, Sendable {

@@ -1,6 +1,6 @@
 import Base
 import QuarterdeckKubernetes
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Two versions of a key, or two keys, line by line.
 struct SideBySide: Overlay {

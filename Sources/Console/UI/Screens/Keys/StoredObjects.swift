@@ -1,6 +1,6 @@
 import Base
 import QuarterdeckKubernetes
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension StoredObject {
     /// nil: the value is edited as bytes.

@@ -1,6 +1,6 @@
 import Base
 import QuarterdeckKubernetes
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension KeysScreen {
     mutating func enter() {

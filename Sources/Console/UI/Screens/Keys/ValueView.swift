@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension KeysScreen {
     func drawValue(_ canvas: inout Canvas, _ rect: Rect) {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The person's choices on the Latency screen.
 struct LatencyState: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension LatencyScreen {
     var layout: LatencyLayout { layout(bodyRect) }

@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// What only the Latency screen does.
 enum LatencyVerb: ScreenVerb {

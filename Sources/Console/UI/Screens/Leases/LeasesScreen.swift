@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// All leases by what ends next, with their keys.
 struct LeasesScreen: Screen {

@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The facts about one lease. The time of its last renewal is inferred from the time that is left: etcd does not report it.
 struct LeaseFacts: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension LeasesScreen {
     /// The keys that are about to be deleted since their lease was not renewed.

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The requests to the cluster while this view is open: the list of ids, and the details of the leases on the screen and next to it.
 extension LeasesScreen {

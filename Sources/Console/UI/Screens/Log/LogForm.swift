@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Asks where the log of a node is.
 struct LogForm: FormContent {

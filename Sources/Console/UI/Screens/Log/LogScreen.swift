@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The newest lines of all nodes and of the console's own journal.
 struct LogScreen: Screen {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The node or the log that a line comes from.
 enum LogOrigin: Hashable, Sendable {

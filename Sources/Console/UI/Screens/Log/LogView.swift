@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension LogScreen {
     func listPart(of panel: Panel, _ inside: Rect) -> Rect { parts(inside).lines }

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// What only the Log screen does.
 enum LogVerb: ScreenVerb {

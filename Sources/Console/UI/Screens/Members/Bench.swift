@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The panel that lists the problems with their repair, and the steps of a repair that has begun.
 extension MembersScreen {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The progress of a learner in the last seconds.
 struct CatchUp: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension Claim {
     /// The mark shows the state without colours, too.

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Command lines with the names and addresses of this cluster, for machines that the console does not reach.
 struct ClusterLines {

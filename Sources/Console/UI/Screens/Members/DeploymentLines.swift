@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The steps of a `quarterdeck apply` that works on this cluster. The console only shows them.
 extension MembersScreen {

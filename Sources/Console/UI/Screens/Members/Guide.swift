@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Steps for a person on another machine: sentences, and commands to copy.
 struct Guide: Overlay {

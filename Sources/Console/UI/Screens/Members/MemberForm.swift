@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Adds a member, alone or in place of another one.
 struct MemberForm: FormContent {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 struct QuorumOutlook {
     var before: QuorumFacts

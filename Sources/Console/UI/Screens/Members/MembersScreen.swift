@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The members, the problems of the cluster, and their repair, step by step.
 struct MembersScreen: Screen {

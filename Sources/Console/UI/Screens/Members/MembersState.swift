@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// All screens share the selected member, which is not part of this.
 struct MembersState: Sendable {

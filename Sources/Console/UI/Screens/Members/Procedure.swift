@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A repair of several steps, each of which may fail: freeing space, adding a member, replacing one.
 ///

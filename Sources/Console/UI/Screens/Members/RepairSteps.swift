@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A step of a repair, as it is shown before the repair begins.
 struct RepairStep: Hashable, Sendable {

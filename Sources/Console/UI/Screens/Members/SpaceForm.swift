@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Chooses how many revisions a compaction keeps.
 struct SpaceForm: FormContent {

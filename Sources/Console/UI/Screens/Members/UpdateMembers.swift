@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 enum MembersVerb: ScreenVerb {
     case add, remove, promote, replace, changeURLs, defragment, compact, disarm, undo

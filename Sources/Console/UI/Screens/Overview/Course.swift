@@ -1,5 +1,5 @@
 import Algorithms
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// What happened over time: who led, how much was written, and how long clients waited, on one time axis.
 extension OverviewScreen {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// A figure of an attached cluster, and the value at which it makes trouble.
 struct Limit {

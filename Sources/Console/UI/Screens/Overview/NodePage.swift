@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Everything that is known about a node.
 struct NodePage: Overlay {

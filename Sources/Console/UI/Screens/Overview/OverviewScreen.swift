@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// How every member is, what clients feel, and what happened.
 struct OverviewScreen: Screen {

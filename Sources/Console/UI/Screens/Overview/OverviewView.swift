@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension OverviewScreen {
     /// With what the clients of the workload, or the last backup, show.

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Raft as a diagram, for large screens.
 extension OverviewScreen {

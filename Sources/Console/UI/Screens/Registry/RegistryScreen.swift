@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// The space that the objects of Kubernetes use in etcd: by kind, and the largest ones. Counting reads all values, so a person starts it.
 struct RegistryScreen: Screen {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension WatchScreen {
     func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {

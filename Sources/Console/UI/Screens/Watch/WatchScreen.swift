@@ -1,5 +1,5 @@
 import Base
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// Live streams of changes, each kept and filtered on its own.
 struct WatchScreen: Screen {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 /// One watch and what came of it.
 struct WatchSession: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import QuarterdeckValues
+import QuarterdeckModel
 
 extension WatchScreen {
     func draw(_ canvas: inout Canvas, _ body: Rect) {

@@ -1,0 +1,89 @@
+import Base
+import Client
+import QuarterdeckModel
+
+/// Reads the versions of one key by point reads. The server finds each in its index, however long the history is.
+extension KeyReader {
+    /// Walks back version by version. The version before `modRevision` is the key at the revision below it. Before the creation of the key, an earlier life is
+    /// searched, which ended with a deletion: version number 0.
+    func loadHistory(_ id: RequestID, _ key: Key, _ modRevision: Int64, _ limit: Int, isOld: Bool = false) async {
+        var versions: [KeyVersion] = []
+        var next = modRevision
+        var compacted: Int64?
+        var isComplete = false
+        do {
+            while versions.count < limit, next > 0 {
+                let found: Client.KeyValue?
+                do {
+                    found = try await version(of: key, at: next, isOld: isOld)
+                } catch let error as EtcdError where error.isService(.compacted) {
+                    // The current version can always be read, however old it is.
+                    if versions.isEmpty, let current = try await version(of: key, at: 0, isOld: isOld), current.modRevision.rawValue == modRevision {
+                        versions.append(keyVersion(current))
+                    }
+                    compacted = next
+                    isComplete = true
+                    break
+                }
+                try Task.checkCancellation()
+                guard let found else {
+                    guard let deletion = try await earlierDeletion(of: key, before: next, isOld: isOld) else {
+                        isComplete = true
+                        break
+                    }
+                    versions.append(KeyVersion(revision: deletion, version: 0, value: [], at: time(deletion)))
+                    next = deletion - 1
+                    continue
+                }
+                versions.append(keyVersion(found))
+                next = max(0, found.modRevision.rawValue) - 1
+            }
+            mailbox.post(.history(id, key: key, versions: versions, isComplete: isComplete, compactRevision: compacted, failure: nil))
+        } catch is CancellationError {
+            return
+        } catch {
+            mailbox.post(.history(id, key: key, versions: versions, isComplete: false, compactRevision: compacted, failure: ClusterSession.text(of: error)))
+        }
+    }
+
+    private func keyVersion(_ found: Client.KeyValue) -> KeyVersion {
+        let revision = found.modRevision.rawValue
+        return KeyVersion(revision: revision, version: found.version, value: found.value, lease: UInt64(bitPattern: found.lease.rawValue), at: time(revision))
+    }
+
+    private func version(of key: Key, at revision: Int64, isOld: Bool, keysOnly: Bool = false) async throws -> Client.KeyValue? {
+        try await source.range(RangeQuery(.single(key), revision: Revision(revision), isSerializable: isOld, keysOnly: keysOnly)).kvs.first
+    }
+
+    /// The revision at which the key was deleted in an earlier life. nil: none was found. The key does not exist at `revision`.
+    ///
+    /// etcd has no list of deletions. So the past is sampled, with steps that double each time, all in parallel. A life that lies between two samples is not
+    /// found.
+    private func earlierDeletion(of key: Key, before revision: Int64, isOld: Bool) async throws -> Int64? {
+        let steps = (0..<62).map { Int64(1) << Int64($0) }.prefix { $0 < revision }
+        let looks = try await withThrowingTaskGroup(of: (Int64, Bool).self) { group in
+            for step in steps {
+                group.addTask {
+                    // Compacted: the key cannot be read there.
+                    do {
+                        let found = try await self.version(of: key, at: revision - step, isOld: isOld, keysOnly: true)
+                        return (revision - step, found != nil)
+                    } catch let error as EtcdError where error.isService(.compacted) {
+                        return (revision - step, false)
+                    }
+                }
+            }
+            var looks: [(Int64, Bool)] = []
+            for try await look in group { looks.append(look) }
+            return looks
+        }
+        guard var present = looks.filter(\.1).map(\.0).max() else { return nil }
+        var absent = looks.filter { !$0.1 && $0.0 > present }.map(\.0).min() ?? revision
+        // The deletion is between the two revisions.
+        while absent - present > 1 {
+            let middle = present + (absent - present) / 2
+            if try await version(of: key, at: middle, isOld: isOld, keysOnly: true) == nil { absent = middle } else { present = middle }
+        }
+        return absent
+    }
+}

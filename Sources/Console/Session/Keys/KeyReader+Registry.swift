@@ -1,0 +1,58 @@
+import Base
+import Client
+import QuarterdeckKubernetes
+import QuarterdeckModel
+
+/// Counts the space of Kubernetes objects. Their sizes are known only after reading them: in pages of about a megabyte, from any member, with pauses for half
+/// of the time.
+extension KeyReader {
+    private static let pageBytes = 1 << 20
+    private static let newsInterval = Duration.milliseconds(250)
+
+    func countRegistry(_ prefix: Key) async {
+        do {
+            try await within { access in
+                let parts = access.parts(from: prefix, to: prefix.prefixEnd)
+                var total: Int64 = 0, revision: Int64 = 0
+                for part in parts {
+                    let answer = try await self.source.range(RangeQuery(part.range, isSerializable: true, countOnly: true))
+                    total += answer.count
+                    revision = answer.header.revision.rawValue
+                }
+                var census = RegistryCensus(prefix: prefix, total: total, revision: revision)
+                for part in parts { try await self.count(part, &census) }
+                var count = census.count
+                count.isFinished = true
+                self.mailbox.post(.registry(count))
+            }
+        } catch is CancellationError {
+            return
+        } catch {
+            var count = RegistryCount()
+            count.failure = ClusterSession.text(of: error)
+            mailbox.post(.registry(count))
+        }
+    }
+
+    private func count(_ part: KeyBounds, _ census: inout RegistryCensus) async throws {
+        var next = part, limit: Int64 = 50
+        var toldAt = ContinuousClock.now
+        while true {
+            let start = ContinuousClock.now
+            let page = try await source.range(RangeQuery(next.range, limit: limit, isSerializable: true))
+            var bytes = 0
+            for kv in page.kvs {
+                census.add(Key(kv.key), bytes: kv.value.count, createRevision: kv.createRevision.rawValue)
+                bytes += kv.value.count
+            }
+            guard page.more, let last = page.kvs.last else { return }
+            next.start = last.key + [0]
+            limit = Int64(Self.pageBytes / max(1, bytes / page.kvs.count)).clamped(to: 10...1_000)
+            if ContinuousClock.now - toldAt > Self.newsInterval {
+                mailbox.post(.registry(census.count))
+                toldAt = .now
+            }
+            try await Task.sleep(for: ContinuousClock.now - start)
+        }
+    }
+}

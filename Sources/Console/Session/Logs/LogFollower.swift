@@ -1,0 +1,130 @@
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckPlayground
+import QuarterdeckProcesses
+import QuarterdeckSystem
+import Synchronization
+
+/// Reads the logs of nodes that this console did not start. Each log has a program that prints its last lines and keeps running: `tail`, `journalctl`, or a
+/// command of the user. A program that ends is started again, after increasing pauses.
+final class LogFollower: Sendable {
+    private struct State {
+        var last = 0
+        var readers: [Int: (source: LogSource, task: ChildTask<Void>)] = [:]
+    }
+
+    /// The number of old lines with which a source begins.
+    private static let pastLines = 400
+    private static let limit = 32
+
+    private let funnel: LogFunnel
+    /// Names that replace member IDs in the lines.
+    private let names: @Sendable () -> [UInt64: String]
+    private let state = Mutex(State())
+    private let retries: SleepGroup
+    private let tasks: TaskTree
+
+    /// - Parameter tasks: cancelling them ends the programs.
+    init(
+        _ funnel: LogFunnel, retries: SleepGroup, in tasks: TaskTree, names: @escaping @Sendable () -> [UInt64: String]
+    ) {
+        self.tasks = tasks
+        self.funnel = funnel
+        self.retries = retries
+        self.names = names
+    }
+
+    /// - Returns: the reason why the log cannot be read. nil: it is read.
+    func follow(_ source: LogSource) -> String? {
+        if case .file(let path) = source.place {
+            let path = Paths.expanded(path)
+            var status = stat()
+            // A missing file may appear later. The program that reads it reports this.
+            if stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR { return "\(path) is a folder" }
+        }
+        return state.withLock { state in
+            for (number, reader) in state.readers where reader.source.place == source.place || source.givenName != nil && reader.source.givenName == source.givenName {
+                reader.task.cancel()
+                state.readers[number] = nil
+            }
+            guard state.readers.count < LogFollower.limit else { return "\(LogFollower.limit) logs are read already: NAME= ends one" }
+            state.last += 1
+            let number = state.last
+            state.readers[number] = (
+                source,
+                tasks.start { [self] in
+                    await read(source)
+                    self.state.withLock { _ = $0.readers.removeValue(forKey: number) }
+                }
+            )
+            return nil
+        }
+    }
+
+    /// - Returns: whether there was such a log.
+    func end(_ name: String) -> Bool {
+        state.withLock { state in
+            let ended = state.readers.filter { $0.value.source.name == name }
+            for (number, reader) in ended {
+                reader.task.cancel()
+                state.readers[number] = nil
+            }
+            return !ended.isEmpty
+        }
+    }
+
+    // MARK: One source
+
+    private func read(_ source: LogSource) async {
+        let reader = Mutex(SourceLineReader(name: source.name))
+        var pause = Backoff()
+        // Lines contain member IDs. Wait a moment for the names, but not for long, since the log is most important when the cluster does not answer.
+        let patience = ContinuousClock.now + .seconds(1)
+        while names().isEmpty, ContinuousClock.now < patience, !Task.isCancelled { try? await Task.sleep(for: .milliseconds(20)) }
+        while !Task.isCancelled {
+            let start = Clock.monotonicNanoseconds()
+            let end: String
+            do {
+                let process = try await ChildProcess.start(LogFollower.arguments(of: source), environment: LogFollower.environment, takesInput: false) { [funnel, names] text in
+                    if let line = reader.withLock({ $0.line(text, names: names(), now: Clock.now()) }) { funnel.add(line) }
+                } ended: { _, _ in
+                }
+                let status = await withTaskCancellationHandler {
+                    await process.ended()
+                } onCancel: {
+                    // The process leads a session of its own, so that this ends its children, too.
+                    if process.end == nil { kill(-process.pid, SIGKILL) }
+                }
+                if Task.isCancelled { return }
+                if status.status == 0 { return tell(source, .info, "has ended") }
+                end = "ended with \(status.text)"
+            } catch {
+                end = "\(error)"
+            }
+            let milliseconds = max(1_000, pause.next(afterMilliseconds: (Clock.monotonicNanoseconds() - start) / 1_000_000))
+            tell(source, .warning, "\(end); read again in \((milliseconds + 500) / 1_000) s")
+            await retries.sleep(milliseconds: milliseconds)
+            reader.withLock { $0.beginAnew() }
+        }
+    }
+
+    private func tell(_ source: LogSource, _ level: LogLine.Level, _ text: String) {
+        funnel.add(LogLine(at: Clock.now(), node: 0, level: level, part: "console", text: "\(LogSource(place: source.place).written) \(text)", source: source.name))
+    }
+
+    private static let environment: [String: String] = {
+        var variables = ProcessInfo.processInfo.environment
+        // For the programs' own messages. Log lines are not changed.
+        variables["LC_ALL"] = "C.UTF-8"
+        return variables
+    }()
+
+    private static func arguments(of source: LogSource) -> [String] {
+        switch source.place {
+        case .file(let path): ["/bin/sh", "-c", "exec tail -n \"$1\" -F -- \"$2\"", "sh", "\(pastLines)", Paths.expanded(path)]
+        case .journal(let unit): ["/bin/sh", "-c", "exec journalctl --quiet --no-pager --output json --lines \"$1\" --follow --unit \"$2\"", "sh", "\(pastLines)", unit]
+        case .command(let line): ["/bin/sh", "-c", line]
+        }
+    }
+}

@@ -1,0 +1,136 @@
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckPlayground
+import Synchronization
+
+/// Delivers everything but keys to the console's thread. Any thread posts, and the console's thread takes all posts at once. One byte in a pipe wakes it,
+/// however many posts there are.
+package final class Mailbox: Sendable {
+    private struct State {
+        var events: [DataEvent] = []
+        /// The index of a waiting `.cluster`: only the newest state has to be drawn.
+        var clusterIndex: Int?
+        var isWoken = false
+    }
+
+    private let state = Mutex(State())
+    private let taps = Mutex<[(name: String, listener: @Sendable (DataEvent) -> Void)]>([])
+    private let subscribers = Mutex<[@Sendable (SessionNews) -> Void]>([])
+    /// Readable while posts are waiting.
+    package let descriptor: Int32
+    private let writingEnd: Int32
+
+    package init() {
+        var ends: [Int32] = [-1, -1]
+        precondition(pipe(&ends) == 0, "no pipe: errno \(errno)")
+        for end in ends {
+            _ = fcntl(end, F_SETFL, O_NONBLOCK)
+            _ = fcntl(end, F_SETFD, FD_CLOEXEC)
+        }
+        (descriptor, writingEnd) = (ends[0], ends[1])
+    }
+
+    deinit {
+        close(descriptor)
+        close(writingEnd)
+    }
+
+    /// - Parameter listener: receives everything that is posted from now on, on the posting thread. It must return at once. nil: removes the listener with that
+    /// name.
+    package func tap(_ name: String, _ listener: (@Sendable (DataEvent) -> Void)?) {
+        taps.withLock { taps in
+            taps.removeAll { $0.name == name }
+            if let listener { taps.append((name, listener)) }
+        }
+    }
+
+    /// - Parameter subscriber: receives all later news on the publishing thread. It must return at once.
+    func subscribe(_ subscriber: @escaping @Sendable (SessionNews) -> Void) {
+        subscribers.withLock { $0.append(subscriber) }
+    }
+
+    /// The caller must not hold a lock.
+    func publish(_ news: SessionNews) {
+        for subscriber in subscribers.withLock({ $0 }) { subscriber(news) }
+    }
+
+    /// Drops the taps and subscribers, which refer to the parts of a session.
+    func disconnect() {
+        taps.withLock { $0 = [] }
+        subscribers.withLock { $0 = [] }
+    }
+
+    package func post(_ event: DataEvent) {
+        for tap in taps.withLock({ $0 }) { tap.listener(event) }
+        let mustWake = state.withLock { state in
+            if case .cluster = event {
+                if let index = state.clusterIndex {
+                    state.events[index] = event
+                    return false
+                }
+                state.clusterIndex = state.events.count
+            }
+            state.events.append(event)
+            defer { state.isWoken = true }
+            return !state.isWoken
+        }
+        if mustWake { wake() }
+    }
+
+    /// All posts since the last call, in order.
+    package func take() -> [DataEvent] {
+        var buffer = (UInt64(0), UInt64(0))
+        _ = withUnsafeMutableBytes(of: &buffer) { read(descriptor, $0.baseAddress, $0.count) }
+        return state.withLock { state in
+            defer { state = State() }
+            return state.events
+        }
+    }
+
+    /// Returns when the console's thread has caught up. A faster stream waits here, and so does its server.
+    package func room() async {
+        while state.withLock({ $0.events.count > Mailbox.backlogLimit }), !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(10))
+        }
+    }
+
+    /// The number of waiting posts from which on streams have to wait: two seconds' worth of frames.
+    private static let backlogLimit = 64
+
+    private func wake() {
+        var byte: UInt8 = 1
+        _ = write(writingEnd, &byte, 1)
+    }
+}
+
+extension LogFunnel {
+    package convenience init(_ mailbox: Mailbox, limit: Int = 500) { self.init(limit: limit) { mailbox.post(.logs($0)) } }
+}
+
+/// Carries out the commands of the UI. The console's thread calls it and never waits. Answers arrive through the mailbox.
+package protocol CommandRunner: AnyObject, Sendable {
+    /// Called after the first frame: connect, and start nodes.
+    func start()
+    func perform(_ command: ClusterCommand)
+    /// Ends everything that was started. Must be quick (200 ms) and must not throw.
+    func stop() async
+    /// Removes temporary data just before the process ends.
+    func abandon()
+
+    /// The clock of the console, and the time to wait until it shows `moment`. A replay has its own clock.
+    func now() -> Moment
+    func nanoseconds(until moment: Moment) -> Int64
+
+    /// The directory of a recorder that follows the same cluster. nil: none is known.
+    var recordingFolder: RecordingFolder? { get }
+    /// The session that is to take the place of this one, once. A post to the mailbox follows its arrival.
+    func takeSuccessor() -> OpenedCluster?
+}
+
+extension CommandRunner {
+    package var recordingFolder: RecordingFolder? { nil }
+    package func takeSuccessor() -> OpenedCluster? { nil }
+    package func now() -> Moment { Clock.now() }
+    package func nanoseconds(until moment: Moment) -> Int64 { max(0, moment - Clock.now()) * 1_000_000 }
+}

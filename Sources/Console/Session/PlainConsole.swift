@@ -1,0 +1,143 @@
+import CQuarterdeckProcesses
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+
+/// The reason why a console ended.
+package enum ConsoleEnd: Equatable, Sendable {
+    case quit
+    case signal(ProcessSignal)
+}
+
+/// An event may be repeated with more details. It is printed again only if that changes its line.
+package struct PrintedEvents {
+    private static let limit = 64
+    private var last: [(id: UInt64, line: String)] = []
+
+    package init() {}
+
+    package mutating func line(for event: ClusterEvent) -> String? {
+        let line = PlainConsole.text(of: event.kind)
+        if last.contains(where: { $0.id == event.id && $0.line == line }) { return nil }
+        last.append((event.id, line))
+        if last.count > PrintedEvents.limit { last.removeFirst() }
+        return line
+    }
+}
+
+/// The console without a screen: one line for each event, and a summary after changes. For pipes, logs and terminals that cannot position the cursor.
+package struct PlainConsole {
+    package let signals: SignalInbox
+    package let mailbox: Mailbox
+    package let runner: any CommandRunner
+
+    package init(signals: SignalInbox, mailbox: Mailbox, runner: any CommandRunner) {
+        self.signals = signals
+        self.mailbox = mailbox
+        self.runner = runner
+    }
+
+    package func run() -> ConsoleEnd {
+        runner.start()
+        runner.perform(.refresh)
+        var said = Said()
+        while true {
+            var descriptors = [mailbox.descriptor, signals.descriptor]
+            _ = qd_wait(&descriptors, 2, -1)
+            for signal in signals.take() where signal.asksToEnd { return .signal(signal) }
+            for event in mailbox.take() {
+                switch event {
+                case .playback(let playback): for recorded in playback.events { tell(recorded.event, at: recorded.at, &said) }
+                // The end of a recording.
+                case .replay(let replay) where !replay.isPlaying && replay.loadedPercent == 100: return .quit
+                default: tell(event, at: Clock.now(), &said)
+                }
+            }
+        }
+    }
+
+    private struct Said {
+        var summary = ""
+        var isConnected = true
+        var events = PrintedEvents()
+    }
+
+    private func tell(_ event: DataEvent, at now: Moment, _ said: inout Said) {
+        switch event {
+        case .cluster(let cluster):
+            let trouble: String? =
+                switch cluster.connection {
+                case .lost(_, let reason): ConnectionState.silence(reason)
+                case .refused(_, let reason): "the cluster does not accept the login: \(reason)"
+                case .connecting, .connected: nil
+                }
+            if let trouble, said.isConnected { say(trouble, at: now) }
+            said.isConnected = trouble == nil
+            let line = PlainConsole.summary(cluster)
+            if line != said.summary { say(line, at: now) }
+            said.summary = line
+        case .events(let events):
+            for event in events { if let line = said.events.line(for: event) { say(line, at: event.at) } }
+        case .notice(let text, let isBad): say(isBad ? "error: \(text)" : text, at: now)
+        default: break
+        }
+    }
+
+    private func say(_ line: String, at moment: Moment) {
+        var seconds = time_t(moment.milliseconds / 1_000)
+        var parts = tm()
+        localtime_r(&seconds, &parts)
+        func two(_ n: Int32) -> String { n < 10 ? "0\(n)" : "\(n)" }
+        // `print` would buffer 4 KB if the output is a pipe.
+        StandardStream.output.say("\(two(parts.tm_hour)):\(two(parts.tm_min)):\(two(parts.tm_sec)) \(line)")
+    }
+
+    /// A summary of everything that should cause a new line when it changes. Revisions do not, since they change all the time.
+    package static func summary(_ cluster: ClusterState) -> String {
+        let verdict = cluster.verdict(at: Clock.now())
+        let members = zip(cluster.members, verdict.members).map { member, found in
+            let state = switch found.state {
+            case .starting, .leader, .follower, .learner, .preCandidate, .candidate, .paused, .hung, .down: "\(found.state)"
+            case .cutOff: "cut off"
+            case .noLeader: "without a leader"
+            case .answers: "up"
+            case .unreachable: "works"
+            case .unknown: "not known"
+            }
+            return "\(member.name) \(member.endpoint) \(state)" + (member.isUnreachable ? ", not reachable from here" : "")
+        }
+        let leader = switch verdict.leadership {
+        case .member(let id): "leader \(verdict[id]?.name ?? "") term \(cluster.members.first { $0.id == id }?.term ?? 0)"
+        case .unnamed: "a leader that is not named"
+        case .none: "no leader"
+        case .unknown: "leader not known"
+        }
+        return ([leader] + members).joined(separator: " | ")
+    }
+
+    package static func text(of kind: ClusterEvent.Kind) -> String {
+        switch kind {
+        case .elected(let leader, let previous, _, let term, let gap, _):
+            "\(leader) elected in term \(term)\(previous.map { ", after \($0)" } ?? "")\(gap.map { ", no writes for \($0) ms" } ?? "")"
+        case .leaderLost(let previous, let term): "\(previous) no longer leads term \(term)"
+        case .campaign(let member, let term, let isPreVote): "\(member) campaigns for term \(term)\(isPreVote ? " (pre-vote)" : "")"
+        case .memberDown(let member, let reason, _, let wasLeader): "\(member) down: \(reason)\(wasLeader ? " (it led)" : "")"
+        case .memberUp(let member, let after): "\(member) up\(after.map { " after \($0) ms" } ?? "")"
+        case .memberUnreachable(let member, let reason, let wasLeader): "\(member) cannot be reached from here: \(reason)\(wasLeader ? " (it leads)" : "")"
+        case .memberReachable(let member, let after): "\(member) answers again after \(after) ms"
+        case .paused(let member): "\(member) paused"
+        case .resumed(let member): "\(member) resumed"
+        case .isolated(let member): "\(member) cut off"
+        case .rejoined(let member): "\(member) reachable again"
+        case .transferRequested(let from, let to): "leadership \(from.map { "from \($0) " } ?? "")to \(to) requested"
+        case .alarm(let member, let kind, let isRaised): "alarm \(kind) \(isRaised ? "raised" : "cleared") on \(member)"
+        case .compacted(let revision): "compacted to revision \(revision)"
+        case .leaseExpired(let lease, let keys): "lease \(String(lease, radix: 16)) expired, \(keys) keys gone"
+        case .workload(let isOn): "workload \(isOn ? "on" : "off")"
+        case .faultOn(let text): "fault: \(text)"
+        case .faultOff(let text): "healed: \(text)"
+        case .note(let text, _): text
+        }
+    }
+}

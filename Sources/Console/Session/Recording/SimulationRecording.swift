@@ -1,0 +1,184 @@
+import Base
+import Client
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSimulation
+import QuarterdeckSystem
+import Server
+
+/// Turns a simulated run into a recording for `quarterdeck replay`. The members' reports take the same way as those of real nodes.
+package final class SimulationRecording {
+    package typealias Moment = QuarterdeckModel.Moment
+
+    /// A recording is kept in memory until it is written. Hence this limit.
+    package static let longest = TimeSpan.seconds(600)
+    /// Midnight in UTC, so that the clock on the screen counts simulated time.
+    private static let origin = Moment(milliseconds: 1_700_006_400_000)
+    private static let figuresMilliseconds: Int64 = 250
+    /// A search records this much after the moment that it has found.
+    private static let aftermathMilliseconds: Int64 = 3_000
+
+    package private(set) var result: RunResult?
+    /// The time of the wanted moment. nil: the run does not have it.
+    package private(set) var found: Moment?
+
+    private let wanted: SimulationWish.Moment?
+    private var founding: ClusterState
+    private var tracker: ClusterTracker?
+    private var events: [RecordedEvent] = []
+    private var now = SimulationRecording.origin
+    private var names: [UInt64: String] = [:]
+    private var faults: [ActiveFault] = []
+    private var lastFault = 0
+    private var sampledAt: [UInt64: Moment] = [:]
+    private var stateAt = SimulationRecording.origin
+    /// By term: the time of the first campaign, and the number of candidates. A term with a winner is removed.
+    private var campaigns: [UInt64: (at: Moment, candidates: Int)] = [:]
+
+    /// Simulates the run. With `wanted`, it ends soon after that moment.
+    package init(seed: UInt64, profile: Profile, simulated span: TimeSpan, until limit: UInt64? = nil, wanted: SimulationWish.Moment? = nil) {
+        self.wanted = wanted
+        founding = ClusterState(name: "\(profile.rawValue) \(seed)", kind: .playground, connection: .connected)
+        founding.engine = "simulated"
+        result = Simulation.observe(seed: seed, profile: profile, simulated: span, events: limit ?? .max) { [unowned self] time, event in
+            take(event, microseconds: Self.origin.milliseconds * 1_000 + time / 1_000)
+        } isDone: { [unowned self] in
+            found.map { now - $0 > Self.aftermathMilliseconds } ?? false
+        }
+    }
+
+    /// Writes a new file.
+    package func write(to path: String) throws {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.withoutEscapingSlashes]
+        var bytes = [UInt8](try encoder.encode(RecordingHeader(program: "quarterdeck \(Version.text)", start: Self.origin, cluster: founding))) + [10]
+        for event in events { bytes += [UInt8](try encoder.encode(event)) + [10] }
+        try PrivateFile.create(path, bytes)
+    }
+
+    /// The time of a moment since the start of the run.
+    package static func milliseconds(until moment: Moment) -> Int64 { moment - origin }
+
+    // MARK: For lessons
+
+    private static let searchedSeeds: UInt64 = 200
+
+    static func record(_ wish: SimulationWish, to path: String) async throws -> (at: Moment, command: String) {
+        for seed in wish.seed..<wish.seed + searchedSeeds {
+            try Task.checkCancellation()
+            // A run computes for up to a second, and needs a large stack.
+            let found: Moment? = try await withCheckedThrowingContinuation { continuation in
+                startThread(name: "simulation", stackBytes: 8 << 20) {
+                    let recording = SimulationRecording(seed: seed, profile: .ambush, simulated: .seconds(60), wanted: wish.moment)
+                    continuation.resume(with: Result { if recording.found != nil { try recording.write(to: path) } }.map { recording.found })
+                }
+            }
+            if let found { return (found, "quarterdeck simulate --profile ambush --seed \(seed) --find \(wish.moment.rawValue) --record FILE") }
+        }
+        throw CommandFailure(description: "none of \(searchedSeeds) simulated runs has a \(wish.moment.rawValue)")
+    }
+
+    // MARK: Events
+
+    private func add(_ event: DataEvent) { events.append(RecordedEvent(at: now, event: event)) }
+
+    private func take(_ event: SimulationEvent, microseconds: Int64) {
+        now = Moment(milliseconds: microseconds / 1_000)
+        if case .started(let id, let name, _) = event {
+            names[id.rawValue] = name
+            guard tracker != nil else { return founding.members.append(MemberState(id: id.rawValue, name: name, endpoint: "\(name):2379")) }
+        }
+        if tracker == nil {
+            tracker = ClusterTracker(founding, now: now)
+            for member in founding.members { start(member.id) }
+        }
+        var isNews = true
+        switch event {
+        case .started(let id, let name, let lost):
+            if tracker?.state.members.contains(where: { $0.id == id.rawValue && $0.name == name }) == false { setMembers(Set(memberIDs).union([id.rawValue]).sorted()) }
+            start(id.rawValue)
+            if let lost { noteLoss(lost, of: name) }
+        case .ended(let id, let reason):
+            set(id.rawValue, .dead(reason: reason))
+            setFaults(faults.map(\.fault).filter { $0 != .pause(id.rawValue) } + [.kill(id.rawValue)])
+        case .paused(let id, let isPaused):
+            set(id.rawValue, isPaused ? .paused : .running)
+            setFaults(faults.map(\.fault).filter { $0 != .pause(id.rawValue) } + (isPaused ? [.pause(id.rawValue)] : []))
+        case .turned(let id, let notes, let status, let time):
+            isNews = !notes.isEmpty
+            guard isNews || now - (sampledAt[id.rawValue] ?? Self.origin) >= Self.figuresMilliseconds else { return }
+            let status = status()
+            tracker?.sawRevision(status.revision.rawValue)
+            report(MemberObservation(ObserverMessage.response(member: id, notes: notes, status: status, at: time, wallMicroseconds: microseconds)))
+        case .membersChanged(let ids): setMembers(ids.map(\.rawValue))
+        case .cut(let links): setCuts(links.map { .cut(from: $0.from.rawValue, to: $0.to.rawValue) })
+        case .fault(let text): tracker?.note(.note("simulator: \(text)", isBad: false), at: now)
+        case .put(let began, let revision):
+            let due = Self.origin.milliseconds * 1_000 + began / 1_000
+            return add(
+                .canary([CanaryWrite(dueMicroseconds: due, tookMicroseconds: microseconds - due, outcome: revision == nil ? .failed : .acknowledged, revision: revision ?? 0)]))
+        }
+        if let fresh = tracker?.takeEvents(), !fresh.isEmpty { add(.events(fresh)) }
+        guard let state = tracker?.state, isNews || now - stateAt >= Self.figuresMilliseconds else { return }
+        stateAt = now
+        add(.cluster(state))
+    }
+
+    private func report(_ observation: MemberObservation) {
+        let node = observation.member.rawValue, reports = observation.events.map { QuarterdeckModel.RaftEvent($0, node: node, correction: 0) }
+        sampledAt[node] = now
+        if !reports.isEmpty { add(.raft(reports)) }
+        for report in reports {
+            tracker?.receive(report)
+            if case .voteAsked = report.kind { campaigns[report.term, default: (now, 0)].candidates += 1 }
+            guard case .elected = report.kind else { continue }
+            campaigns[report.term] = nil
+            if wanted == .splitVote, found == nil, let split = campaigns[report.term - 1], split.candidates > 1, report.term > 2 { found = split.at }
+        }
+        guard let sample = observation.state.map({ NodeSample($0, node: node, correction: 0) }) else { return }
+        add(.samples([sample]))
+        tracker?.receive([sample], at: now)
+    }
+
+    private func noteLoss(_ entries: ClosedRange<UInt64>, of name: String) {
+        let which = entries.count == 1 ? "entry \(entries.lowerBound)" : "entries \(entries.lowerBound) to \(entries.upperBound)"
+        tracker?.note(.note("\(name) starts without \(which): its disk had not finished the write", isBad: true), at: now)
+        if wanted == .lostWrite, found == nil { found = now }
+    }
+
+    // MARK: Members and faults
+
+    private var memberIDs: [UInt64] { tracker?.state.members.map(\.id) ?? [] }
+
+    private func setMembers(_ ids: [UInt64]) {
+        let learners = tracker?.state.members.filter { $0.role == .learner }.map(\.id) ?? []
+        tracker?.setMembers(ids.map { id in (id, names[id] ?? "", names[id].map { "\($0):2379" } ?? "", learners.contains(id)) }, at: now)
+        setFaults(faults.map(\.fault).filter { $0.nodes.allSatisfy(ids.contains) })
+    }
+
+    private func set(_ id: UInt64, _ process: NodeProcessState) { tracker?.receive(NodeEvent(node: id, atMilliseconds: now.milliseconds, process: process)) }
+
+    private func start(_ id: UInt64) {
+        set(id, .running)
+        tracker?.streamOpened(id, at: now)
+        setFaults(faults.map(\.fault).filter { $0 != .kill(id) })
+    }
+
+    /// A node without any link is shown as isolated.
+    private func setCuts(_ cuts: [Fault]) {
+        let ids = memberIDs
+        let alone = ids.filter { id in ids.count > 1 && ids.allSatisfy { $0 == id || cuts.contains(.cut(from: id, to: $0)) && cuts.contains(.cut(from: $0, to: id)) } }
+        setFaults(faults.map(\.fault).filter { ![.cut, .isolate].contains($0.kind) } + alone.map(Fault.isolate) + cuts.filter { !$0.nodes.contains(where: alone.contains) })
+    }
+
+    private func setFaults(_ active: [Fault]) {
+        let before = faults
+        faults.removeAll { !active.contains($0.fault) }
+        for fault in active where fault.nodes.allSatisfy(memberIDs.contains) && !faults.contains(where: { $0.fault == fault }) {
+            lastFault += 1
+            faults.append(ActiveFault(id: lastFault, fault: fault, since: now, by: "simulator"))
+        }
+        if faults != before { add(.faults(faults)) }
+    }
+}

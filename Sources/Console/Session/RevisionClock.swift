@@ -1,0 +1,55 @@
+import Algorithms
+import QuarterdeckModel
+
+/// The times at which this console saw each revision as the newest one. etcd does not record times. These observations exist only for the time of this session,
+/// and are as exact as they were frequent.
+struct RevisionClock {
+    private struct Sighting {
+        var revision: Int64
+        var at: Moment
+    }
+
+    /// Oldest first, revisions ascending. When the list is full, its older half is thinned out.
+    private var sightings: [Sighting] = []
+    private static let limit = 8_192
+    /// If a revision was created between two observations that are further apart than this, its time is too inexact to show.
+    private static let blurMilliseconds: Int64 = 2_000
+
+    mutating func saw(_ revision: Int64, at moment: Moment) {
+        guard let last = sightings.last else {
+            sightings.append(Sighting(revision: revision, at: moment))
+            return
+        }
+        if revision == last.revision {
+            // The same revision is still the newest one. Keep its first observation, and move the last one.
+            if sightings.count > 1, sightings[sightings.count - 2].revision == revision {
+                sightings[sightings.count - 1].at = max(last.at, moment)
+            } else {
+                sightings.append(Sighting(revision: revision, at: moment))
+            }
+        } else if revision > last.revision {
+            sightings.append(Sighting(revision: revision, at: moment))
+        }
+        if sightings.count > RevisionClock.limit {
+            let half = sightings.count / 2
+            sightings = stride(from: 0, to: half, by: 2).map { sightings[$0] } + sightings[half...]
+        }
+    }
+
+    /// The newest revision at a time. nil: the time is before the first observation.
+    func revision(at moment: Moment) -> Int64? {
+        let next = sightings.partitioningIndex { $0.at > moment }
+        return next > 0 ? sightings[next - 1].revision : nil
+    }
+
+    var since: Moment? { sightings.first?.at }
+
+    /// The approximate time at which the revision was created. nil: before the first observation, or too inexact.
+    func time(of revision: Int64) -> Moment? {
+        // The first observation at or after the revision, and the one before.
+        let low = sightings.partitioningIndex { $0.revision >= revision }
+        guard low > 0, low < sightings.count else { return nil }
+        let found = sightings[low].at
+        return found - sightings[low - 1].at <= RevisionClock.blurMilliseconds ? found : nil
+    }
+}

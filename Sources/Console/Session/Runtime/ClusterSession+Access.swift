@@ -1,0 +1,290 @@
+import Algorithms
+import Base
+import Client
+import QuarterdeckAuth
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlayground
+
+/// Users, roles, permissions, and the switch for authentication.
+///
+/// Each read of users and roles is an entry of etcd's log. So these reads have a limited rate, and are repeated only after the cluster's count of changes has
+/// moved.
+extension ClusterSession {
+    /// The number of reads in a row, and the time that they take at least.
+    private static let questionsAtOnce = 10
+    private static let questionsMilliseconds: Int64 = 100
+    /// The time for logging in after authentication was enabled. Members may restart or elect a leader in this time.
+    private static let proofNanoseconds: Int64 = 60_000_000_000
+
+    func perform(_ command: AccessCommand) {
+        switch command {
+        case .load(let revision): replace(.accounts) { await self.loadAccounts(unlessRevision: revision) }
+        case .logIn(let id, let user, let password): tasks.add { await self.logIn(id, user, password) }
+        case .change(let id, let steps): tasks.add { await self.changeAccess(id, steps) }
+        case .enable(let id, let password): tasks.add { await self.enableAuthentication(id, password) }
+        case .disable(let id): tasks.add { await self.disableAuthentication(id) }
+        }
+    }
+
+    // MARK: Reading
+
+    private func loadAccounts(unlessRevision known: UInt64?) async {
+        var control = AccessControl()
+        control.you = client.configuration.user.map { UserName($0) }
+        do {
+            do {
+                let status = try await client.authStatus()
+                control.isEnabled = status.isEnabled
+                // etcd 3.4 does not count the changes.
+                control.revision = status.authRevision == 0 ? nil : status.authRevision
+            } catch let error as EtcdError where Self.isAboutRights(error) {
+                // While authentication is disabled, no permission is needed.
+                control.isEnabled = true
+            }
+            if let known, known == control.revision { return mailbox.post(.accounts(.unchanged)) }
+            try await readNames(&control)
+            mailbox.post(.accounts(.read(control)))
+            try await readUsers(&control)
+            try await readRoles(&control)
+            control.isComplete = true
+        } catch {
+            if Task.isCancelled || error is CancellationError { return }
+            control.failure = Self.text(of: error)
+        }
+        mailbox.post(.accounts(.read(control)))
+    }
+
+    private static func isAboutRights(_ error: EtcdError) -> Bool {
+        guard case .service(let service) = error else { return false }
+        return service.code == .permissionDenied || service.code == .unauthenticated || error.isService(.userEmpty)
+    }
+
+    private func readNames(_ control: inout AccessControl) async throws {
+        do {
+            control.users = try await client.users().map { AccessControl.User(name: UserName($0)) }
+        } catch let error as EtcdError where Self.isAboutRights(error) {
+            control.refusals.append(AccessControl.Refusal(what: "list of users", reason: error.description))
+            // Every user may read their own entry.
+            control.users = control.you.map { [AccessControl.User(name: $0)] } ?? []
+        }
+        do {
+            control.roles = try await client.roles().map { AccessControl.Role(name: RoleName($0)) }
+        } catch let error as EtcdError where Self.isAboutRights(error) {
+            control.refusals.append(AccessControl.Refusal(what: "list of roles", reason: error.description))
+        }
+        control.users.sort { $0.name < $1.name }
+        control.roles.sort { $0.name < $1.name }
+    }
+
+    private func readUsers(_ control: inout AccessControl) async throws {
+        let client = client
+        let names = control.users.prefix(AccessControl.detailLimit).map(\.name)
+        let roles = try await ask(names) { name in try await client.roles(of: name.text).map { RoleName($0) }.sorted() }
+        for index in names.indices { control.users[index].roles = roles[index] }
+        // If the list of roles is refused, the user's own roles can still be read.
+        let own = Set(roles.compactMap { $0 }.joined()).subtracting(control.roles.map(\.name)).subtracting([.root])
+        if !control.refusals.isEmpty { control.roles = (control.roles + own.map { AccessControl.Role(name: $0) }).sorted { $0.name < $1.name } }
+    }
+
+    private func readRoles(_ control: inout AccessControl) async throws {
+        let client = client
+        let names = control.roles.prefix(AccessControl.detailLimit).map(\.name)
+        let rights = try await ask(names) { name in try await client.permissions(of: name.text) }
+        for index in names.indices { control.roles[index].rights = rights[index] }
+    }
+
+    /// Sends a request for each name, some in parallel, within the limited rate. nil: refused, or deleted since.
+    private func ask<Name: Sendable, Answer: Sendable>(_ names: [Name], _ question: @escaping @Sendable (Name) async throws -> Answer) async throws -> [Answer?] {
+        var answers: [Answer?] = []
+        answers.reserveCapacity(names.count)
+        for batch in names.chunks(ofCount: Self.questionsAtOnce) {
+            let start = Clock.monotonicNanoseconds()
+            answers += try await withThrowingTaskGroup(of: (Int, Answer?).self) { group in
+                for (index, name) in batch.enumerated() {
+                    group.addTask {
+                        do {
+                            let answer = try await question(name)
+                            return (index, answer)
+                        } catch let error as EtcdError where Self.isAboutRights(error) || error.isService(.userNotFound) || error.isService(.roleNotFound) {
+                            return (index, nil)
+                        }
+                    }
+                }
+                var some = [Answer?](repeating: nil, count: batch.count)
+                for try await (index, answer) in group { some[index] = answer }
+                return some
+            }
+            let left = Self.questionsMilliseconds - Int64(Clock.microseconds(since: start) / 1_000)
+            if left > 0, answers.count < names.count { try await Task.sleep(for: .milliseconds(left)) }
+        }
+        return answers
+    }
+
+    // MARK: The console's user
+
+    private func logIn(_ id: RequestID, _ user: UserName, _ password: Secret) async {
+        let start = Clock.monotonicNanoseconds()
+        do {
+            try await client.authenticate(as: user.text, password: password.revealed)
+            logIn(as: user.text, password: password.revealed)
+            finish(id, .done(revision: nil, detail: "logged in as \(user)"), since: start)
+        } catch let error as EtcdError where error.isService(.authNotEnabled) {
+            finish(id, .failed("authentication is off: no login is needed"), since: start)
+        } catch {
+            finish(id, .failed(Self.text(of: error)), since: start)
+        }
+    }
+
+    /// Checks the login with which the console was opened, so that the person can correct a wrong password. Other errors show elsewhere.
+    func proveLogin() async {
+        guard let user = client.configuration.user, let password = client.configuration.password else { return }
+        do { try await client.authenticate(as: user, password: password) } catch let error as EtcdError where error.isService(.authFailed) {
+            mailbox.post(.accounts(.refused(UserName(user), reason: Self.text(of: error))))
+        } catch {}
+    }
+
+    // MARK: Changes
+
+    private func changeAccess(_ id: RequestID, _ steps: [AccessStep]) async {
+        let start = Clock.monotonicNanoseconds()
+        var done = 0
+        do {
+            for step in steps {
+                try await carryOut(step, id)
+                done += 1
+            }
+            finish(id, .done(revision: nil, detail: nil), since: start)
+        } catch {
+            let before = done == 0 ? "" : " (\(done) of \(steps.count) changes were made before)"
+            finish(id, Self.outcome(of: error, before), since: start)
+        }
+        // The user's readable keys may have changed.
+        scope.forget()
+    }
+
+    private func carryOut(_ step: AccessStep, _ id: RequestID) async throws {
+        try await write(id, { try await perform(step) }) { try await isDone(step) ? .done(()) : .unchanged }
+        // The change has ended the tokens of the old password.
+        if case .setPassword(let user, let password) = step, client.configuration.user == user.text { logIn(as: user.text, password: password.revealed) }
+    }
+
+    private func perform(_ step: AccessStep) async throws {
+        switch step {
+        case .addUser(let user, let password): try await client.addUser(user.text, password: password?.revealed)
+        case .deleteUser(let user): try await client.deleteUser(user.text)
+        case .setPassword(let user, let password): try await client.changePassword(of: user.text, to: password.revealed)
+        case .grantRole(let role, let user): try await client.grantRole(role.text, to: user.text)
+        case .revokeRole(let role, let user): try await client.revokeRole(role.text, from: user.text)
+        case .addRole(let role): try await client.addRole(role.text)
+        case .deleteRole(let role): try await client.deleteRole(role.text)
+        case .grant(let right, let role): try await client.grantPermission(right, to: role.text)
+        case .revoke(let right, let role): try await client.revokePermission(on: right.range, from: role.text)
+        }
+    }
+
+    /// Whether the step has already taken effect.
+    private func isDone(_ step: AccessStep) async throws -> Bool {
+        switch step {
+        case .addUser(let user, _): return try await client.users().contains(user.text)
+        case .deleteUser(let user): return try await !client.users().contains(user.text)
+        case .setPassword(let user, let password):
+            do { try await client.authenticate(as: user.text, password: password.revealed) } catch let error as EtcdError where error.isService(.authFailed) { return false }
+            return true
+        case .grantRole(let role, let user): return try await client.roles(of: user.text).contains(role.text)
+        case .revokeRole(let role, let user): return try await !client.roles(of: user.text).contains(role.text)
+        case .addRole(let role): return try await client.roles().contains(role.text)
+        case .deleteRole(let role): return try await !client.roles().contains(role.text)
+        case .grant(let right, let role): return try await client.permissions(of: role.text).contains(right)
+        case .revoke(let right, let role): return try await !client.permissions(of: role.text).contains { $0.range == right.range }
+        }
+    }
+
+    // MARK: Enabling and disabling authentication
+
+    /// A password cannot be checked while authentication is disabled. A second administrator prevents that a wrong password locks out all users. It exists
+    /// until root has logged in, and only this function knows its password.
+    private func enableAuthentication(_ id: RequestID, _ password: Secret) async {
+        let start = Clock.monotonicNanoseconds()
+        let root = UserName.root.text
+        let helper = "quarterdeck-" + String(UInt32.random(in: .min ... .max), radix: 16)
+        let helperPassword = (0..<2).map { _ in String(UInt64.random(in: .min ... .max), radix: 36) }.joined()
+        var facts: [String] = []
+        var hasHelper = false
+        do {
+            if try await client.authStatus().isEnabled { throw NodeHostError("authentication is on already") }
+            if try await !client.users().contains(root) {
+                try await carryOut(.addUser(.root, password), id)
+                facts.append("user root added")
+            } else {
+                hasHelper = true
+                try await carryOut(.addUser(UserName(helper), Secret(helperPassword)), id)
+                try await carryOut(.grantRole(.root, to: UserName(helper)), id)
+            }
+            if try await !client.roles(of: root).contains(root) {
+                try await carryOut(.grantRole(.root, to: .root), id)
+                facts.append("role root granted to it")
+            }
+            try await switchAuthentication(id, on: true)
+        } catch {
+            if hasHelper { try? await client.deleteUser(helper) }
+            return finish(id, Self.outcome(of: error), since: start)
+        }
+
+        let answer = await proof(of: root, password.revealed)
+        guard let refusal = answer else {
+            logIn(as: root, password: password.revealed)
+            if hasHelper {
+                do { try await client.deleteUser(helper) } catch { facts.append("user \(helper) is left over: delete it") }
+            }
+            return finish(id, .done(revision: nil, detail: (["authentication is on, logged in as root"] + facts).joined(separator: ", ")), since: start)
+        }
+        guard hasHelper else { return finish(id, .failed("authentication is on, but root cannot log in: \(refusal)"), since: start) }
+        do {
+            var configuration = client.configuration
+            (configuration.user, configuration.password) = (helper, helperPassword)
+            let other = try EtcdClient(configuration: configuration)
+            try await other.disableAuth()
+            try await other.deleteUser(helper)
+            await other.close()
+            finish(id, .failed("authentication is off again: root could not log in (\(refusal))"), since: start)
+        } catch {
+            finish(id, .failed("authentication is on, but root cannot log in (\(refusal)): \(Self.text(of: error))"), since: start)
+        }
+    }
+
+    /// Checks a password. nil: it is right. Only an answer of the servers counts, so that this retries without one.
+    private func proof(of user: String, _ password: String) async -> String? {
+        let end = Clock.monotonicNanoseconds() + Self.proofNanoseconds
+        while true {
+            do {
+                try await client.authenticate(as: user, password: password)
+                return nil
+            } catch {
+                if case EtcdError.service(let refusal) = error, refusal.code != .unavailable, refusal.message != ServiceError.authNotEnabled.message { return refusal.message }
+                if Task.isCancelled || Clock.monotonicNanoseconds() > end { return Self.text(of: error) }
+                try? await Task.sleep(for: .milliseconds(250))
+            }
+        }
+    }
+
+    private func disableAuthentication(_ id: RequestID) async {
+        let start = Clock.monotonicNanoseconds()
+        do {
+            try await switchAuthentication(id, on: false)
+            finish(id, .done(revision: nil, detail: "authentication is off: every client may read and write everything"), since: start)
+        } catch {
+            finish(id, Self.outcome(of: error), since: start)
+        }
+        scope.startAnew()
+    }
+
+    private func switchAuthentication(_ id: RequestID, on: Bool) async throws {
+        try await write(id, { if on { try await client.enableAuth() } else { try await client.disableAuth() } }) {
+            do { return try await client.authStatus().isEnabled == on ? .done(()) : .unchanged } catch let error as EtcdError where Self.isAboutRights(error) {
+                // Only a cluster with authentication refuses this request.
+                return on ? .done(()) : .unchanged
+            }
+        }
+    }
+}

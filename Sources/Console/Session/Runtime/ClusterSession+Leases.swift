@@ -1,0 +1,310 @@
+import Algorithms
+import Base
+import Client
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlayground
+
+/// Leases: the list of all, the state of some, and changes by the person.
+extension ClusterSession {
+    /// The number of parallel reads of single leases.
+    private static let questionWidth = 8
+    /// The number of keys that are searched for leases if the list of all leases is refused.
+    private static let scanLimit: Int64 = 20_000
+    /// The limit for the values that are kept to undo a revocation.
+    private static let undoBytes = 64 << 20
+    /// The number of keys in one transaction, which may have 128 operations: without values, and with values, which may be large.
+    private static let batchNames = 100
+    private static let batchValues = 20
+
+    func perform(_ command: LeaseCommand) {
+        switch command {
+        case .list: tasks.add { await self.listLeases() }
+        case .read(let questions): tasks.add { await self.readLeases(questions) }
+        case .examine(let id, let lease): tasks.add { await self.examineLease(id, lease) }
+        case .grant(let id, let seconds): tasks.add { await self.grantLease(id, seconds) }
+        case .renew(let id, let lease): tasks.add { await self.renewLease(id, lease) }
+        case .keepRenewing(let id, let lease, let isOn): tasks.add { await self.keepRenewing(id, lease, isOn) }
+        case .revoke(let id, let lease, let undoLimit): tasks.add { await self.revokeLease(id, lease, undoLimit) }
+        case .revive(let id, let lease): tasks.add { await self.reviveLease(id, lease) }
+        case .attach(let id, let key, let target, let former): tasks.add { await self.attach(id, key, target, insteadOf: former) }
+        }
+    }
+
+    private func tell(_ news: LeaseNews) { mailbox.post(.leases(news)) }
+
+    // MARK: The list
+
+    private func listLeases() async {
+        let start = Clock.monotonicNanoseconds()
+        do {
+            let (ids, source) = try await allLeases()
+            let list = ids.prefix(LeaseList.limit).map { UInt64(bitPattern: $0.rawValue) }
+            tell(.list(LeaseList(ids: list, count: ids.count, source: source, tookMilliseconds: Int64(Clock.microseconds(since: start) / 1_000))))
+        } catch is CancellationError {
+            return
+        } catch let error as EtcdError where error.isService(.permissionDenied) {
+            await listLeasesOfKeys(error.description, since: start)
+        } catch {
+            tell(.list(LeaseList(ids: [], count: 0, source: .member, failure: Self.text(of: error))))
+        }
+    }
+
+    /// Only the leader knows when leases end, and sorts them by that.
+    private func allLeases() async throws -> ([LeaseID], LeaseList.Source) {
+        if let leader = monitor.leaderEndpoint() {
+            do {
+                let leases = try await client.leases(options: CallOptions(endpoint: leader))
+                return (leases, .leader)
+            } catch EtcdError.transport {
+                // The lease has ended since.
+            }
+        }
+        let leases = try await client.leases()
+        return (leases, .member)
+    }
+
+    /// Listing all leases needs the permission to read every key with a lease. Without it, the readable keys contain the IDs of their leases.
+    private func listLeasesOfKeys(_ refusal: String, since start: Int64) async {
+        do {
+            let (found, scanned, isComplete) = try await scope.within { access in
+                var found: Set<UInt64> = []
+                var scanned: Int64 = 0
+                for part in access.parts(from: Key([]), to: nil) {
+                    for try await page in self.client.pages(RangeQuery(part.range, isSerializable: true, keysOnly: true), pageSize: 1_000) {
+                        for kv in page.kvs where kv.lease != .none { found.insert(UInt64(bitPattern: kv.lease.rawValue)) }
+                        scanned += Int64(page.kvs.count)
+                        if scanned >= Self.scanLimit { return (found, scanned, false) }
+                    }
+                }
+                return (found, scanned, true)
+            }
+            let source = LeaseList.Source.keys(scanned: scanned, isComplete: isComplete, refusal: refusal)
+            tell(.list(LeaseList(ids: found.sorted(), count: found.count, source: source, tookMilliseconds: Int64(Clock.microseconds(since: start) / 1_000))))
+        } catch is CancellationError {
+            return
+        } catch {
+            let source = LeaseList.Source.keys(scanned: 0, isComplete: false, refusal: refusal)
+            tell(.list(LeaseList(ids: [], count: 0, source: source, failure: Self.text(of: error))))
+        }
+    }
+
+    // MARK: Single leases
+
+    private func readLeases(_ questions: [LeaseQuestion]) async {
+        var readings: [LeaseReading] = []
+        await withTaskGroup(of: LeaseReading.self) { group in
+            var waiting = questions[...]
+            for question in waiting.prefix(Self.questionWidth) { group.addTask { await self.reading(question) } }
+            waiting = waiting.dropFirst(Self.questionWidth)
+            while let reading = await group.next() {
+                readings.append(reading)
+                if let question = waiting.popFirst() { group.addTask { await self.reading(question) } }
+            }
+        }
+        tell(.readings(readings))
+    }
+
+    private func reading(_ question: LeaseQuestion) async -> LeaseReading {
+        let lease = LeaseID(Int64(bitPattern: question.id))
+        do {
+            guard let names = question.names else { return LeaseReading(id: question.id, state: LeaseState(try await client.lease(lease))) }
+            do {
+                let info = try await client.lease(lease, withKeys: true)
+                let first = info.keys.map { Key($0) }.min(count: names)
+                return LeaseReading(id: question.id, state: LeaseState(info), keys: LeaseKeys(count: info.keys.count, first: first))
+            } catch let error as EtcdError where error.isService(.permissionDenied) {
+                // The user may not read one of its keys. The remaining time may be readable without the keys.
+                let info = try await client.lease(lease)
+                return LeaseReading(id: question.id, state: LeaseState(info), keys: LeaseKeys(count: 0, first: [], refusal: error.description))
+            }
+        } catch {
+            return LeaseReading(id: question.id, failure: Self.text(of: error))
+        }
+    }
+
+    private func examineLease(_ id: RequestID, _ lease: UInt64) async {
+        let reading = await reading(LeaseQuestion(id: lease, names: 1_000))
+        var obstacle: String?
+        if let keys = reading.keys, keys.refusal == nil {
+            do {
+                for batch in keys.first.chunks(ofCount: Self.batchNames) {
+                    _ = try await client.txn(Transaction(then: batch.map { .range(RangeQuery(.single($0), isSerializable: true, keysOnly: true)) }))
+                }
+            } catch { obstacle = Self.text(of: error) }
+        }
+        tell(.examined(id, reading, obstacle: obstacle))
+    }
+
+    // MARK: Writes
+
+    private func grantLease(_ id: RequestID, _ seconds: Int64) async {
+        let start = Clock.monotonicNanoseconds()
+        do {
+            let grant = try await newLease(id, seconds)
+            finish(id, .done(revision: nil, detail: "lease \(EtcdctlText.lease(grant.id)) granted for \(grant.grantedSeconds)s"), since: start)
+        } catch {
+            finish(id, Self.outcome(of: error), since: start)
+        }
+    }
+
+    private func newLease(_ id: RequestID, _ seconds: Int64) async throws -> LeaseState {
+        // The console picks the ID, so that the lease can be found when the answer is lost.
+        let state = try await grant(id, seconds, LeaseID(Int64.random(in: 1 ... .max)))
+        tell(.granted(state))
+        return state
+    }
+
+    private func grant(_ id: RequestID, _ seconds: Int64, _ lease: LeaseID) async throws -> LeaseState {
+        try await write(id) {
+            let grant = try await client.grantLease(ttlSeconds: seconds, id: lease)
+            return LeaseState(id: UInt64(bitPattern: grant.id.rawValue), grantedSeconds: grant.ttlSeconds, leftSeconds: grant.ttlSeconds, sampledAt: Clock.now())
+        } found: {
+            let info = try await client.lease(lease)
+            return info.remainingSeconds < 0 ? .unchanged : .done(LeaseState(info))
+        }
+    }
+
+    /// Throws `leaseExpired` if there is no such lease.
+    private func renewOnce(_ id: RequestID, _ lease: UInt64) async throws -> Int64 {
+        let start = ContinuousClock.now, target = LeaseID(Int64(bitPattern: lease))
+        let seconds = try await write(id, { try await client.keepLeaseAliveOnce(target).ttlSeconds }) {
+            let info = try await client.lease(target)
+            if info.remainingSeconds < 0 { throw EtcdError.leaseExpired(target) }
+            // The lease was renewed after this began, since the missing time is shorter than the elapsed time.
+            return info.grantedSeconds - info.remainingSeconds <= (ContinuousClock.now - start).components.seconds + 1 ? .done(info.remainingSeconds) : .unchanged
+        }
+        tell(.readings([LeaseReading(id: lease, state: LeaseState(id: lease, grantedSeconds: seconds, leftSeconds: seconds, sampledAt: Clock.now()))]))
+        return seconds
+    }
+
+    private func renewLease(_ id: RequestID, _ lease: UInt64) async {
+        let start = Clock.monotonicNanoseconds()
+        do {
+            let seconds = try await renewOnce(id, lease)
+            finish(id, .done(revision: nil, detail: "lease \(EtcdctlText.lease(lease)) has \(seconds)s again"), since: start)
+        } catch {
+            finish(id, Self.outcome(of: error), since: start)
+        }
+    }
+
+    private func keepRenewing(_ id: RequestID, _ lease: UInt64, _ isOn: Bool) async {
+        let start = Clock.monotonicNanoseconds()
+        let name = EtcdctlText.lease(lease)
+        do {
+            if isOn {
+                // The first renewal shows whether the lease exists, and whether this user may renew it.
+                _ = try await renewOnce(id, lease)
+                renewals.start(lease, client: client, in: tasks) { [weak self] error in
+                    guard let self, error as? EtcdError != .closed else { return }
+                    self.tell(.renewing(self.renewals.leases))
+                    self.mailbox.post(.notice("lease \(name) is no longer renewed: \(Self.text(of: error))", isBad: true))
+                }
+            } else {
+                renewals.stop(lease)
+            }
+            tell(.renewing(renewals.leases))
+            finish(id, .done(revision: nil, detail: isOn ? "lease \(name) is renewed until this console ends" : "lease \(name) is no longer renewed from here"), since: start)
+        } catch {
+            finish(id, Self.outcome(of: error), since: start)
+        }
+    }
+
+    private func revokeLease(_ id: RequestID, _ lease: UInt64, _ undoLimit: Int) async {
+        let start = Clock.monotonicNanoseconds()
+        do {
+            let keys = await reading(LeaseQuestion(id: lease, names: undoLimit)).keys
+            let revision = try await revoke(id, LeaseID(Int64(bitPattern: lease)))
+            // The renewal would stop by itself, but report an expired lease.
+            if renewals.leases.contains(lease) {
+                renewals.stop(lease)
+                tell(.renewing(renewals.leases))
+            }
+            guard let keys, keys.count > 0 else { return finish(id, .done(revision: nil, detail: nil), since: start) }
+            var removed: [QuarterdeckModel.KeyValue] = []
+            var detail: String?
+            if keys.count > undoLimit {
+                detail = "too many to undo"
+            } else {
+                do {
+                    removed = try await values(of: keys.first, under: lease, at: revision - 1)
+                } catch {
+                    detail = "cannot be undone, their values are not to be had: \(Self.text(of: error))"
+                }
+            }
+            finish(id, .done(revision: revision, detail: detail), since: start, removed: removed, removedCount: Int64(keys.count))
+        } catch {
+            finish(id, Self.outcome(of: error), since: start)
+        }
+    }
+
+    /// - Returns: the revision at which its keys were deleted. If the answer was lost, a later one.
+    private func revoke(_ id: RequestID, _ lease: LeaseID) async throws -> Int64 {
+        let before = try await client.lease(lease).header.revision
+        return try await write(id, { try await client.revokeLease(lease).revision.rawValue }) {
+            // The values are read from the revision before the returned one.
+            try await client.lease(lease).remainingSeconds < 0 ? .done(before.rawValue + 1) : .unchanged
+        }
+    }
+
+    /// All keys of a lease are deleted at one revision, so that the revision before it still has all of them.
+    private func values(of keys: [Key], under lease: UInt64, at revision: Int64) async throws -> [QuarterdeckModel.KeyValue] {
+        var found: [QuarterdeckModel.KeyValue] = []
+        var bytes = 0
+        for batch in keys.chunks(ofCount: Self.batchValues) {
+            let result = try await client.txn(Transaction(then: batch.map { .range(RangeQuery(.single($0), revision: Revision(revision))) }))
+            for case .range(let range) in result.outcomes {
+                for kv in range.kvs where UInt64(bitPattern: kv.lease.rawValue) == lease {
+                    bytes += kv.value.count
+                    found.append(QuarterdeckModel.KeyValue(kv))
+                }
+            }
+            if bytes > Self.undoBytes { throw NodeHostError("they are larger than \(Self.undoBytes >> 20) MiB") }
+        }
+        return found
+    }
+
+    private func reviveLease(_ id: RequestID, _ lease: RevokedLease) async {
+        let start = Clock.monotonicNanoseconds()
+        do {
+            do {
+                _ = try await grant(id, lease.grantedSeconds, LeaseID(Int64(bitPattern: lease.id)))
+            } catch let error as EtcdError where error.isService(.leaseExist) {
+                // Another client has granted this lease again.
+            }
+            await restore(id, lease.keys)
+        } catch {
+            finish(id, Self.outcome(of: error), since: start)
+        }
+    }
+
+    /// - Parameter former: the expected lease of the key. nil: any.
+    private func attach(_ id: RequestID, _ key: Key, _ target: LeaseTarget, insteadOf former: UInt64?) async {
+        let start = Clock.monotonicNanoseconds()
+        do {
+            let lease: UInt64 =
+                switch target {
+                case .none: 0
+                case .lease(let id): id
+                case .new(let seconds): try await newLease(id, seconds).id
+                }
+            let put = PutCommand(key.bytes, [], lease: LeaseID(Int64(bitPattern: lease)), wantsPrevious: true, ignoresValue: true)
+            let guards = former.map { [Comparison(.single(key), .equal, .lease(LeaseID(Int64(bitPattern: $0))))] } ?? []
+            let result = try await txn(id, Transaction(if: guards, then: [.put(put)], else: [.range(RangeQuery(.single(key)))]))
+            guard result.succeeded else { return finish(id, .conflict(current: current(result)), since: start) }
+            var before: [QuarterdeckModel.KeyValue] = []
+            for case .put(let put) in result.outcomes { before += put.previous.map { [QuarterdeckModel.KeyValue($0)] } ?? [] }
+            finish(id, .done(revision: result.header.revision.rawValue, detail: nil), since: start, removed: before)
+        } catch {
+            finish(id, Self.outcome(of: error), since: start)
+        }
+    }
+}
+
+extension LeaseState {
+    init(_ info: LeaseInfo) {
+        self.init(
+            id: UInt64(bitPattern: info.id.rawValue), grantedSeconds: info.grantedSeconds.clamped(to: 0...Int64(Bounds.count.upperBound)),
+            leftSeconds: info.remainingSeconds.clamped(to: -1...Int64(Bounds.count.upperBound)), sampledAt: Clock.now())
+    }
+}

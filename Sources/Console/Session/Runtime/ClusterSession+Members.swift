@@ -1,0 +1,195 @@
+import Base
+import Client
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckPlayground
+import QuarterdeckSystem
+
+/// The commands of the Members screen: changes of the membership, compaction, and the members' files.
+extension ClusterSession {
+    /// Compacting a long history and rewriting a large file take long. After this limit, the servers continue without the console.
+    private static let longLimit = TimeSpan.seconds(3_600)
+    private static let checksumLimit = TimeSpan.seconds(120)
+    private static let progressNanoseconds: Int64 = 200_000_000
+
+    func perform(_ command: MemberCommand) {
+        switch command.act {
+        case .saveSnapshot(let member, _, let path): saveSnapshot(command.request, of: member, to: path)
+        case .stopSnapshot:
+            cancel(.snapshot)
+            finish(command.request, .done(revision: nil, detail: nil), since: Clock.monotonicNanoseconds())
+        default: tasks.add { await self.carryOut(command) }
+        }
+    }
+
+    private func carryOut(_ command: MemberCommand) async {
+        let start = Clock.monotonicNanoseconds()
+        do {
+            let detail = try await result(of: command.act, command.request)
+            finish(command.request, .done(revision: nil, detail: detail), since: start)
+        } catch {
+            finish(command.request, Self.outcome(of: error), since: start)
+            monitor.refresh()
+        }
+    }
+
+    /// Carries out the command, and sends the changed state to the screen before the answer.
+    private func result(of act: MemberAct, _ id: RequestID) async throws -> String? {
+        switch act {
+        case .add(let new):
+            func isNew(_ member: Member) -> Bool { Set(member.peerURLs) == Set(new.peerURLs) }
+            let list = try await changeMembers(id) {
+                try await client.addMember(peerURLs: new.peerURLs, isLearner: new.isLearner).1
+            } isDone: {
+                $0.contains(where: isNew)
+            }
+            let added = list.members.first(where: isNew)?.id.rawValue
+            // It has to be started, and to get all the data.
+            if let added { monitor.excuse(added, seconds: 600) }
+            return added.map(Format.hex)
+        case .remove(let member):
+            // Its endpoint stays among those that were given.
+            monitor.excuse(member, seconds: 365 * 86_400)
+            // A member that removes itself may end before its answer is sent.
+            let options = CallOptions(endpoint: monitor.endpoint(besides: member))
+            do {
+                try await changeMembers(id) {
+                    try await client.removeMember(MemberID(member), options: options)
+                } isDone: {
+                    !$0.contains { $0.id.rawValue == member }
+                }
+            } catch {
+                monitor.excuse(member, seconds: 0)
+                throw error
+            }
+        case .promote(let member):
+            try await changeMembers(id) {
+                try await client.promoteMember(MemberID(member))
+            } isDone: {
+                $0.contains { $0.id.rawValue == member && !$0.isLearner }
+            }
+        case .changePeerURLs(let member, let urls):
+            try await changeMembers(id) {
+                try await client.updateMember(MemberID(member), peerURLs: urls)
+            } isDone: {
+                $0.contains { $0.id.rawValue == member && Set($0.peerURLs) == Set(urls) }
+            }
+        case .compact(let revision):
+            do { try await compact(id, Revision(revision)) } catch let error as EtcdError where error.isService(.compacted) { return "it was compacted that far before" }
+            for member in monitor.reachable().keys { await monitor.lookNow(at: member) }
+        case .defragment(let member, _): return try await defragment(member, id)
+        case .disarm(let kind):
+            let alarms = try await client.alarms().filter { ClusterMonitor.name(of: $0.kind) == kind }
+            for alarm in alarms {
+                try await write(id, { _ = try await client.disarm(alarm) }) { try await client.alarms().contains(alarm) ? .unchanged : .done(()) }
+            }
+            await monitor.readAlarms()
+            if alarms.isEmpty { return "no such alarm was on" }
+        case .compareHistories: mailbox.post(.members(.histories(try await compareHistories())))
+        case .saveSnapshot, .stopSnapshot: preconditionFailure("\(act) has a task of its own")
+        }
+        return nil
+    }
+
+    /// Changes the list of members, and shows the new one on the screen.
+    @discardableResult
+    private func changeMembers(_ id: RequestID, _ change: () async throws -> MemberList, isDone: ([Member]) -> Bool) async throws -> MemberList {
+        let list = try await write(id, change) {
+            let list = try await client.members()
+            return isDone(list.members) ? .done(list) : .unchanged
+        }
+        await monitor.learn(list)
+        return list
+    }
+
+    private func compact(_ id: RequestID, _ revision: Revision) async throws {
+        try await write(id, { _ = try await client.compact(revision, isPhysical: true, options: CallOptions(timeout: Self.longLimit)) }) {
+            // A compaction keeps its own revision, but not the one before.
+            let before = RangeQuery(.single(Key([0])), revision: Revision(revision.rawValue - 1))
+            do { _ = try await client.range(before) } catch let error as EtcdError where error.isService(.compacted) { return .done(()) }
+            return .unchanged
+        }
+    }
+
+    // MARK: Files
+
+    private func defragment(_ member: UInt64, _ id: RequestID) async throws -> String? {
+        guard let endpoint = monitor.endpoint(of: member) else { throw NodeHostError("there is no way to \(monitor.name(of: member)) from here") }
+        func size() async -> Int64? { try? await client.status(of: endpoint, options: CallOptions(timeout: .seconds(5))).dbSizeBytes }
+        let before = await size()
+        monitor.excuse(member, seconds: Self.longLimit.nanoseconds / 1_000_000_000)
+        defer { monitor.excuse(member, seconds: 5) }
+        try await write(id, { try await client.defragment(endpoint, options: CallOptions(timeout: Self.longLimit)) }) {
+            let size = try await client.status(of: endpoint, options: CallOptions(timeout: .seconds(5))).dbSizeBytes
+            if let before, size < before { return .done(()) }
+            return .hidden("its file has \(Format.bytes(Int(size))), as before")
+        }
+        let after = await size()
+        await monitor.lookNow(at: member)
+        guard let before, let after else { return nil }
+        return "\(Format.bytes(Int(before))) → \(Format.bytes(Int(after)))"
+    }
+
+    private func saveSnapshot(_ id: RequestID, of member: UInt64, to path: String) {
+        let start = Clock.monotonicNanoseconds()
+        let full = Paths.expanded(path)
+        let isFree = startUnlessRunning(.snapshot) {
+            let outcome: CommandResult.Outcome
+            do {
+                outcome = .done(revision: nil, detail: try await self.receiveSnapshot(id, of: member, to: full))
+            } catch is CancellationError {
+                outcome = .failed("stopped: nothing was kept")
+            } catch {
+                outcome = .failed(Self.text(of: error))
+            }
+            self.release(.snapshot)
+            self.finish(id, outcome, since: start)
+        }
+        if !isFree { finish(id, .failed("another snapshot is being saved"), since: start) }
+    }
+
+    private func receiveSnapshot(_ id: RequestID, of member: UInt64, to path: String) async throws -> String {
+        guard let endpoint = monitor.endpoint(of: member) else { throw NodeHostError("there is no way to \(monitor.name(of: member)) from here") }
+        var reportedAt: Int64 = 0
+        let size = try await SnapshotSave.run(client, of: endpoint, to: path, replaces: false, timeout: nil) { done, total in
+            let now = Clock.monotonicNanoseconds()
+            guard now - reportedAt >= Self.progressNanoseconds else { return }
+            reportedAt = now
+            self.mailbox.post(.members(.snapshot(id, doneBytes: Int64(clamping: done), totalBytes: Int64(clamping: total))))
+        }
+        return "saved \(Paths.abbreviated(path)), \(Format.bytes(Int(clamping: size))), checksum right"
+    }
+
+    // MARK: Contents
+
+    private func compareHistories() async throws -> HistoryComparison {
+        // A learner refuses the call.
+        let learners = monitor.cluster.members.filter { $0.role == .learner }.map(\.id)
+        let places = monitor.reachable().filter { !learners.contains($0.key) }.sorted { $0.key < $1.key }
+        guard places.count > 1 else { throw NodeHostError("fewer than two voters can be asked from here") }
+        // Compare a revision that all members have reached.
+        var revision = Revision(Int64.max)
+        for place in places { revision = min(revision, try await client.status(of: place.value).header.revision) }
+        var hashes: [UInt64: KeyValueHash] = [:]
+        func hash(at revision: Revision) async throws {
+            // Writes may wait for a member that hashes, so only one does at a time.
+            for (member, endpoint) in places {
+                let limit = CallOptions(timeout: Self.checksumLimit)
+                hashes[member] = try await client.hashKV(of: endpoint, revision: revision, options: limit)
+            }
+            monitor.receive(hashes: hashes, revision: revision.rawValue)
+        }
+        do { try await hash(at: revision) } catch let error as EtcdError where error.isService(.compacted) {
+            // Earlier releases refuse the compacted revision itself.
+            try await hash(at: .zero)
+            guard Set(hashes.values.map(\.header.revision)).count == 1 else {
+                throw NodeHostError("the members are at different revisions, and have compacted the lowest")
+            }
+        }
+        let checksums = hashes.sorted { $0.key < $1.key }.map { member, hash in
+            HistoryComparison.Checksum(member: member, hash: hash.hash, compactRevision: hash.compactRevision.rawValue)
+        }
+        return HistoryComparison(revision: revision.rawValue, checksums: checksums)
+    }
+}

@@ -1,0 +1,49 @@
+import Client
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+
+/// Reports the progress of `quarterdeck apply` to the Members view. Reads the file in which `apply` keeps it on this machine.
+struct DeploymentFeed: Sendable {
+    let client: EtcdClient
+    let mailbox: Mailbox
+    var folder = Paths.state()
+
+    private static let period = Duration.milliseconds(500)
+    /// A finished deployment stays on the screen for this long.
+    private static let finishedMilliseconds: Int64 = 60_000
+    /// A stopped deployment that is older than this was abandoned on purpose.
+    private static let stoppedMilliseconds: Int64 = 24 * 3_600_000
+    /// A thousand steps take about 100 KB.
+    private static let limitBytes = 4 << 20
+
+    func run() async {
+        var path: String?, reported: DeploymentProgress?
+        while !Task.isCancelled {
+            if path == nil, let cluster = try? await client.members(isLinearizable: false).header.clusterID.rawValue { path = folder + "/" + DeploymentProgress.file(of: cluster) }
+            let progress = path.flatMap { DeploymentFeed.read($0, at: Clock.now()) }
+            if progress != reported {
+                reported = progress
+                mailbox.post(.members(.deployment(progress)))
+            }
+            try? await Task.sleep(for: DeploymentFeed.period)
+        }
+    }
+
+    /// nil: there is no deployment to show.
+    static func read(_ path: String, at now: Moment) -> DeploymentProgress? {
+        let file = open(path, O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else { return nil }
+        defer { close(file) }
+        guard let bytes = Descriptor.read(file, limit: limitBytes), var progress = try? JSONDecoder().decode(DeploymentProgress.self, from: Data(bytes)) else { return nil }
+        // The process was killed and could not write its end.
+        if progress.state == .running, kill(progress.process, 0) != 0, errno == ESRCH { progress.state = .interrupted }
+        let age = now - progress.changedAt
+        switch progress.state {
+        case .running: return progress
+        case .finished: return age < finishedMilliseconds ? progress : nil
+        case .stopped, .interrupted: return age < stoppedMilliseconds ? progress : nil
+        }
+    }
+}

@@ -1,0 +1,228 @@
+import Base
+import Client
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+import Synchronization
+
+/// Receives the reports of `ObserverFeed`.
+protocol ObserverSink: AnyObject, Sendable {
+    /// The current endpoint of the member. nil: it has none any more.
+    func endpoint(of member: UInt64) -> Endpoint?
+    func streamOpened(_ member: UInt64)
+    func streamEnded(_ member: UInt64, _ error: any Error)
+    /// Called at once, in order for each member.
+    func receive(_ events: [RaftEvent])
+    /// Called several times a second with the latest state of each member.
+    func receive(_ samples: [NodeSample])
+    func receiveClock(of member: UInt64, _ offset: ClockOffset)
+}
+
+/// Follows the consensus reports of our own nodes, with one stream for each member, which is opened again after it breaks. Events are passed on at once, and
+/// states together, at most twenty times a second.
+final class ObserverFeed: Sendable {
+    private struct Pending {
+        var samples: [NodeSample] = []
+        var isFlushDue = false
+    }
+
+    /// The pause after a broken stream, which doubles. A restarted node is followed again soon, and a dead one costs very little.
+    private static let shortestWaitMilliseconds: Int64 = 50
+    private static let longestWaitMilliseconds: Int64 = 500
+    private static let sampleIntervalMilliseconds: Int64 = 50
+
+    private let client: EtcdClient
+    private let mailbox: Mailbox
+    private let tasks: TaskTree
+    private let pending = Mutex(Pending())
+
+    init(client: EtcdClient, mailbox: Mailbox, in tasks: TaskTree) {
+        self.tasks = tasks
+        self.client = client
+        self.mailbox = mailbox
+    }
+
+    /// Follows one member until it has no endpoint, reports that it does not support this, or the task is cancelled.
+    func follow(_ member: UInt64, for sink: any ObserverSink) async {
+        var position: ObserverPosition?
+        var wait = ObserverFeed.shortestWaitMilliseconds
+        while !Task.isCancelled, let endpoint = sink.endpoint(of: member) {
+            var clock = ClockCorrection()
+            var isOpen = false
+            do {
+                for try await update in client.observe(endpoint, after: position) {
+                    // Another member uses this address now. It has its own stream.
+                    guard update.member.rawValue == member else { break }
+                    position = update.position
+                    if !isOpen {
+                        isOpen = true
+                        wait = ObserverFeed.shortestWaitMilliseconds
+                        sink.streamOpened(member)
+                    }
+                    take(update, &clock, sink)
+                }
+            } catch {
+                guard !Task.isCancelled else { return }
+                flush(sink)
+                sink.streamEnded(member, error)
+                if (error as? EtcdError)?.isUnimplemented == true { return }
+            }
+            try? await Task.sleep(for: .milliseconds(wait))
+            wait = min(wait * 2, ObserverFeed.longestWaitMilliseconds)
+        }
+    }
+
+    private func take(_ update: MemberObservation, _ clock: inout ClockCorrection, _ sink: any ObserverSink) {
+        let node = update.member.rawValue
+        var correction: Int64 = 0
+        if let time = update.state?.time ?? update.events.last?.time { correction = clock.correction(of: time, receivedMicroseconds: Clock.nowMicroseconds()) }
+        var events = update.events.map { RaftEvent($0, node: node, correction: correction) }
+        if update.missed > 0 {
+            let at = events.first?.atMicroseconds ?? Clock.nowMicroseconds()
+            let term = events.first?.term ?? update.state?.term.rawValue ?? 0
+            events.insert(RaftEvent(node: node, atMicroseconds: at, term: term, kind: nil, missed: update.missed), at: 0)
+        }
+        if !events.isEmpty {
+            // Send earlier states first.
+            flush(sink)
+            mailbox.post(.raft(events))
+            sink.receive(events)
+        }
+        if let state = update.state {
+            hold(NodeSample(state, node: node, correction: correction), sink)
+            sink.receiveClock(of: node, clock.offset(correctedBy: correction))
+        }
+    }
+
+    // MARK: Batches of states
+
+    private func hold(_ sample: NodeSample, _ sink: any ObserverSink) {
+        let mustWait = pending.withLock { pending in
+            if let place = pending.samples.firstIndex(where: { $0.node == sample.node }) {
+                var sample = sample
+                sample.stages = NodeSample.sum(pending.samples[place].stages, sample.stages)
+                pending.samples[place] = sample
+            } else {
+                pending.samples.append(sample)
+            }
+            defer { pending.isFlushDue = true }
+            return !pending.isFlushDue
+        }
+        guard mustWait else { return }
+        tasks.add {
+            let pause = Duration.milliseconds(ObserverFeed.sampleIntervalMilliseconds)
+            guard (try? await Task.sleep(for: pause)) != nil else { return }
+            self.pending.withLock { $0.isFlushDue = false }
+            self.flush(sink)
+        }
+    }
+
+    private func flush(_ sink: any ObserverSink) {
+        let samples = pending.withLock { pending in
+            defer { pending.samples = [] }
+            return pending.samples
+        }
+        guard !samples.isEmpty else { return }
+        mailbox.post(.samples(samples))
+        sink.receive(samples)
+    }
+}
+
+/// Corrects the times of a member whose wall clock is wrong by more than 100 ms. A smaller error is better than the inaccuracy of the arrival time.
+struct ClockCorrection {
+    private static let toleranceMicroseconds: Int64 = 100_000
+    /// The delay that an update may have while few of them are known, since this process may have been busy.
+    private static let latenessMicroseconds: Int64 = 1_000_000
+    private static let spanMicroseconds: Int64 = 3_000_000
+
+    /// Arrival times minus the member's monotonic clock, for the last seconds. The smallest difference has the least delay.
+    private var offsets: [(at: Int64, offset: Int64)] = []
+
+    /// The clock offset that belongs to a correction. Rounded, so that it changes rarely.
+    func offset(correctedBy correction: Int64) -> ClockOffset {
+        let tolerance = ClockCorrection.toleranceMicroseconds / 1_000
+        return ClockOffset(milliseconds: -correction / 1_000 / tolerance * tolerance, toleranceMilliseconds: tolerance)
+    }
+
+    /// The microseconds to add to the wall times of an update that was sent at `time`.
+    mutating func correction(of time: ObservedTime, receivedMicroseconds received: Int64) -> Int64 {
+        let monotonic = time.monotonicNanoseconds / 1_000
+        let wall = time.wallMicroseconds.clamped(to: Bounds.microseconds)
+        offsets.removeAll { received - $0.at > ClockCorrection.spanMicroseconds }
+        offsets.append((received, received - monotonic))
+        let difference = received - wall
+        guard abs(difference) > ClockCorrection.toleranceMicroseconds else { return 0 }
+        if offsets.count < 3, difference > 0, difference < ClockCorrection.latenessMicroseconds { return 0 }
+        // Either the update is late, or the clock is wrong. The monotonic clock distinguishes the two.
+        let error = monotonic + offsets.lazy.map(\.offset).min()! - wall
+        return abs(error) > ClockCorrection.toleranceMicroseconds ? error : 0
+    }
+}
+
+// MARK: From the client's types to the UI's
+
+extension RaftEvent {
+    init(_ event: ObservedEvent, node: UInt64, correction: Int64) {
+        self = RaftEvent(
+            node: node, atMicroseconds: event.time.wallMicroseconds.clamped(to: Bounds.microseconds) + correction, term: event.term.rawValue, kind: event.kind).bounded
+    }
+}
+
+extension NodeSample {
+    init(_ state: ObservedState, node: UInt64, correction: Int64) {
+        self = NodeSample(node: node, atMicroseconds: state.time.wallMicroseconds.clamped(to: Bounds.microseconds) + correction, role: MemberState.Role(state.role), term: state.term.rawValue,
+                  vote: state.vote.rawValue, leader: state.leader.rawValue, commit: state.commit.rawValue, applied: state.applied.rawValue,
+                  lastIndex: state.last.rawValue, durable: state.durable.rawValue, timerLeftMicroseconds: state.timerLeft.map { $0.nanoseconds / 1_000 },
+                  timerLengthMicroseconds: state.timerLength.map { $0.nanoseconds / 1_000 }, uncommittedBytes: state.uncommittedBytes,
+                  unapplied: state.unappliedEntries, diskQueue: state.diskQueue, pendingRequests: state.pendingRequests,
+                  peers: state.peers.map(Peer.init), stages: state.stages.map(StageLatency.init))
+        memory = state.memory.map {
+            Memory(budgetBytes: $0.budgetBytes, usedBytes: $0.usedBytes, fullUses: $0.fullUses)
+        }
+        self = bounded
+    }
+
+    /// Adds the histograms of the same stages.
+    static func sum(_ earlier: [StageLatency], _ later: [StageLatency]) -> [StageLatency] {
+        guard !earlier.isEmpty else { return later }
+        var sum = earlier
+        for latency in later {
+            if let place = sum.firstIndex(where: { $0.stage == latency.stage }) { sum[place].histogram.add(latency.histogram) } else { sum.append(latency) }
+        }
+        return sum
+    }
+}
+
+extension NodeSample.Peer {
+    init(_ peer: ObservedState.Peer) {
+        let phase: Phase = switch peer.phase {
+        case .probe: .probe
+        case .replicate: .replicate
+        case .snapshot: .snapshot
+        }
+        self.init(id: peer.id.rawValue, phase: phase, match: peer.match.rawValue, next: peer.next.rawValue, inFlightMessages: peer.inFlightMessages,
+                  inFlightBytes: peer.inFlightBytes, roundTripMicroseconds: peer.roundTrip.map { Int($0.nanoseconds / 1_000) }, isActive: peer.isActive)
+    }
+}
+
+extension StageLatency {
+    init(_ latency: ObservedState.StageLatency) {
+        let stage: Stage = switch latency.stage {
+        case .queue: .queue
+        case .logWrite: .logWrite
+        case .replicate: .replicate
+        case .quorumWait: .quorumWait
+        case .apply: .apply
+        case .backendCommit: .backendCommit
+        }
+        // The service uses the buckets of `fineBounds`.
+        var histogram = LatencyHistogram()
+        for (bucket, count) in latency.buckets {
+            let place = min(max(0, bucket), histogram.counts.count - 1)
+            histogram.counts[place] = (histogram.counts[place] + count.clamped(to: Bounds.count)).clamped(to: Bounds.count)
+        }
+        histogram.sumMicroseconds = latency.sumMicroseconds
+        self.init(stage: stage, histogram: histogram.bounded)
+    }
+}

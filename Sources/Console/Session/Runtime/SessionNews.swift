@@ -1,0 +1,16 @@
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlayground
+
+/// What one part of a session publishes for the others, through `Mailbox.publish`. The screen does not get it.
+enum SessionNews: Sendable {
+    /// An event for the cluster's list of events.
+    case event(ClusterEvent.Kind)
+    /// The process of a playground's node has changed its state.
+    case node(NodeEvent)
+    /// This node will end, at a request.
+    case nodeWillEnd(UInt64)
+    /// The member's process has ended, or it refuses connections.
+    case memberLost(UInt64)
+    case outage(OutageNews)
+}

@@ -1,0 +1,138 @@
+import Base
+import Client
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+import QuarterdeckTransfer
+import Synchronization
+
+/// Collects items and passes them on once a frame, so that ten thousand a second become thirty messages for the console's thread. After a pause, the first item
+/// is passed on at once.
+final class FrameBatcher<Item: Sendable>: Sendable {
+    private struct State {
+        var items: [Item] = []
+        var lastFlush: Int64 = 0
+        var isScheduled = false
+    }
+
+    private static var frameNanoseconds: Int64 { 33_000_000 }
+    private let state = Mutex(State())
+    private let tasks: TaskTree
+    private let pass: @Sendable ([Item]) -> Void
+
+    init(in tasks: TaskTree, _ pass: @escaping @Sendable ([Item]) -> Void) {
+        self.tasks = tasks
+        self.pass = pass
+    }
+
+    func add(_ items: [Item]) {
+        let now = Clock.monotonicNanoseconds()
+        let wait = state.withLock { state -> Int64? in
+            state.items += items
+            guard !state.isScheduled else { return nil }
+            state.isScheduled = true
+            return max(0, state.lastFlush + Self.frameNanoseconds - now)
+        }
+        guard let wait else { return }
+        if wait == 0 { return flush() }
+        tasks.add {
+            if (try? await Task.sleep(for: .nanoseconds(wait))) != nil { self.flush() }
+        }
+    }
+
+    func flush() {
+        let items = state.withLock { state in
+            defer {
+                state.items = []
+                state.isScheduled = false
+                state.lastFlush = Clock.monotonicNanoseconds()
+            }
+            return state.items
+        }
+        if !items.isEmpty { pass(items) }
+    }
+}
+
+/// One watch of the Watch view. It reports events once a frame, and changes of its own state.
+final class WatchPump: Sendable {
+    private let watch: LastingWatch
+    private let monitor: ClusterMonitor
+
+    init(
+        id: WatchID, target: WatchTarget, fromRevision: Int64?, client: EtcdClient, mailbox: Mailbox,
+        monitor: ClusterMonitor, retries: SleepGroup, tasks: TaskTree
+    ) {
+        self.monitor = monitor
+        let range: KeyRange = switch target {
+        case .key(let key): .single(key)
+        case .prefix(let prefix): .prefix(prefix)
+        }
+        let batcher = FrameBatcher<QuarterdeckModel.WatchEvent>(in: tasks) { mailbox.post(.watch(id, .events($0))) }
+        watch = LastingWatch(client: client, range: range, from: fromRevision, wantsPrevious: true, retries: retries, lostAt: { monitor.lostAt($0) }) { news in
+            // Show earlier events first.
+            batcher.flush()
+            let update: WatchUpdate = switch news {
+            case .live(let revision): .live(revision: revision)
+            case .interrupted(let after, let reason): .resuming(afterRevision: after, reason: reason)
+            case .resumed(let after, let member, let milliseconds): .resumed(afterRevision: after, endpoint: monitor.name(of: member), milliseconds: milliseconds)
+            case .lost(let after, let through): .compacted(compactRevision: through, after: after)
+            case .stopped(let reason, _, let nextTry): .stopped(reason: reason, nextTry: nextTry)
+            }
+            mailbox.post(.watch(id, update))
+        } deliver: { batch in
+            if batch.isProgress {
+                batcher.flush()
+                mailbox.post(.watch(id, .progress(revision: batch.header.revision.rawValue)))
+                return
+            }
+            let now = Clock.now()
+            batcher.add(batch.events.map { event in
+                QuarterdeckModel.WatchEvent(at: now, revision: event.kv.modRevision.rawValue, isDelete: event.kind == .delete, key: Key(event.kv.key), value: event.kv.value,
+                              previousValue: event.previous?.value, version: event.kv.version, lease: UInt64(bitPattern: event.kv.lease.rawValue))
+            })
+            await mailbox.room()
+        }
+    }
+
+    func run() async { await watch.run() }
+    func memberLost(_ member: UInt64) { watch.memberLost(member, monitor.name(of: member)) }
+}
+
+// MARK: Saving
+
+extension ClusterSession {
+    func saveEvents(_ id: RequestID, _ path: String, _ events: [QuarterdeckModel.WatchEvent]) async {
+        let start = Clock.monotonicNanoseconds()
+        let path = Paths.expanded(path)
+        var text: [UInt8] = []
+        text.reserveCapacity(events.count * 128)
+        for event in events { EventLines.append(event, to: &text) }
+        do {
+            try PrivateFile.create(path, text)
+            finish(id, .done(revision: nil, detail: "saved \(events.count) events to \(Paths.abbreviated(path))"), since: start)
+        } catch {
+            finish(id, .failed(error.number == EEXIST ? "\(Paths.abbreviated(path)) exists: choose another name" : error.description), since: start)
+        }
+    }
+}
+
+/// Watch events as JSON lines.
+enum EventLines {
+    static func append(_ event: QuarterdeckModel.WatchEvent, to text: inout [UInt8]) {
+        func raw(_ string: String) { text.append(contentsOf: string.utf8) }
+        raw("{\"time\":\"\(Format.iso(event.at))\",\"revision\":\(event.revision),\"type\":\"\(event.isDelete ? "DELETE" : "PUT")\",")
+        JSONText.field("key", event.key.bytes, &text)
+        if !event.isDelete {
+            raw(",")
+            JSONText.field("value", event.value, &text)
+            raw(",\"version\":\(event.version)")
+            if event.lease != 0 { raw(",\"lease\":\"\(String(event.lease, radix: 16))\"") }
+        }
+        if let previous = event.previousValue {
+            raw(",")
+            JSONText.field("prev_value", previous, &text)
+        }
+        raw("}\n")
+    }
+}

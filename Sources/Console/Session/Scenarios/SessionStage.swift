@@ -1,0 +1,239 @@
+import Base
+import Client
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlayground
+import QuarterdeckSystem
+import Synchronization
+
+/// Runs a scenario on the nodes of a console, or without one. It uses the faults, the client, the load and the canary of the session.
+package final class SessionStage: ScenarioStage {
+    package let nodes: [HostedNode]
+    package let log = ScenarioLog()
+    private let session: ClusterSession
+    private let board: FaultBoard
+    private let host: any NodeHost
+    private let endpoints: [UInt64: Endpoint]
+    private let name: String
+    /// The nodes are deleted afterwards, so that those that are down need not start again.
+    private let isOwner: Bool
+    /// The learner's faults count as the lesson's own. The canary does not run, since its writes would change the revisions that the texts name.
+    private let isLesson: Bool
+    private let state = Mutex(State())
+
+    private struct State {
+        var answers: [UInt64: Answer] = [:]
+        var tasks: [ChildTask<Void>] = []
+        var isLoading = false
+        var hasWritten = false
+        /// The console ends together with its nodes, so nothing has to be restored.
+        var isAbandoned = false
+    }
+
+    private struct Answer {
+        var status: MemberStatus
+        var at: Int64
+    }
+
+    private static let lookMilliseconds: Int64 = 20
+    /// A lesson stays open for minutes, and measures no times itself.
+    private static let lessonLookMilliseconds: Int64 = 100
+    private static let askTimeoutMilliseconds: Int64 = 500
+    /// Older answers say nothing about the current state.
+    private static let staleNanoseconds: Int64 = 800_000_000
+    /// The load reads everything back for ten seconds at most, after up to five seconds for its last operations.
+    private static let loadEndMilliseconds: Int64 = 20_000
+
+    package init(_ session: ClusterSession, scenario: String, isOwner: Bool, isLesson: Bool = false) throws {
+        guard let host = session.host, let board = session.faults else { throw NodeHostError("scenarios and faults need nodes that this console started") }
+        self.session = session
+        self.board = board
+        self.host = host
+        nodes = host.nodes
+        name = scenario
+        self.isOwner = isOwner
+        self.isLesson = isLesson
+        endpoints = Dictionary(uniqueKeysWithValues: try host.nodes.map { ($0.id, try Endpoint($0.clientEndpoint)) })
+    }
+
+    // MARK: Reports
+
+    package func begin() async throws {
+        guard await board.active.isEmpty else { throw NodeHostError("faults are on: heal all of them first") }
+        guard !session.isLoading else { throw NodeHostError("the workload runs: stop it first") }
+        session.mailbox.tap("scenario") { [log, nodes] event in
+            log.receive(event)
+            guard case .events(let events) = event else { return }
+            for event in events {
+                let (member, at) = (event.kind.endedMember, event.at.milliseconds)
+                if let node = nodes.first(where: { $0.name == member }) { log.change { $0.tally.died(node.id, at: at) } }
+            }
+        }
+        let pause = Duration.milliseconds(isLesson ? SessionStage.lessonLookMilliseconds : SessionStage.lookMilliseconds)
+        var tasks = nodes.map { node in
+            session.tasks.start { [self] in
+                while !Task.isCancelled {
+                    await self.ask(node.id)
+                    try? await Task.sleep(for: pause)
+                }
+            }
+        }
+        tasks.append(session.tasks.start { [self] in
+            var count = 0
+            while !Task.isCancelled {
+                let leader = self.views().agreedLeader, now = Clock.now().milliseconds
+                self.log.change { $0.tally.saw(leader: leader?.id, term: leader?.term ?? 0, at: now) }
+                // The canary stops by itself after some time without trouble.
+                if count % 50 == 0, leader != nil || count > 0 { self.armCanary() }
+                count += leader != nil || count > 0 ? 1 : 0
+                try? await Task.sleep(for: pause)
+            }
+        })
+        state.withLock { $0.tasks = tasks }
+    }
+
+    private func ask(_ node: UInt64) async {
+        let options = CallOptions(timeout: .milliseconds(SessionStage.askTimeoutMilliseconds))
+        let began = Clock.monotonicNanoseconds()
+        let status = try? await session.client.status(of: endpoints[node]!, options: options)
+        // Use the time of the request, since the answer may have been given at any time after it.
+        state.withLock { $0.answers[node] = status.map { Answer(status: $0, at: began) } }
+    }
+
+    package func views() -> [NodeView] {
+        let answers = state.withLock { $0.answers }
+        let now = Clock.monotonicNanoseconds()
+        return host.statuses().map { status in
+            let process: NodeView.Process = switch status.process {
+            case .starting: .starting
+            case .running, .isolated: .running
+            case .paused: .paused
+            case .dead: .down
+            }
+            guard let last = answers[status.id], now - last.at < SessionStage.staleNanoseconds, last.status.header.memberID.rawValue == status.id else {
+                return NodeView(id: status.id, process: process, isAnswering: false)
+            }
+            return NodeView(id: status.id, process: process, isAnswering: true, leader: last.status.leader.rawValue, term: last.status.raftTerm.rawValue, commit: last.status.raftIndex.rawValue,
+                            applied: last.status.raftAppliedIndex.rawValue, revision: last.status.header.revision.rawValue)
+        }
+    }
+
+    package func freshViews() async -> [NodeView] {
+        await withDiscardingTaskGroup { group in
+            for view in views() where view.process == .running { group.addTask { await self.ask(view.id) } }
+        }
+        return views()
+    }
+
+    // MARK: Actions
+
+    private func armCanary() { if !isLesson { session.canary.arm() } }
+
+    package func add(_ fault: Fault, milliseconds: Int64?) async throws -> String {
+        armCanary()
+        return try await board.add(fault, milliseconds: milliseconds, by: name)
+    }
+
+    package func heal(_ fault: Fault) async throws { try await board.heal(fault) }
+    package func faults() async -> [Fault] { await board.active.filter { isLesson || $0.by == name }.map(\.fault) }
+
+    package func restart(_ node: UInt64) async throws {
+        armCanary()
+        try await board.restart(node)
+    }
+
+    package func transferLeadership(to node: UInt64) async throws {
+        guard let leader = views().agreedLeader, let endpoint = endpoints[leader.id] else { throw NodeHostError("no leader is known to ask") }
+        guard leader.id != node else { return }
+        try await session.client.moveLeader(to: MemberID(node), options: CallOptions(timeout: .seconds(10), endpoint: endpoint))
+    }
+
+    package func setLoad(_ settings: WorkloadSettings?) async throws {
+        if let settings {
+            try session.startLoad(settings)
+            state.withLock { $0.isLoading = true }
+            return
+        }
+        guard state.withLock({ state in
+            defer { state.isLoading = false }
+            return state.isLoading
+        }) else { return }
+        let before = log.facts.endedLoads
+        session.stopLoad()
+        let limit = Clock.monotonicNanoseconds() + SessionStage.loadEndMilliseconds * 1_000_000
+        while log.facts.endedLoads == before {
+            guard Clock.monotonicNanoseconds() < limit else { throw NodeHostError("the load's keys were not read back within \(SessionStage.loadEndMilliseconds / 1_000) s") }
+            try await Task.sleep(for: .milliseconds(10))
+        }
+    }
+
+    package func put(_ key: String, _ value: String, timeoutMilliseconds: Int64) async throws {
+        state.withLock { $0.hasWritten = true }
+        // Send the write to the leader, if there is one: a node that is cut off accepts the request, but cannot answer it.
+        let leader = views().agreedLeader.flatMap { endpoints[$0.id] }
+        _ = try await session.client.put(key, value, options: CallOptions(timeout: .milliseconds(timeoutMilliseconds), endpoint: leader))
+    }
+
+    package func key(_ name: String) async throws -> QuarterdeckModel.KeyValue? {
+        let options = CallOptions(timeout: .seconds(2), endpoint: views().agreedLeader.flatMap { endpoints[$0.id] })
+        return try await session.client.get(name, options: options).map { QuarterdeckModel.KeyValue($0) }
+    }
+
+    package func record(_ wish: SimulationWish, to path: String) async throws -> (at: Moment, command: String) { try await SimulationRecording.record(wish, to: path) }
+
+    package func compact() async throws -> Int64 {
+        guard let revision = views().map(\.revision).max(), revision > 0 else { throw NodeHostError("no revision is known") }
+        _ = try await session.client.compact(Revision(revision))
+        return revision
+    }
+
+    package func hashes() async throws -> (revision: Int64, hashes: [UInt64: UInt32]) {
+        let options = CallOptions(timeout: .seconds(2))
+        // The newest revision that all of them have, so that the comparison does not wait for members that keep up.
+        var revision = Int64.max
+        for (node, endpoint) in endpoints where host.statuses().contains(where: { $0.id == node && [.running, .isolated].contains($0.process) }) {
+            revision = min(revision, try await session.client.status(of: endpoint, options: options).header.revision.rawValue)
+        }
+        var hashes: [UInt64: UInt32] = [:]
+        for (node, endpoint) in endpoints { hashes[node] = try? await session.client.hashKV(of: endpoint, revision: Revision(revision), options: options).hash }
+        return (revision, hashes)
+    }
+
+    // MARK: The end
+
+    package func end() async {
+        let (tasks, isLoading, hasWritten, isAbandoned) = state.withLock { state in
+            defer { state.tasks = [] }
+            return (state.tasks, state.isLoading, state.hasWritten, state.isAbandoned)
+        }
+        defer {
+            for task in tasks { task.cancel() }
+            session.mailbox.tap("scenario", nil)
+        }
+        if isAbandoned { return }
+        if isLoading {
+            state.withLock { $0.isLoading = false }
+            session.stopLoad()
+        }
+        for fault in await faults().reversed() where !(isOwner && [.kill, .stop, .tornTail].contains(fault.kind)) { _ = try? await board.heal(fault) }
+        if isOwner { return }
+        for status in host.statuses() {
+            if case .dead = status.process { _ = try? await board.restart(status.id) }
+        }
+        if hasWritten { _ = try? await session.client.delete(ScenarioRunner.probeKey, options: CallOptions(timeout: .seconds(2))) }
+    }
+
+    /// Called before the session stops during a scenario.
+    package func abandon() { state.withLock { $0.isAbandoned = true } }
+}
+
+extension ClusterEvent.Kind {
+    /// The member in an event that reports its end or pause.
+    fileprivate var endedMember: String? {
+        switch self {
+        case .memberDown(let member, _, _, _): member
+        case .paused(let member): member
+        default: nil
+        }
+    }
+}

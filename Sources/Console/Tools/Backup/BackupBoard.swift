@@ -1,0 +1,82 @@
+import Base
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+import Synchronization
+
+/// How the backup goes, for the console (a file), for Prometheus and for whoever asks.
+package final class BackupBoard: Sendable {
+    struct Figures: Sendable {
+        var state: BackupState
+        var cluster: UInt64
+        var failures = 0
+        /// By what fails.
+        var failing: [String: BackupState.Failure] = [:]
+        var writtenBytes: Int64 = 0
+        /// Heard of, and not on the target yet.
+        var waitingBytes = 0
+    }
+
+    private let figures: Mutex<Figures>
+    private let folder: String
+
+    /// - Parameter folder: of the file that the console reads.
+    package init(cluster: UInt64, target: String, isRunning: Bool, folder: String) {
+        self.folder = folder
+        let former = BackupBoard.read(cluster, in: folder)
+        var state = BackupState(target: target, heardAt: Clock.now(), isRunning: isRunning)
+        // What was backed up before still is, if it is there.
+        if let former, former.target == target {
+            (state.full, state.changes, state.deltasProof, state.deltasProvenAt) = (former.full, former.changes, former.deltasProof, former.deltasProvenAt)
+        }
+        figures = Mutex(Figures(state: state, cluster: cluster))
+    }
+
+    var now: Figures { figures.withLock { $0 } }
+
+    func update(_ change: (inout Figures) -> Void) { figures.withLock { change(&$0) } }
+
+    /// - Parameter part: what was tried; each fails and mends by itself.
+    func failed(_ part: String, _ reason: String) {
+        figures.withLock { figures in
+            figures.failures += 1
+            figures.failing[part] = BackupState.Failure(since: figures.failing[part]?.since ?? Clock.now(), reason: reason)
+            figures.state.failure = figures.failing.values.min { $0.since < $1.since }
+        }
+    }
+
+    func succeeded(_ part: String) {
+        figures.withLock { figures in
+            figures.failing[part] = nil
+            figures.state.failure = figures.failing.values.min { $0.since < $1.since }
+        }
+    }
+
+    // MARK: The file
+
+    package static var standardFolder: String { Paths.state() + "/backups" }
+
+    private static func path(_ cluster: UInt64, in folder: String) -> String { folder + "/" + Hexadecimal.text(cluster, digits: 16) + ".json" }
+
+    /// nil: no backup was ever made from here, or by a later version.
+    package static func read(_ cluster: UInt64, in folder: String = standardFolder) -> BackupState? {
+        guard let data = FileManager.default.contents(atPath: path(cluster, in: folder)), let state = try? JSONDecoder().decode(BackupState.self, from: data),
+            state.version <= BackupState.currentVersion
+        else { return nil }
+        return state
+    }
+
+    /// The console does without, if it cannot be written.
+    func note() {
+        let figures = figures.withLock { figures in
+            figures.state.heardAt = Clock.now()
+            return figures
+        }
+        let path = BackupBoard.path(figures.cluster, in: folder), encoder = JSONEncoder()
+        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+        guard let data = try? encoder.encode(figures.state) else { return }
+        try? Paths.makePrivateDirectory(folder)
+        try? data.write(to: URL(fileURLWithPath: path), options: .atomic)
+    }
+}

@@ -1,0 +1,208 @@
+import Base
+import Client
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+import func Store.encodeKeyValue
+import Synchronization
+
+/// Hears of every change, in order and once, and keeps it until it is in a file. The client library carries the watch over lost members; what ends it there
+/// is answered here.
+final class Follower: Sendable {
+    /// Changes that wait for a target that is away. When there are more, the cluster keeps them: it has its history.
+    private static let waitingBytes = 64 << 20
+    /// How exact the times of revisions are, at the least.
+    private static let askMilliseconds: Int64 = 2_000
+    private static let silenceMilliseconds: Int64 = 10_000
+
+    /// The cluster has another history than the one that was followed.
+    private struct WentBack: Error { var reason: String }
+
+    private struct State {
+        var draft: DeltaDraft
+        /// Waits for room.
+        var reader: CheckedContinuation<Void, Never>?
+        /// The next full backup must have this revision at least.
+        var floor: Int64
+        var isTold = false
+        var silence: Silence?
+    }
+
+    /// The cluster gives no answer.
+    private struct Silence {
+        var since: Moment
+        var reason: String
+        var isTold = false
+    }
+
+    private let link: ClusterLink
+    private let log: BackupLog
+    private let state: Mutex<State>
+    /// Called when history is missing: a full backup has to close the gap.
+    private let needsFull: @Sendable () -> Void
+
+    /// - Parameter floor: what a full backup must have, so that the changes go on from it.
+    init(_ link: ClusterLink, _ draft: DeltaDraft, floor: Int64, log: BackupLog, needsFull: @escaping @Sendable () -> Void) {
+        self.link = link
+        self.log = log
+        self.needsFull = needsFull
+        state = Mutex(State(draft: draft, floor: floor))
+    }
+
+    var floor: Int64 { state.withLock(\.floor) }
+    var timeline: Timeline { state.withLock(\.draft.timeline) }
+    var bytes: Int { state.withLock(\.draft.bytes) }
+    var isEmpty: Bool { state.withLock(\.draft.isEmpty) }
+    /// Everything below was heard of, and nothing newer had happened by then.
+    var reach: (next: Int64, at: Moment) { state.withLock { ($0.draft.next, $0.draft.quietAt) } }
+
+    /// Why nothing is heard of the cluster for a while now; nil: it answers.
+    var silence: String? { state.withLock { $0.silence.flatMap { $0.isTold ? $0.reason : nil } } }
+
+    func take(bytes: Int) -> Delta? {
+        let (delta, reader) = state.withLock { state in
+            let delta = state.draft.take(bytes: bytes)
+            guard state.draft.bytes < Follower.waitingBytes else { return (delta, nil as CheckedContinuation<Void, Never>?) }
+            defer { state.reader = nil }
+            return (delta, state.reader)
+        }
+        reader?.resume()
+        return delta
+    }
+
+    /// Until the task is cancelled.
+    func run() async {
+        var patience = Patience()
+        while !Task.isCancelled {
+            let began = ContinuousClock.now
+            do { try await follow() } catch EtcdError.compacted(let oldest) {
+                await startAnew("the cluster compacted its history up to revision \(oldest.rawValue) before it was backed up")
+            } catch let change as WentBack { await startAnew(change.reason) } catch {
+                guard !Task.isCancelled else { return }
+                if ContinuousClock.now - began > .seconds(60) { patience.reset() }
+                let pause = patience.next()
+                log.warning("the cluster cannot be followed: \(error); next try in \(pause.components.seconds) s")
+                try? await Task.sleep(for: pause)
+            }
+        }
+    }
+
+    /// A gap: what is between is lost as single changes, the next full backup has what came of them.
+    private func startAnew(_ reason: String) async {
+        var patience = Patience()
+        while !Task.isCancelled {
+            do {
+                let (cluster, revision) = try await link.position()
+                let now = Clock.now()
+                let (next, timeline) = state.withLock { state in
+                    let former = state.draft.next
+                    // A cluster that went back has another history from there on.
+                    let isSame = cluster == state.draft.timeline.cluster && revision >= former - 1
+                    state.draft.goOn(isSame ? state.draft.timeline : Timeline(cluster: cluster, start: now), from: revision + 1, at: now)
+                    state.floor = revision
+                    return (former, isSame ? nil : state.draft.timeline)
+                }
+                if let timeline {
+                    log.warning("\(reason): a new timeline begins, \(timeline)")
+                } else if revision >= next {
+                    log.warning("\(reason): revisions \(next) to \(revision) cannot be restored one by one; a new full backup goes on from there")
+                }
+                needsFull()
+                return
+            } catch {
+                let pause = patience.next()
+                log.warning("\(reason), and it gives no answer now: \(error)")
+                try? await Task.sleep(for: pause)
+            }
+        }
+    }
+
+    private func follow() async throws {
+        let (start, cluster) = state.withLock { ($0.draft.next, $0.draft.timeline.cluster) }
+        let stream = link.client.watch(WatchQuery(.from(Key([0])), startRevision: Revision(start)))
+        defer { stream.cancel() }
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { try await self.keepAsking() }
+            group.addTask {
+                for try await batch in stream {
+                    // The watch may have reconnected to an endpoint that leads to another cluster by now.
+                    guard batch.events.isEmpty || batch.header.clusterID.rawValue == cluster else {
+                        let id = Hexadecimal.text(batch.header.clusterID.rawValue, digits: 16)
+                        throw WentBack(reason: "another cluster answers now, with ID \(id)")
+                    }
+                    await self.received(batch)
+                }
+                if !Task.isCancelled { throw CommandFailure(description: "the watch ended") }
+            }
+            defer { group.cancelAll() }
+            try await group.next()
+        }
+    }
+
+    private func received(_ batch: WatchBatch) async {
+        let changes = batch.events.map { event -> Delta.Change in
+            let kv = event.kv, isDeletion = event.kind == .delete
+            let stored =
+                isDeletion
+                ? encodeKeyValue(key: kv.key, createRevision: .zero, modRevision: .zero, version: 0, value: [], lease: .none)
+                : encodeKeyValue(key: kv.key, createRevision: kv.createRevision, modRevision: kv.modRevision, version: kv.version, value: kv.value, lease: kv.lease)
+            return Delta.Change(revision: kv.modRevision.rawValue, isDeletion: isDeletion, stored: stored, lease: isDeletion ? 0 : kv.lease.rawValue)
+        }
+        let now = Clock.now()
+        let isFull = state.withLock { state in
+            state.draft.heard(changes, at: now)
+            defer { state.isTold = state.draft.bytes >= Follower.waitingBytes }
+            return state.draft.bytes >= Follower.waitingBytes && !state.isTold
+        }
+        if isFull { log.warning("\(Follower.waitingBytes >> 20) MB of changes wait for the target: the cluster keeps what follows, until it is compacted") }
+        await withTaskCancellationHandler {
+            await withCheckedContinuation { continuation in
+                let mustWait = state.withLock { state in
+                    guard state.draft.bytes >= Follower.waitingBytes, !Task.isCancelled else { return false }
+                    state.reader = continuation
+                    return true
+                }
+                if !mustWait { continuation.resume() }
+            }
+        } onCancel: {
+            state.withLock { $0.reader.take() }?.resume()
+        }
+    }
+
+    /// Whatever is newer than an answer happened after its question. And a cluster that was restored says so by what it answers.
+    private func keepAsking() async throws {
+        while !Task.isCancelled {
+            try await Task.sleep(for: .milliseconds(Follower.askMilliseconds))
+            // What is heard of after the question may be newer than the answer.
+            let (now, timeline, next) = state.withLock { (Clock.now(), $0.draft.timeline, $0.draft.next) }
+            let cluster: UInt64, revision: Int64
+            do { (cluster, revision) = try await link.position() } catch {
+                noAnswer(ClusterLink.reason(error), at: now)
+                continue
+            }
+            let silence = state.withLock { state in
+                state.draft.said(revision, at: now)
+                defer { state.silence = nil }
+                return state.silence
+            }
+            if silence?.isTold == true { log.info("the cluster answers again") }
+            if cluster != timeline.cluster { throw WentBack(reason: "another cluster answers now, with ID \(Hexadecimal.text(cluster, digits: 16))") }
+            if revision < next - 1 { throw WentBack(reason: "the cluster went back from revision \(next - 1) to \(revision)") }
+        }
+    }
+
+    /// A member that is restarted, or an election, is not worth a word.
+    private func noAnswer(_ reason: String, at now: Moment) {
+        guard !Task.isCancelled else { return }
+        let isNews = state.withLock { state in
+            var silence = state.silence ?? Silence(since: now, reason: reason)
+            silence.reason = reason
+            let isNews = !silence.isTold && now - silence.since >= Follower.silenceMilliseconds
+            if isNews { silence.isTold = true }
+            state.silence = silence
+            return isNews
+        }
+        if isNews { log.warning("the cluster gives no answer: \(reason). What happens in it meanwhile is fetched when it does") }
+    }
+}

@@ -1,0 +1,163 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+import Server
+import Store
+
+/// Makes a snapshot file at a wanted point from what a target has. Memory: a delta, and a page of each level of the file; disk: the full backup beside the
+/// new file while it is written.
+package struct Restore: Sendable {
+    package var target: any BackupTarget
+    package var coding: FileCoding
+    package var plan: Catalogue.Plan
+
+    package init(_ plan: Catalogue.Plan, from target: any BackupTarget, coding: FileCoding) {
+        self.plan = plan
+        self.target = target
+        self.coding = coding
+    }
+
+    package struct Outcome: Sendable {
+        package var revision: Int64
+        package var bytes: UInt64
+        /// When the last change in it was heard of; nil: it is in the full backup.
+        package var lastChange: Moment?
+        /// The first change that is left out: it happened between these two moments. nil: the backup has no more.
+        package var nextChange: (since: Moment, at: Moment)?
+        /// By then nothing else had happened.
+        package var until: Moment
+        /// Leases that keys refer to and that nobody could be asked about any more.
+        package var unknownLeases: Int
+    }
+
+    /// Finds what the point needs, and restores it. What one file should have and has not is taken from others, where they have it as well.
+    package static func run(
+        _ point: RestorePoint, timeline: String? = nil, from target: any BackupTarget, coding: FileCoding, to path: String, _ stop: StopSign,
+        progress: @escaping (SnapshotProgress) -> Void = { _ in }
+    ) throws -> (plan: Catalogue.Plan, outcome: Outcome, broken: [BrokenFile]) {
+        var broken: [BrokenFile] = [], reach: Int64 = 0, last: String?
+        while true {
+            // The list changes while a backup runs: small deltas become one.
+            let names = try target.list(stop).filter { name in !broken.contains { $0.file == name } }
+            do {
+                let plan = try Catalogue(names: names).plan(for: point, timeline: timeline, in: target.title)
+                if case .revision = point {
+                } else if let first = broken.first, plan.reach < reach, first.cause != .cutOff || first.file != last {
+                    // Less than there should be is no substitute. But what a killed writer left at the very end was never more.
+                    throw CommandFailure(description: "\(first); revisions up to \(plan.reach) can be restored: --revision \(plan.reach)")
+                }
+                if broken.isEmpty { (reach, last) = (plan.reach, plan.deltas.last?.description) }
+                return (plan, try Restore(plan, from: target, coding: coding).run(to: path, stop, progress: progress), broken.filter { $0.cause != .gone })
+            } catch let fault as BrokenFile {
+                guard [.cutOff, .damaged, .otherFile, .gone].contains(fault.cause), !broken.contains(where: { $0.file == fault.file }) else { throw broken.first ?? fault }
+                broken.append(fault)
+            } catch let failure as CommandFailure { throw broken.first ?? failure }
+        }
+    }
+
+    /// What a lease gets whose length is not known. Its owner renews it if there still is one.
+    package static let unknownLeaseSeconds: Int64 = 60
+
+    /// - Parameter path: the new file. It has its name when it is whole and durable.
+    package func run(to path: String, _ stop: StopSign, progress: @escaping (SnapshotProgress) -> Void = { _ in }) throws -> Outcome {
+        let base = path + ".base", part = path + ".part"
+        func told(_ progressed: SnapshotProgress) throws {
+            try stop.check()
+            progress(progressed)
+        }
+        defer {
+            unlink(base)
+            unlink(part)
+        }
+        unlink(part)
+        try Restore.fetch(plan.full, from: target, coding, to: base, stop)
+        var limit: Int64?
+        if case .revision(let revision) = plan.point { limit = revision }
+        let advance = try SnapshotAdvance(base: base, through: limit.map { Revision($0) }, to: part, progress: told)
+        guard advance.baseRevision.rawValue == plan.full.revision else {
+            throw BrokenFile(.otherFile, "\(plan.full)", "is another file: it has revision \(advance.baseRevision.rawValue)")
+        }
+        var changes = Changes(base: plan.full.revision, limit: limit, point: plan.point)
+        changes.until = plan.full.at
+        var isComplete = false
+        for name in plan.deltas where !isComplete {
+            try stop.check()
+            // To its end, also when no more is wanted: only there its checksum tells whether all before was right.
+            try coding.get(
+                name, from: target, stop,
+                into: Delta.Reader(name) { delta in if !isComplete { isComplete = try !changes.take(delta, name, into: advance) } })
+        }
+        if let limit, advance.revision.rawValue != limit {
+            throw BrokenFile(.damaged, "\(plan.deltas.last ?? plan.full)", "ends at revision \(advance.revision.rawValue): revision \(limit) is not in it")
+        }
+        if changes.next == nil, advance.revision.rawValue == plan.reach, let quiet = plan.quietUntil { changes.until = max(changes.until, quiet) }
+        let leases = Set(changes.leased.values)
+        let bytes = try advance.finish(leases: leases.map { LeaseRecord(id: LeaseID($0), grantedTTLSeconds: changes.granted[$0] ?? Restore.unknownLeaseSeconds) })
+        guard rename(part, path) == 0 else { throw FileSink.failure("rename", part) }
+        return Outcome(
+            revision: advance.revision.rawValue, bytes: bytes, lastChange: changes.last, nextChange: changes.next, until: changes.until,
+            unknownLeases: advance.addedLeases.count { changes.granted[$0.rawValue] == nil })
+    }
+
+    /// A full backup as the snapshot that it was, checked against its note and its own checksum.
+    static func fetch(_ name: BackupName, from target: any BackupTarget, _ coding: FileCoding, to path: String, _ stop: StopSign) throws {
+        let file = try FileSink(path, replaces: true)
+        let note = try BackupNote.read(name, from: target, stop)
+        let stored = try coding.get(name, from: target, stop, into: file)
+        guard stored.sha256 == note.sha256 else {
+            throw BrokenFile(.otherFile, "\(name)", "is not the file that was written: it has the sha256 \(stored.sha256), its note says \(note.sha256)")
+        }
+        do { _ = try SnapshotSummary.read(path, verifiesHash: true) { _ in try stop.check() } } catch let fault as SnapshotError {
+            throw BrokenFile(.damaged, "\(name)", "holds no whole snapshot: \(fault)")
+        }
+    }
+
+    /// Which changes of the deltas belong to the point.
+    private struct Changes {
+        var reach: Int64
+        let limit: Int64?
+        let point: RestorePoint
+        var sub: UInt32 = 0
+        var last: Moment?
+        var next: (since: Moment, at: Moment)?
+        var until = Moment(milliseconds: 0)
+        /// Keys that were put with a lease and are still there, with it.
+        var leased: [[UInt8]: Int64] = [:]
+        /// Seconds, by lease, as far as is known.
+        var granted: [Int64: Int64] = [:]
+
+        init(base: Int64, limit: Int64?, point: RestorePoint) {
+            (reach, self.limit, self.point) = (base, limit, point)
+        }
+
+        /// False: what follows is not wanted.
+        mutating func take(_ delta: Delta, _ name: BackupName, into snapshot: SnapshotAdvance) throws -> Bool {
+            guard delta.from <= reach + 1 else { throw BrokenFile(.otherFile, "\(name)", "begins at revision \(delta.from), but the one before it ends at \(reach)") }
+            for lease in delta.leases { granted[lease.id.rawValue] = lease.grantedTTLSeconds }
+            for arrival in delta.arrivals {
+                guard let end = arrival.changes.last?.revision, end > reach else { continue }
+                if case .time(let moment) = point, arrival.at > moment {
+                    next = (arrival.since, arrival.at)
+                    until = max(until, min(arrival.since, moment))
+                    return false
+                }
+                for change in arrival.changes where change.revision > snapshot.baseRevision.rawValue && change.revision > reach {
+                    if let limit, change.revision > limit {
+                        next = (arrival.since, arrival.at)
+                        return false
+                    }
+                    sub = change.revision == snapshot.revision.rawValue ? sub + 1 : 0
+                    try snapshot.add(main: change.revision, sub: sub, isDeletion: change.isDeletion, value: change.stored)
+                    last = arrival.at
+                    if change.lease != 0 { leased[change.key] = change.lease } else if !leased.isEmpty { leased[change.key] = nil }
+                }
+                reach = min(end, limit ?? end)
+                until = max(until, arrival.at)
+            }
+            reach = max(reach, min(delta.through, limit ?? delta.through))
+            until = max(until, delta.until)
+            return limit.map { reach < $0 } ?? true
+        }
+    }
+}

@@ -1,0 +1,80 @@
+import Client
+import QuarterdeckConnections
+import QuarterdeckModel
+
+/// Where a backup goes on: behind the last change on the target, if the cluster still has the history that led there.
+struct Resumption: Sendable {
+    var timeline: Timeline
+    /// The first revision that is not backed up.
+    var next: Int64
+    /// When that one had not happened yet.
+    var quietAt: Moment
+    /// The last full backup of this timeline; nil: there is none to go on from.
+    var full: BackupName?
+
+    /// - Parameter repairs: nobody else writes there: what is broken or of no use at the end may go.
+    static func find(_ link: ClusterLink, _ target: any BackupTarget, _ coding: FileCoding, repairs: Bool, log: BackupLog) async throws -> Resumption {
+        let now = Clock.now()
+        let (cluster, revision) = try await link.position()
+        let new = Resumption(timeline: Timeline(cluster: cluster, start: now), next: revision + 1, quietAt: now)
+        let found = try await BlockingWork.run { stop in try end(cluster, target, coding, repairs: repairs, log, stop) }
+        guard let (full, last, reach) = found else { return new }
+        if revision < reach {
+            log.warning("the cluster is at revision \(revision), and its backup at \(reach): it was restored. A new timeline begins: \(new.timeline)")
+            return new
+        }
+        if let change = last?.arrivals.last?.changes.last, try await isOther(change, link) {
+            log.warning("the cluster has another change at revision \(change.revision) than its backup: it was restored. A new timeline begins: \(new.timeline)")
+            return new
+        }
+        return Resumption(timeline: full.timeline, next: reach + 1, quietAt: last?.until ?? full.at, full: full)
+    }
+
+    /// The newest full backup of a cluster and the last delta that leads on from it. Only a writer that was killed leaves a file that is not whole, and only its
+    /// last one.
+    private static func end(_ cluster: UInt64, _ target: any BackupTarget, _ coding: FileCoding, repairs: Bool, _ log: BackupLog, _ stop: StopSign) throws -> (
+        full: BackupName, last: Delta?, reach: Int64
+    )? {
+        while true {
+            let catalogue = Catalogue(names: try target.list(stop))
+            guard let line = catalogue.lines.last(where: { $0.timeline.cluster == cluster }), let (full, deltas, reach) = line.newest else { return nil }
+            // What was secret does not become public because a flag was forgotten.
+            if full.isSealed, coding.key == nil { throw BrokenFile(.otherKey, full.description, "is encrypted: go on with its --key-file, or begin in another place") }
+            guard !deltas.isEmpty else { return (full, nil, reach) }
+            let ends = line.deltas.filter { if case .delta(_, reach) = $0.content { true } else { false } }
+            var last: Delta?, damaged: [BackupName] = []
+            for name in ends {
+                do { try coding.get(name, from: target, stop, into: Delta.Reader(name) { last = $0 }) } catch let failure as BrokenFile
+                    where [.cutOff, .damaged].contains(failure.cause)
+                {
+                    // It may be growing right now.
+                    guard repairs else { return (full, nil, reach) }
+                    log.warning("\(failure), as a writer leaves it that was killed: it is deleted and written again")
+                    damaged.append(name)
+                }
+            }
+            if damaged.isEmpty {
+                if repairs { try tidy(line, target, coding, stop) }
+                return (full, last, reach)
+            }
+            for name in damaged { try target.delete(name.description, stop) }
+        }
+    }
+
+    /// Of a merged delta and its parts one goes: the parts only if it is whole.
+    private static func tidy(_ line: Catalogue.Line, _ target: any BackupTarget, _ coding: FileCoding, _ stop: StopSign) throws {
+        for (whole, parts) in line.merged {
+            var excess = parts
+            do { try coding.get(whole, from: target, stop, into: Delta.Reader(whole) { _ in }) } catch is BrokenFile { excess = [whole] }
+            for name in excess { try target.delete(name.description, stop) }
+        }
+    }
+
+    /// Whether the cluster had something else at a change's revision. What it has compacted cannot tell.
+    private static func isOther(_ change: Delta.Change, _ link: ClusterLink) async throws -> Bool {
+        do {
+            let there = try await link.client.range(RangeQuery(.single(Key(change.key)), revision: Revision(change.revision))).kvs.first
+            return change.isDeletion ? there != nil : there?.modRevision.rawValue != change.revision
+        } catch let error as EtcdError where error.isService(.compacted) || error.isService(.futureRev) { return false }
+    }
+}

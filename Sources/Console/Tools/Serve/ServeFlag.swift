@@ -1,0 +1,159 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckPlatform
+import Server
+
+/// One setting of `serve`: as a flag, as an `ETCD_` variable and as a key of `--config-file`. The rows of `ServeFlags` are all there are; reading,
+/// checking and the help go by them alone.
+struct ServeFlag: Sendable {
+    enum Form: Sendable {
+        case text
+        /// Paths, names or addresses with commas between.
+        case list
+        case urls
+        /// Go's booleans; without a value it says true.
+        case truth
+        /// As Go reads them: decimal, or with a prefix such as 0x.
+        case number(ClosedRange<Int>)
+        /// Go's durations; in a file a plain number counts nanoseconds, as it does for etcd. Below zero they mean what zero does.
+        case time
+        case choice([String])
+        /// Those of `choice`, several separated by commas.
+        case choices([String])
+        /// Nobody looks at it, and it may be missing.
+        case anything
+    }
+
+    /// What becomes of it here.
+    enum Standing: Sendable {
+        case works
+        /// Understood, checked, and told in the log to do nothing.
+        case idle(because: String)
+        /// It asks for something that is not here and that nobody should believe to have: only these values pass, the ones that do not ask for it.
+        case absent(unless: [String], because: String)
+    }
+
+    let name: String
+    let form: Form
+    /// As somebody would write it; what counts when it is not given.
+    let standard: String
+    let help: String
+    let standing: Standing
+    /// etcd 3.6 has dropped many an `experimental-`.
+    let otherNames: [String]
+    /// In no help.
+    let isHidden: Bool
+    /// Puts its value into the node's configuration; nil where `ServeOptions` makes something of it together with others.
+    var store: (@Sendable (_ settings: ServeSettings, _ node: inout NodeConfiguration) -> Void)?
+
+    init(_ name: String, _ form: Form, _ standard: String = "", also otherNames: [String] = [], isHidden: Bool = false, _ help: String) {
+        self.init(name, form, standard, otherNames, isHidden, help, .works)
+    }
+
+    static func idle(_ name: String, _ form: Form, _ standard: String = "", also otherNames: [String] = [], _ reason: String) -> ServeFlag {
+        ServeFlag(name, form, standard, otherNames, false, "", .idle(because: reason))
+    }
+
+    /// etcd itself takes it, says so, and does nothing with it.
+    static func ignored(_ name: String) -> ServeFlag {
+        ServeFlag(name, .anything, "", [], true, "", .idle(because: "it is long gone, and etcd ignores it, too."))
+    }
+
+    static func absent(_ name: String, _ form: Form, _ standard: String = "", unless harmless: [String] = [], _ reason: String) -> ServeFlag {
+        ServeFlag(name, form, standard, [], false, "", .absent(unless: harmless, because: reason))
+    }
+
+    private init(_ name: String, _ form: Form, _ standard: String, _ otherNames: [String], _ isHidden: Bool, _ help: String, _ standing: Standing) {
+        self.name = name
+        self.form = form
+        self.standard = standard
+        self.otherNames = otherNames
+        self.isHidden = isHidden
+        self.help = help
+        self.standing = standing
+    }
+
+    static func variable(_ name: String) -> String { "ETCD_" + name.uppercased().replacing("-", with: "_") }
+
+    var isTruth: Bool { if case .truth = form { true } else { false } }
+    var isTime: Bool { if case .time = form { true } else { false } }
+    var mayBeEmpty: Bool {
+        switch form {
+        case .text, .list, .urls, .anything: true
+        case .truth, .number, .time, .choice, .choices: false
+        }
+    }
+
+    /// What is wrong with a value that is not empty; nil: nothing. URLs are left to who makes something of them.
+    func objection(to text: String) -> String? {
+        switch form {
+        case .text, .list, .urls, .anything: return nil
+        case .truth: return ServeFlag.truth(text) == nil ? "expected true or false" : nil
+        case .choice(let choices): return choices.contains(text) ? nil : "expected \(Format.list(choices, "or"))"
+        case .choices(let choices):
+            let parts = text.split(separator: ",", omittingEmptySubsequences: false)
+            return parts.allSatisfy { choices.contains(String($0)) } ? nil : "expected \(Format.list(choices, "or"))"
+        case .time: return TimeSpan(goDuration: text) == nil ? "expected a time such as 300ms, 5s or 1h" : nil
+        case .number(let range):
+            if let number = ServeFlag.number(text), range.contains(number) { return nil }
+            if range.lowerBound == .min { return "expected a number" }
+            return range.upperBound == .max ? "expected a number of at least \(range.lowerBound)" : "expected a number from \(range.lowerBound) to \(range.upperBound)"
+        }
+    }
+
+    /// Go's integer literals.
+    static func number(_ text: String) -> Int? {
+        var digits = text[...]
+        var sign = ""
+        if let first = digits.first, first == "-" || first == "+" {
+            sign = String(first)
+            digits.removeFirst()
+        }
+        guard digits.count > 1, digits.first == "0" else { return Int(text) }
+        for (prefix, radix) in [("0x", 16), ("0o", 8), ("0b", 2), ("0", 8)] where digits.lowercased().hasPrefix(prefix) {
+            let rest = digits.dropFirst(prefix.count).replacing("_", with: "")
+            return rest.first == "-" || rest.first == "+" ? nil : Int(sign + rest, radix: radix)
+        }
+        return nil
+    }
+
+    static func truth(_ text: String) -> Bool? {
+        switch text {
+        case "true", "1", "t", "T", "TRUE", "True": true
+        case "false", "0", "f", "F", "FALSE", "False": false
+        default: nil
+        }
+    }
+}
+
+/// Flags that belong together, under one heading of the help.
+struct ServeFlagGroup: Sendable {
+    let title: String
+    let flags: [ServeFlag]
+}
+
+/// The whole table, in the order of the help.
+enum ServeFlags {
+    static let groups: [ServeFlagGroup] = [member, limits, cluster, security, auth, http, monitoring, logging, tracing, old, ignored,
+                                            experimental, unsafe, own]
+
+    /// By every name that a row has.
+    static let byName: [String: ServeFlag] = {
+        var found: [String: ServeFlag] = [:]
+        for flag in groups.flatMap(\.flags) {
+            for name in [flag.name] + flag.otherNames {
+                let before = found.updateValue(flag, forKey: name)
+                precondition(before == nil, "two rows are called \(name)")
+            }
+        }
+        return found
+    }()
+
+    static let byVariable: [String: ServeFlag] = Dictionary(uniqueKeysWithValues: byName.map { (ServeFlag.variable($0), $1) })
+
+    /// - Precondition: there is one.
+    static func flag(_ name: String) -> ServeFlag {
+        guard let flag = byName[name] else { preconditionFailure("no row of ServeFlags is called \(name)") }
+        return flag
+    }
+}

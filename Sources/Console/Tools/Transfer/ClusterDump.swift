@@ -1,0 +1,157 @@
+import Base
+import Client
+import QuarterdeckModel
+import QuarterdeckSystem
+
+/// Takes keys out of a cluster.
+package struct ClusterDump: Sendable {
+    /// Disjoint and ascending.
+    package var ranges: [KeyBounds]
+    /// As the keys were then; `.zero`: now.
+    package var revision = Revision.zero
+    /// Fail rather than have keys of two revisions in one dump.
+    package var needsOneRevision = false
+
+    package struct Report: Hashable, Sendable {
+        package var keys = 0
+        /// Of keys and values.
+        package var bytes = 0
+        package var cluster: UInt64 = 0
+        package var revision: Int64 = 0
+        package var turns: [DumpEnd.Turn] = []
+        /// How often the beginning was thrown away, since its revision was compacted.
+        package var restarts = 0
+        package var leased = 0
+    }
+
+    package struct Progress: Sendable {
+        package var keys: Int
+        package var total: Int
+        package var bytes: Int
+    }
+
+    package init(ranges: [KeyBounds]) { self.ranges = ranges }
+
+    /// A compaction while keys are read takes the rest of them away. The dump then begins again so many times, if it can; after that it goes on.
+    private static let restartLimit = 2
+
+    /// What all keys begin with, up to a slash: a tree of files leaves it out. Where everything is asked for, the cluster tells.
+    package func folder(_ client: EtcdClient) async throws -> [UInt8] {
+        let folder = KeySelection.folder(ranges)
+        guard folder.isEmpty, ranges.count == 1, ranges[0].start.isEmpty, ranges[0].end == nil else { return folder }
+        let slash = Array("/".utf8)
+        let all = try await client.range(RangeQuery(ranges[0].range, revision: revision, countOnly: true))
+        let below = try await client.range(RangeQuery(.prefix(Key(slash)), revision: revision == .zero ? all.header.revision : revision, countOnly: true))
+        return all.count == below.count ? slash : []
+    }
+
+    /// - Throws: `CommandFailure`, `EtcdError`, `CancellationError`. The sink is abandoned then.
+    package func run(_ client: EtcdClient, into sink: any DumpSink, progress: (Progress) -> Void) async throws -> Report {
+        do {
+            var report = Report()
+            while !(try await read(client, into: sink, &report, progress)) {
+                try sink.startOver()
+                report = Report(restarts: report.restarts + 1)
+            }
+            return report
+        } catch {
+            sink.abandon()
+            throw error
+        }
+    }
+
+    /// - Returns: false to begin again.
+    private func read(_ client: EtcdClient, into sink: any DumpSink, _ report: inout Report, _ progress: (Progress) -> Void) async throws -> Bool {
+        var pages = KeyPages(client, ranges, revision: revision)
+        var leases = LeaseTerms(client)
+        var hasBegun = false
+        /// The next key is the first of another revision.
+        var isTurning = false
+        func begin() throws {
+            if hasBegun { return }
+            hasBegun = true
+            (report.cluster, report.revision) = (pages.cluster, pages.revision.rawValue)
+            try sink.begin(DumpHead(cluster: report.cluster, revision: report.revision, ranges: ranges))
+        }
+        while true {
+            try Task.checkCancellation()
+            let page: [Client.KeyValue]
+            do {
+                guard let next = try await pages.next() else { break }
+                page = next
+            } catch let error as EtcdError where error.isService(.compacted) {
+                guard revision == .zero, pages.revision != .zero else {
+                    throw CommandFailure(description: "revision \(pages.revision.rawValue) was compacted: the cluster has forgotten it")
+                }
+                if sink.canStartOver, report.restarts < ClusterDump.restartLimit { return false }
+                guard !needsOneRevision else {
+                    throw CommandFailure(
+                        description: "revision \(pages.revision.rawValue) was compacted while its keys were read. Nothing was written; try again, or leave out --one-revision")
+                }
+                pages.turn()
+                isTurning = true
+                continue
+            }
+            try begin()
+            if isTurning { report.turns.append(DumpEnd.Turn(key: page[0].key, revision: pages.revision.rawValue)) }
+            isTurning = false
+            let terms = try await leases.seconds(of: page)
+            for pair in page {
+                var record = TransferRecord(pair.key, pair.value)
+                record.lease = pair.lease
+                (record.createRevision, record.modRevision, record.version) = (pair.createRevision.rawValue, pair.modRevision.rawValue, pair.version)
+                if pair.lease != .none {
+                    record.leaseSeconds = terms[pair.lease]
+                    report.leased += 1
+                }
+                try sink.add(record)
+                report.bytes += pair.key.count + pair.value.count
+            }
+            report.keys += page.count
+            progress(Progress(keys: report.keys, total: max(report.keys, Int(pages.counted)), bytes: report.bytes))
+        }
+        try begin()
+        // What the cluster counted at the same revision.
+        guard !report.turns.isEmpty || Int64(report.keys) == pages.counted else {
+            throw CommandFailure(description: "the cluster has \(pages.counted) keys there and sent \(report.keys): the dump is not whole")
+        }
+        try Task.checkCancellation()
+        try sink.finish(DumpEnd(keys: report.keys, turns: report.turns))
+        return true
+    }
+}
+
+/// What leases last. Asked for once each, as long as there are not too many to remember.
+package struct LeaseTerms {
+    private let client: EtcdClient
+    private var known: [LeaseID: Int64] = [:]
+    private static let memoryLimit = 100_000
+    private static let callsAtOnce = 16
+
+    package init(_ client: EtcdClient) { self.client = client }
+
+    /// Leases that have ended since are missing.
+    package mutating func seconds(of page: [Client.KeyValue]) async throws -> [LeaseID: Int64] {
+        let wanted = Set(page.lazy.map(\.lease).filter { $0 != .none })
+        if wanted.isEmpty { return [:] }
+        var found = known.filter { wanted.contains($0.key) }
+        let missing = wanted.subtracting(found.keys).sorted()
+        for start in stride(from: 0, to: missing.count, by: LeaseTerms.callsAtOnce) {
+            try await withThrowingTaskGroup(of: (LeaseID, Int64).self) { group in
+                for lease in missing[start..<min(missing.count, start + LeaseTerms.callsAtOnce)] {
+                    // A user who may read keys may not be allowed to ask for leases: then it stays open what this one lasts.
+                    group.addTask { [client] in
+                        do {
+                            let seconds = try await client.lease(lease).grantedSeconds
+                            return (lease, seconds)
+                        } catch EtcdError.service(_) { return (lease, 0) }
+                    }
+                }
+                for try await (lease, seconds) in group where seconds > 0 { found[lease] = seconds }
+            }
+        }
+        if known.count + found.count > LeaseTerms.memoryLimit { known = [:] }
+        known.merge(found) { $1 }
+        return found
+    }
+}

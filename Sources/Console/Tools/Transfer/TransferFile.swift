@@ -1,0 +1,219 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+
+/// A file, folder or pipe with keys that is to be read, as often as needed.
+package final class TransferFile: Sendable {
+    /// For messages.
+    package let name: String
+    package let format: TransferFormat
+    private let path: String
+    /// -1 for a folder.
+    private let descriptor: Int32
+    private let base: [UInt8]?
+    private let encoding: TextEncoding?
+
+    /// - Parameters:
+    ///   - path: `-` for standard input.
+    ///   - format: nil: what the content says.
+    ///   - base: what the keys in a tree of files begin with; nil: as the tree says.
+    ///   - encoding: nil: as the form defines it.
+    package init(_ path: String, format: TransferFormat?, base: [UInt8]?, encoding: TextEncoding? = nil) throws(CommandFailure) {
+        self.path = path
+        self.base = base
+        self.encoding = encoding
+        name = path == "-" ? "standard input" : Paths.abbreviated(path)
+        var found = stat()
+        let opened = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
+        guard opened >= 0, fstat(opened, &found) == 0 else { throw CommandFailure(description: "\(FileFailure(path: path, number: errno))") }
+        let kind = found.st_mode & S_IFMT
+        if kind == S_IFDIR {
+            close(opened)
+            descriptor = -1
+            self.format = .files
+            if let format, format != .files { throw CommandFailure(description: "\(name) is a folder, and --format \(format.rawValue) a file") }
+            return
+        }
+        if format == .files {
+            close(opened)
+            throw CommandFailure(description: "\(name) is not a folder")
+        }
+        let file = kind == S_IFREG ? opened : try TransferFile.kept(opened)
+        do throws(RecordFault) {
+            let head = try FileGuess.head(of: file)
+            if let format { self.format = format } else { self.format = try FileGuess.format(of: head) }
+        } catch {
+            close(file)
+            throw CommandFailure(description: error.described(in: name))
+        }
+        descriptor = file
+    }
+
+    deinit { if descriptor >= 0 { close(descriptor) } }
+
+    /// What comes through a pipe is read more than once: to check it, to say what will change, and to write. It waits in a file without a name.
+    private static func kept(_ pipe: Int32) throws(CommandFailure) -> Int32 {
+        defer { close(pipe) }
+        var template = Array(temporaryFolder().joined(path: "quarterdeck-load-XXXXXX").utf8CString)
+        let file = mkstemp(&template)
+        guard file >= 0 else { throw CommandFailure(description: "a temporary file: \(String(cString: strerror(errno)).lowercased())") }
+        unlink(template)
+        var piece = [UInt8](repeating: 0, count: 256 << 10)
+        while true {
+            var waiting = pollfd(fd: pipe, events: Int16(POLLIN), revents: 0)
+            if poll(&waiting, 1, 200) == 0 {
+                guard !Task.isCancelled else {
+                    close(file)
+                    throw CommandFailure(description: "stopped: nothing was written")
+                }
+                continue
+            }
+            let count = read(pipe, &piece, piece.count)
+            if count < 0, errno == EINTR { continue }
+            if count == 0 { break }
+            var done = 0
+            while count > 0, done < count {
+                let moved = piece.withUnsafeBytes { write(file, $0.baseAddress! + done, count - done) }
+                if moved < 0, errno == EINTR { continue }
+                if moved <= 0 { break }
+                done += moved
+            }
+            guard count > 0, done == count else {
+                let reason = String(cString: strerror(errno)).lowercased()
+                close(file)
+                throw CommandFailure(description: "a copy of standard input: \(reason)")
+            }
+        }
+        return file
+    }
+
+    /// From its beginning. One at a time.
+    package func records() throws(RecordFault) -> any RecordSource {
+        switch format {
+        case .files: return try TreeRecords(path, base: base)
+        case .json: return JSONRecords(try ByteInput(descriptor), encoding: encoding)
+        case .map:
+            return try isJSON()
+                ? JSONRecords(try ByteInput(descriptor), isMap: true, encoding: encoding) : YAMLRecords(try ByteInput(descriptor), isMap: true, encoding: encoding)
+        case .yaml: return YAMLRecords(try ByteInput(descriptor), encoding: encoding)
+        case .pairs: return PairRecords(try ByteInput(descriptor), encoding: encoding)
+        case .etcdctl: throw RecordFault(FileGuess.shellLines)
+        }
+    }
+
+    /// The facts about a file, before any of its keys is written.
+    package struct Reading: Sendable {
+        package var keys = 0
+        /// Those that were asked for.
+        package var chosen = 0
+        /// They arrive in the order of their keys.
+        package var isOrdered = true
+        package var head: DumpHead?
+        package var doubts: [Doubt] = []
+        package var notes: [String] = []
+    }
+
+    /// Reads all of it: a file with a mistake must not change anything. A key that arrives twice with different values is one.
+    /// - Parameters:
+    ///   - words: which keys are asked for; empty: all.
+    ///   - progress: is given the number of keys, now and then.
+    package func reading(_ words: [KeyWord] = [], _ mapping: KeyMapping = KeyMapping(), progress: (Int) -> Void = { _ in }) throws -> Reading {
+        let selection = KeySelection.chosen(words)
+        var reading = Reading(), census = KeyCensus(mapping), search = KeyWord.Search(words)
+        do throws(RecordFault) {
+            let records = try records()
+            while let record = try records.next() {
+                reading.keys += 1
+                search.take(record.key)
+                if selection?.contains(record.key) ?? true { census.take(record.key) }
+                guard reading.keys % 1_000 == 0 else { continue }
+                progress(reading.keys)
+                if Task.isCancelled { break }
+            }
+            if !Task.isCancelled {
+                if census.isEmptied { throw RecordFault("--map leaves nothing of a key: etcd has no empty ones") }
+                try refuseRepetitions(census.repeatedHashes(), selection, mapping)
+                (reading.chosen, reading.isOrdered) = (census.keys, census.isOrdered)
+                reading.doubts = records.account.doubts + search.doubts + census.doubts
+                (reading.head, reading.notes) = (records.account.head, records.account.notes)
+                return reading
+            }
+        } catch { throw CommandFailure(description: error.described(in: name)) }
+        throw CancellationError()
+    }
+
+    /// The second reading of the few keys that may be there twice.
+    private func refuseRepetitions(_ hashes: Set<UInt64>, _ selection: KeyRangeSet?, _ mapping: KeyMapping) throws(RecordFault) {
+        if hashes.isEmpty { return }
+        var seen: [Key: (record: TransferRecord, line: Int)] = [:]
+        let records = try records()
+        while let record = try records.next() {
+            if let selection, !selection.contains(record.key) { continue }
+            let key = mapping(record.key)
+            guard hashes.contains(KeyCensus.hash(key)) else { continue }
+            guard let (other, line) = seen[Key(key)] else {
+                seen[Key(key)] = (record, records.line)
+                continue
+            }
+            if other.value == record.value { continue }
+            let place = records.line > 0 ? records.line : nil
+            if other.key != record.key {
+                let (first, second) = (KeyNotation.drawn(other.key), KeyNotation.drawn(record.key))
+                throw RecordFault("--map makes \(KeyNotation.drawn(key)) of \(first) and of \(second), with different values", line: place)
+            }
+            let first = line > 0 ? ", first in line \(line)" : ""
+            throw RecordFault("\(KeyNotation.drawn(record.key)) is there twice with different values\(first): take one out", line: place)
+        }
+    }
+
+    private func isJSON() throws(RecordFault) -> Bool { try JSONScanner(input: try ByteInput(descriptor)).peek() == UInt8(ascii: "{") }
+}
+
+/// What a file is, by its first bytes. Nothing that could be two things is guessed.
+enum FileGuess {
+    static let shellLines = "these are lines for a shell: run them with sh -e FILE"
+
+    /// The beginning of the text.
+    /// - Throws: if the file has no form that is read, whichever one the person has named.
+    static func head(of file: Int32) throws(RecordFault) -> [UInt8] {
+        var raw = [UInt8](repeating: 0, count: 64)
+        let count = pread(file, &raw, raw.count, 0)
+        if let name = binary(Array(raw.prefix(max(0, count)))) { throw RecordFault(name) }
+        let head = Array(try ByteInput(file).preview(4_096))
+        if head.starts(with: "```".utf8) { throw RecordFault("``` is Markdown: take the line out", line: 1) }
+        let isJSON = head.first { ![0x20, 9, 10, 13].contains($0) }.map { $0 == UInt8(ascii: "{") || $0 == UInt8(ascii: "[") } ?? false
+        if !isJSON, head.contains(13), !head.contains(10) { throw RecordFault("its lines end with CR alone: save it with LF") }
+        return head
+    }
+
+    static func format(of head: [UInt8]) throws(RecordFault) -> TransferFormat {
+        guard let first = head.first(where: { ![0x20, 9, 10, 13].contains($0) }) else { throw RecordFault("nothing is in it") }
+        if first == UInt8(ascii: "{") || first == UInt8(ascii: "[") { return .json }
+
+        let lines = String(decoding: head, as: UTF8.self).split(whereSeparator: \.isNewline).map { $0.drop(while: \.isWhitespace) }
+        if lines[0].hasPrefix("#!") || lines.contains(where: { $0.hasPrefix("etcdctl put") || $0.hasPrefix("printf ") }) { throw RecordFault(shellLines) }
+        if lines[0].hasPrefix("\"ClusterID\"") { throw RecordFault("this is the output of etcdctl -w fields: take -w json") }
+        let line = lines.first { line in !["#", "---", "%", "// ", "/*"].contains { line.hasPrefix($0) } } ?? ""
+        if line.hasPrefix("{") || line.hasPrefix("[") { throw RecordFault("JSON has no comments: take the lines above the first { or [ out", line: 1) }
+        if line.hasPrefix("- key") || line.hasPrefix("- value") || ["quarterdeck_dump:", "keys:"].contains(where: line.hasPrefix) { return .yaml }
+        for (sign, name) in [(",", "commas"), (";", "semicolons"), ("\t", "tabs")] where line.contains(sign) {
+            let heads = line.split(separator: Character(sign)).map { $0.lowercased().filter(\.isLetter) }
+            if heads.contains("key"), heads.contains("value") {
+                throw RecordFault(
+                    "a table with \(name) is not read: spreadsheets change values such as 1.0, 007 and 1/2 without a word. Take --format json or yaml of quarterdeck dump")
+            }
+        }
+        throw RecordFault(
+            "none of the forms that are known. If it is the output of etcdctl get --prefix, say --format pairs; if it has lines such as name: value, each a key, say --format map")
+    }
+
+    private static func binary(_ head: [UInt8]) -> String? {
+        if head.starts(with: [0x1f, 0x8b]) { return "this is compressed: gunzip it first, such as gunzip -c FILE | quarterdeck load -" }
+        if head.starts(with: [0x28, 0xb5, 0x2f, 0xfd]) { return "this is compressed: unzstd it first" }
+        if head.starts(with: Array("PK".utf8) + [3, 4]) { return "this is a ZIP archive, as spreadsheets are, too" }
+        // The first page of etcd's database: its mark stands behind the page's own head.
+        if head.count > 20, head[16..<20].elementsEqual([0xed, 0xda, 0x0c, 0xed]) { return "this is a snapshot: quarterdeck snapshot restore makes a member of it" }
+        return nil
+    }
+}

@@ -1,0 +1,150 @@
+import Base
+import QuarterdeckModel
+
+/// A key on its way from one place to another.
+package struct TransferRecord: Hashable, Sendable {
+    package var key: [UInt8]
+    package var value: [UInt8]
+    /// `.none`: it had none, or nobody noted it.
+    package var lease = LeaseID.none
+    /// What the lease lasts after each renewal; nil: not noted, or it had ended by the time that somebody asked.
+    package var leaseSeconds: Int64?
+    /// Of the cluster that it comes from, as the next two; 0: not noted.
+    package var createRevision: Int64 = 0
+    package var modRevision: Int64 = 0
+    package var version: Int64 = 0
+
+    package init(_ key: [UInt8], _ value: [UInt8]) {
+        self.key = key
+        self.value = value
+    }
+}
+
+/// What a dump says before its keys.
+package struct DumpHead: Hashable, Sendable {
+    package var cluster: UInt64
+    /// All keys are as they were then, unless `DumpEnd` says something else.
+    package var revision: Int64
+    /// What was asked for. Nothing else in them existed.
+    package var ranges: [KeyBounds]
+
+    package init(cluster: UInt64, revision: Int64, ranges: [KeyBounds]) {
+        self.cluster = cluster
+        self.revision = revision
+        self.ranges = ranges
+    }
+
+    package static func == (a: DumpHead, b: DumpHead) -> Bool {
+        a.cluster == b.cluster && a.revision == b.revision && a.ranges.map(\.start) == b.ranges.map(\.start) && a.ranges.map(\.end) == b.ranges.map(\.end)
+    }
+
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(cluster)
+        hasher.combine(revision)
+    }
+}
+
+/// What a dump says behind its keys. Without it, it is not whole.
+package struct DumpEnd: Hashable, Sendable {
+    /// The keys from this one on are as they were at another revision: the one before was compacted while they were read.
+    package struct Turn: Hashable, Sendable {
+        package var key: [UInt8]
+        package var revision: Int64
+    }
+
+    package var keys = 0
+    package var turns: [Turn] = []
+
+    package init(keys: Int = 0, turns: [Turn] = []) {
+        self.keys = keys
+        self.turns = turns
+    }
+}
+
+/// The forms that keys have in files.
+package enum TransferFormat: String, CaseIterable, Sendable {
+    /// A line of JSON for each key. Takes everything.
+    case json
+    case yaml
+    /// Lines for a POSIX shell. They are run, not loaded.
+    case etcdctl
+    /// A folder with a file for each value.
+    case files
+    /// The output of `etcdctl get --prefix`: a line for the key, a line for the value. Only read.
+    case pairs
+    /// One JSON object or YAML mapping, in which each name is a key. Only read.
+    case map
+
+    package static let written: [TransferFormat] = [.json, .yaml, .etcdctl, .files]
+    package static let read: [TransferFormat] = [.json, .yaml, .files, .pairs, .map]
+
+    /// What the name of a file says.
+    package static func named(_ path: String) -> TransferFormat? {
+        if path.hasSuffix("/") { return .files }
+        let name = path.split(separator: "/").last ?? ""
+        guard let dot = name.lastIndex(of: ".") else { return nil }
+        return switch name[name.index(after: dot)...].lowercased() {
+        case "json", "jsonl", "ndjson": .json
+        case "yaml", "yml": .yaml
+        case "sh": .etcdctl
+        default: nil
+        }
+    }
+}
+
+/// Where keys come from, one by one.
+package protocol RecordSource: AnyObject {
+    /// nil: that was all.
+    func next() throws(RecordFault) -> TransferRecord?
+    /// What the source says of itself, as far as it was read.
+    var account: SourceAccount { get }
+    /// Where the last record begins, from 1; 0: the source has no lines.
+    var line: Int { get }
+}
+
+/// What else a person has to know of a file.
+package struct SourceAccount: Hashable, Sendable {
+    /// Where it is a dump of ours.
+    package var head: DumpHead?
+    /// What may be wrong with the file as a whole. `Safeguard` decides what follows.
+    package var doubts: [Doubt] = []
+    /// What changes nothing about the keys.
+    package var notes: [String] = []
+
+    package init(head: DumpHead? = nil, doubts: [Doubt] = []) {
+        self.head = head
+        self.doubts = doubts
+    }
+
+    /// It is known that there were more keys.
+    package var isIncomplete: Bool { doubts.contains { $0.kind == .incomplete } }
+
+    /// The last line of a dump is missing.
+    mutating func endsEarly(after keys: Int) {
+        doubts.append(Doubt(.incomplete, stops: .writes, "the dump ends after \(Format.plural(Int64(keys), "key")), without the line that says that it is whole"))
+    }
+
+    /// - Parameter count: as the last line of a dump has it.
+    mutating func compare(_ count: Int64, with found: Int) {
+        if count == found { return }
+        let text = "the dump had \(Format.plural(count, "key")), and \(Format.count(found)) \(found == 1 ? "is" : "are") in the file"
+        if count > found { doubts.append(Doubt(.fewerKeys, stops: .removals, text)) } else { notes.append(text) }
+    }
+}
+
+/// A place in a file and what is wrong there.
+package struct RecordFault: Error, Hashable, CustomStringConvertible {
+    /// From 1; nil: the file as a whole.
+    package var line: Int?
+    package var reason: String
+
+    package init(_ reason: String, line: Int? = nil) {
+        self.reason = reason
+        self.line = line
+    }
+
+    package var description: String { line.map { "line \($0): \(reason)" } ?? reason }
+
+    /// `path:3: …`, as compilers write it.
+    package func described(in path: String) -> String { path + (line.map { ":\($0)" } ?? "") + ": " + reason }
+}
