@@ -178,13 +178,16 @@ let console = [
     module("Console/Support/Tunnels", ["Base", "CProcesses", "Client", "Platform", "Processes", "System", "NIOCore"]),
     module("Console/Tools/Procfile", ["Model", "Platform", "Processes", "System"]),
     module("Console/Tools/Transfer", ["Base", "Client", "Model", "Platform", "System"]),
+    module("Console/Widgets", ["Model", "Algorithms"]),
     module(
         "Console/Connections",
         [
             "Base", "Client", "Crypto", "Model", "Platform", "Processes", "System", "TLS", "Tunnels", "NIOCore",
             "NIOHTTP1", "NIOPosix",
         ]),
-    module("Console/UI", ["Auth", "Base", "Kubernetes", "Model", "Algorithms"], exclude: ["DESIGN.md"]),
+    module("Console/Screens/ScreenKit", ["Base", "Model", "Widgets", "Algorithms"]),
+    module(
+        "Console/Screens/KeyScreens", ["Auth", "Base", "Kubernetes", "Model", "ScreenKit", "Widgets", "Algorithms"]),
     module(
         "Console/Tools/Backup",
         [
@@ -203,11 +206,16 @@ let console = [
             "Base", "CProcesses", "Connections", "Model", "Platform", "Processes", "Raft", "Replica", "Serve", "Server",
             "System", "Logging", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
         ]),
+    module("Console/Screens/ClusterScreens", ["KeyScreens", "Model", "ScreenKit", "Widgets", "Algorithms"]),
+    module("Console/Screens/FailoverScreens", ["Base", "KeyScreens", "Model", "ScreenKit", "Widgets"]),
     module(
         "Console/Tools/Apply",
         ["Backup", "Base", "Client", "Connections", "Model", "Platform", "Processes", "Server", "System", "Tunnels"]),
     module("Console/Tools/Ctl", ["Base", "Client", "Connections", "Platform", "Serve", "Server", "System"]),
     module("Console/Tools/Exporter", ["Backup", "Base", "Client", "Connections", "Model", "System"]),
+    module(
+        "Console/Screens/UI",
+        ["Base", "ClusterScreens", "FailoverScreens", "KeyScreens", "Model", "ScreenKit", "Widgets"]),
     module(
         "Console/Session",
         [
@@ -215,13 +223,18 @@ let console = [
             "Platform", "Playground", "Processes", "Server", "Simulation", "Store", "System", "Transfer", "Algorithms",
         ]),
     module(
-        "Console/Terminal", ["CNcurses", "CProcesses", "Connections", "Model", "Platform", "Session", "System", "UI"]),
+        "Console/Terminal",
+        [
+            "CNcurses", "CProcesses", "Connections", "Model", "Platform", "ScreenKit", "Session", "System", "UI",
+            "Widgets",
+        ]),
     module(
         "Console/App",
         [
             "Apply", "Backup", "Base", "COpenSSL", "CProcesses", "Client", "Connections", "Ctl", "Exporter", "HTTP",
-            "Incidents", "Model", "Platform", "Playground", "Processes", "Procfile", "Replica", "Serve", "Server",
-            "Session", "Simulation", "System", "Terminal", "Transfer", "UI", "ArgumentParser", "CAllocator",
+            "Incidents", "Model", "Platform", "Playground", "Processes", "Procfile", "Replica", "ScreenKit", "Serve",
+            "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "UI", "Widgets", "ArgumentParser",
+            "CAllocator",
         ], linker: allocator),
     .executableTarget(
         name: "quarterdeck", dependencies: [dependency("App")], path: "Sources/Console/Main", linkerSettings: standalone
@@ -273,19 +286,20 @@ let suites = [
     tests(
         "FuzzTests",
         [
-            "App", "Auth", "Base", "CNcurses", "Client", "Connections", "Crypto", "GRPC", "GatewayJSON", "Kubernetes",
-            "Log", "Model", "Playground", "Raft", "Replica", "Serve", "Server", "Session", "Store", "TLS", "Terminal",
-            "TestCertificates", "UI", "Wire", "ArgumentParser", "Logging", "NIOCore", "NIOEmbedded", "NIOHTTP1",
-            "NIOPosix",
+            "App", "Auth", "Base", "CNcurses", "Client", "ClusterScreens", "Connections", "Crypto", "GRPC",
+            "GatewayJSON", "KeyScreens", "Kubernetes", "Log", "Model", "Playground", "Raft", "Replica", "ScreenKit",
+            "Serve", "Server", "Session", "Store", "TLS", "Terminal", "TestCertificates", "UI", "Widgets", "Wire",
+            "ArgumentParser", "Logging", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix",
         ], exclude: ["README.md", "Corpus"]),
     tests("GRPCTests", ["Base", "CNghttp2", "GRPC", "RawHTTP2"]),
     tests("IncidentsTests", ["Incidents", "Model"]),
     tests(
         "IntegrationTests",
         [
-            "Backup", "Base", "Client", "Connections", "Crypto", "GRPC", "Model", "Playground", "Processes",
-            "RawClient", "RawHTTP2", "Server", "Session", "Simulation", "System", "TestCertificates", "TestSupport",
-            "Torture", "Transfer", "UI", "Wire", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
+            "Backup", "Base", "Client", "ClusterScreens", "Connections", "Crypto", "GRPC", "KeyScreens", "Model",
+            "Playground", "Processes", "RawClient", "RawHTTP2", "ScreenKit", "Server", "Session", "Simulation",
+            "System", "TestCertificates", "TestSupport", "Torture", "Transfer", "UI", "Widgets", "Wire",
+            "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
         ]),
     tests("KubernetesTests", ["Base", "Kubernetes", "Model"], exclude: ["Fixtures"]),
     tests("LMDBBackendTests", ["Base", "LMDBBackend", "Store"]),
@@ -307,12 +321,16 @@ let suites = [
     tests(
         "TerminalTests",
         [
-            "App", "Base", "CNcurses", "Client", "Connections", "Model", "Platform", "Playground", "Serve", "Server",
-            "Session", "System", "Terminal", "TestSupport", "UI", "ArgumentParser", "Logging",
+            "App", "Base", "CNcurses", "Client", "ClusterScreens", "Connections", "Model", "Platform", "Playground",
+            "ScreenKit", "Serve", "Server", "Session", "System", "Terminal", "TestSupport", "UI", "Widgets",
+            "ArgumentParser", "Logging",
         ]),
     tests("TransferTests", ["Base", "Model", "System", "Transfer"]),
     tests("TunnelTests", ["Client", "Processes", "System", "TestCertificates", "TestSupport", "Tunnels"]),
-    tests("UITests", ["Auth", "Base", "Model", "UI"], exclude: ["Goldens"]),
+    tests(
+        "UITests",
+        ["Auth", "Base", "ClusterScreens", "FailoverScreens", "KeyScreens", "Model", "ScreenKit", "UI", "Widgets"],
+        exclude: ["Goldens"]),
 ]
 
 /// `Tests/quick` builds only the tests that it runs.

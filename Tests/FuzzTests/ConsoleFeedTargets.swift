@@ -4,6 +4,7 @@ import QuarterdeckWire
 @testable import QuarterdeckConnections
 @testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckSession
 @testable import QuarterdeckUI
 

@@ -5,10 +5,12 @@ import Foundation
 @testable import QuarterdeckApp
 @testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckServe
 @testable import QuarterdeckSession
 @testable import QuarterdeckTerminal
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 @testable import Server
 
 // What the program reads of people and of its own parent: the command line and its environment, theme and scenario files, recordings, the orders of

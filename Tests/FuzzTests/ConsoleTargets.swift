@@ -1,7 +1,11 @@
 import Base
 import QuarterdeckKubernetes
+@testable import QuarterdeckClusterScreens
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 // What a person types in the palette and in forms, and the values that the console shows them.
 

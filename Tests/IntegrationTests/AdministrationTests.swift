@@ -4,9 +4,12 @@ import Foundation
 import QuarterdeckTestSupport
 import Testing
 @testable import QuarterdeckConnections
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckSession
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 extension Integration {
     /// Leases, users and roles through the console's own session, key by key, on real etcd and on our nodes.

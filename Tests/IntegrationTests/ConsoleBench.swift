@@ -1,10 +1,13 @@
 import Client
 import Foundation
 import QuarterdeckTestSupport
+@testable import QuarterdeckClusterScreens
 @testable import QuarterdeckConnections
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckSession
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// The console without a terminal: keys go in, the screen comes out as text, and the cluster behind it is real.
 final class ConsoleBench {

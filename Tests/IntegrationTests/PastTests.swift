@@ -2,6 +2,7 @@ import Base
 import Foundation
 import QuarterdeckTestSupport
 import Testing
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckSession
 @testable import QuarterdeckUI

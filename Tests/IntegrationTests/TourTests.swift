@@ -5,7 +5,9 @@ import QuarterdeckTestCertificates
 import QuarterdeckTestSupport
 import Testing
 
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 extension Integration {
     /// Opens every view, page and form of the console, and every question that can be cancelled, on each kind of cluster. What there is to open comes

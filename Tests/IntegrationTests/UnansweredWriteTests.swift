@@ -5,6 +5,7 @@ import QuarterdeckSystem
 import QuarterdeckTestSupport
 import Testing
 @testable import QuarterdeckConnections
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckSession
 @testable import QuarterdeckTransfer

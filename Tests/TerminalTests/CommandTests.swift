@@ -11,6 +11,7 @@ import Testing
 @testable import QuarterdeckSystem
 @testable import QuarterdeckTerminal
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 @Suite struct ServeOptionsTests {
     private func options(_ arguments: [String], _ environment: [String: String] = [:]) throws -> ServeOptions {

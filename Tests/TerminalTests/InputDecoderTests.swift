@@ -2,6 +2,7 @@ import CQuarterdeckNcurses
 import Testing
 @testable import QuarterdeckTerminal
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 private func decode(_ reads: [InputDecoder.Raw]...) -> [TerminalEvent] {
     var decoder = InputDecoder()

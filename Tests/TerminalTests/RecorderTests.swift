@@ -2,9 +2,11 @@ import Foundation
 import Synchronization
 import Testing
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckSession
 @testable import QuarterdeckSystem
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 @Suite struct RecorderTests {
     private static let start = Moment(milliseconds: 1_763_923_327_000)

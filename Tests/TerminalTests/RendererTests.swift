@@ -3,6 +3,7 @@ import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckTerminal
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// A terminal that only remembers.
 private final class FakeSink: CellSink {

@@ -7,6 +7,7 @@ import Testing
 @testable import QuarterdeckSystem
 @testable import QuarterdeckTerminal
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// Files as editors and Windows save them, read by what reads them in the program.
 @Suite struct TextFileTests {

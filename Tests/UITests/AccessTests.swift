@@ -1,8 +1,11 @@
 import Base
 import QuarterdeckAuth
 import Testing
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 @Suite struct AccessTests {
     enum Scene: String, CaseIterable {

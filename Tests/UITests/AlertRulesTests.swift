@@ -1,6 +1,7 @@
 import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// The conditions as a table: what the rows of the last minutes were like, and what follows.
 @Suite struct AlertRulesTests {

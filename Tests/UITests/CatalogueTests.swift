@@ -1,7 +1,10 @@
 import Base
 import Testing
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 @Suite struct CatalogueTests {
     /// What keys mean in each panel of each screen, with the way to it.
@@ -74,11 +77,6 @@ import Testing
         session.tell(.cluster(session.model.cluster))
         session.press(KeyPress("K"))
         #expect(session.screen.contains("only nodes that this console started can be stopped or cut off"))
-        if let reserved = ViewID.allCases.first(where: { !$0.isImplemented }) {
-            session.press(KeyPress(Character(reserved.keyLabel)))
-            #expect(session.screen.contains("\(reserved.title) is not in this version"))
-            #expect(session.model.screen == .overview)
-        }
         session.press(KeyPress("2"), KeyPress("U"))
         #expect(session.screen.contains("nothing to undo"))
         session.press(KeyPress("§"))

@@ -1,6 +1,9 @@
 import Testing
+@testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// The Chaos view key by key: what each verb asks of the runtime, and when it asks nothing.
 @Suite struct ChaosTests {

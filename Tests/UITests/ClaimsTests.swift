@@ -1,7 +1,9 @@
 import Testing
 
+@testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// The headline and the list of claims.
 @Suite struct ClaimsTests {

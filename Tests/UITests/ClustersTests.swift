@@ -1,6 +1,8 @@
 import Testing
+@testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// The page of all clusters that have a name.
 @Suite struct ClustersTests {

@@ -2,6 +2,7 @@ import Testing
 
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// What the Members view shows of a `quarterdeck apply` that works on its cluster.
 @Suite struct DeploymentProgressTests {

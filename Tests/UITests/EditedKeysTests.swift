@@ -1,7 +1,9 @@
 import Base
 import Testing
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// Several keys as one text, from $EDITOR to the write. The runtime's part is a test on real clusters.
 @Suite struct EditedKeysTests {

@@ -1,6 +1,8 @@
 import Testing
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 @Suite struct EditorTests {
     @Test(arguments: ["", "a", "a\nb", "\n\n", "trailing\n", "e\u{301}\u{302}x", "tab\tand\r\nreturn", "日本\n👩‍👩‍👧 ok"])

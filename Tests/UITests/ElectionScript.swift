@@ -1,5 +1,6 @@
 import Base
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
 
 /// A session as nodes, canary and faults would tell it, written down: for pictures, for the assembler's tests and for recordings.

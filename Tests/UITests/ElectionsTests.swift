@@ -1,8 +1,11 @@
 import Base
 import Foundation
 import Testing
+@testable import QuarterdeckFailoverScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 @Suite struct ElectionsTests {
     static let start = Moment(milliseconds: 1_763_923_327_000)
@@ -375,7 +378,7 @@ import Testing
                         let layout = ElectionsLayout(body: body, lanes: lanes, focused: focused)
                         let panels = [layout.timeline, layout.steps, layout.cost, layout.list].filter { !$0.isEmpty }
                         // From a medium size on, a blank row is above them.
-                        let air = OverviewLayout.sizeClass(body) == .small ? 0 : 1
+                        let air = SizeClass(body) == .small ? 0 : 1
                         #expect(panels.reduce(0) { $0 + $1.columns * $1.rows } == body.columns * (body.rows - air), "\(columns)x\(rows) \(lanes)")
                         for panel in panels { #expect(panel.rows >= 4 && panel.columns >= 30, "\(columns)x\(rows) \(lanes): \(panel)") }
                     }

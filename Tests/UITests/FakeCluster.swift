@@ -1,6 +1,8 @@
 import Base
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// An etcd of a few lines: answers the UI's commands from a sorted array, at once and in order. Public UI types only.
 struct FakeCluster {

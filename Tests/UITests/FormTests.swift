@@ -1,7 +1,9 @@
 import QuarterdeckAuth
 import Testing
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// The form that all others are made of: each kind of field, mistakes, refusals and small windows.
 @Suite struct FormTests {

@@ -1,6 +1,9 @@
 import Testing
+@testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// Every word that a newcomer cannot know is explained, and found from where it stands.
 @Suite struct GlossaryTests {

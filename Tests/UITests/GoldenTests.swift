@@ -1,5 +1,9 @@
 import Testing
+@testable import QuarterdeckClusterScreens
+@testable import QuarterdeckKeyScreens
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 @Suite struct GoldenTests {
     static let sizes = [Size(columns: 80, rows: 24), Size(columns: 120, rows: 36), Size(columns: 200, rows: 60)]

@@ -1,6 +1,8 @@
 import Testing
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 @Suite struct GridTests {
     @Test(arguments: [("abc", 3), ("", 0), ("日本", 4), ("e\u{301}", 1), ("👍🏽", 2), ("👩‍👩‍👧", 2), ("♛●◌╌○‖≠✕▸Δ◷", 11), ("█▓▒░⣿▏", 6), ("☀️", 2), ("한글", 4)])

@@ -2,6 +2,7 @@ import Testing
 
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// The recorded past in a console that is attached to the cluster.
 @Suite struct IncidentsTests {

@@ -1,7 +1,9 @@
 import Base
 import Testing
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// Every place where a person types, edits or copies a key, with keys of all kinds: what reaches the cluster are the bytes that were meant.
 @Suite struct KeyFormTests {

@@ -2,6 +2,7 @@ import Base
 import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// Keys that have been drawn, typed or copied wrongly somewhere, as bytes.
 enum NastyKeys {

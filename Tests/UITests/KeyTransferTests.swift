@@ -2,6 +2,7 @@ import Base
 import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// Keys to files and back, as a person types it.
 @Suite struct KeyTransferTests {

@@ -1,7 +1,9 @@
 import Base
 import Testing
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 @Suite struct KeyTreeTests {
     /// The rows a person would see, from all keys at once: the oracle.

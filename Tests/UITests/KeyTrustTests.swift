@@ -2,6 +2,7 @@ import Base
 import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// What the Keys view says of itself: whether changes arrive, whether it may read, whether it is the cluster's word.
 @Suite struct KeyTrustTests {

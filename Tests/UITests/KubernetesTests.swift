@@ -2,8 +2,10 @@ import Base
 import Foundation
 import Testing
 
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// What API servers stored, as a person meets it: read, edited, compared and counted.
 @Suite struct KubernetesObjectTests {

@@ -1,6 +1,9 @@
 import Testing
+@testable import QuarterdeckFailoverScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// Made-up minutes of the Latency view: a workload, a slow disk, a leader that dies.
 enum LatencyScene: String, CaseIterable {

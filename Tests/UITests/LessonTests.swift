@@ -1,8 +1,11 @@
 import Base
 import Testing
 
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 @Suite struct LessonTests {
     private static func page(_ status: LessonPage.Status = .task) -> LessonPage {

@@ -2,8 +2,11 @@ import Base
 import QuarterdeckAuth
 import Testing
 
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// What every list has in common: movement, filter, mouse and drawing.
 @Suite struct ListTests {

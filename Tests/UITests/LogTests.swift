@@ -1,6 +1,8 @@
 import Testing
+@testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 extension LogState {
     fileprivate mutating func move(_ rows: Int) {

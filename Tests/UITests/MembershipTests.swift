@@ -2,6 +2,7 @@ import Foundation
 import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 extension Sample {
     /// A cluster that is asked from outside, some seconds after a change.

@@ -1,7 +1,9 @@
 import Base
 import Testing
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 @Suite struct PastTests {
     private static let now = Moment(milliseconds: 1_763_923_327_000)

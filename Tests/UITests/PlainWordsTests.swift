@@ -2,6 +2,7 @@ import Base
 import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// What panels, header and questions say, and that they say it only where it is true.
 @Suite struct PlainWordsTests {

@@ -1,4 +1,5 @@
 import Testing
+@testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
 

@@ -2,7 +2,9 @@ import Base
 import Foundation
 import Testing
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 @Suite struct RecordingTests {
     static let start = ElectionsTests.start

@@ -1,6 +1,8 @@
 import Testing
 
+@testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
 
 /// What etcd's guides say about changes between releases, and its sources about flags.

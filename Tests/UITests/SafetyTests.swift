@@ -1,6 +1,8 @@
 import Testing
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 @Suite struct SafetyTests {
     static let everyKey: [KeyPress] = (0x20...0x7e).map { KeyPress(Character(Unicode.Scalar(UInt8($0)))) }

@@ -1,6 +1,8 @@
 import Base
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// Situations worth a picture. The same ones are recorded at several sizes.
 enum Scene: String, CaseIterable {

@@ -1,7 +1,10 @@
 import Base
 import Testing
+@testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// What a person does, key by key, against a cluster that answers.
 @Suite struct SessionTests {

@@ -1,6 +1,8 @@
 import Testing
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 @Suite struct SideBySideTests {
     private static func session(_ values: [String: String], size: Size = GoldenTests.sizes[1]) -> Session {

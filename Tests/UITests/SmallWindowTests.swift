@@ -1,6 +1,7 @@
 import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// Half a pane of tmux: one list, and nothing done by mistake.
 @Suite struct SmallWindowTests {

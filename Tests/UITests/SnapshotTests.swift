@@ -2,6 +2,7 @@ import Testing
 
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// The console on a snapshot file: keys, and no cluster behind them.
 @Suite struct SnapshotTests {

@@ -1,6 +1,11 @@
 import Foundation
 import Testing
+@testable import QuarterdeckClusterScreens
+@testable import QuarterdeckFailoverScreens
+@testable import QuarterdeckKeyScreens
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// SplitMix64: the same numbers on every machine.
 struct Seeded: RandomNumberGenerator {

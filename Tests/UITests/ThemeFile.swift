@@ -1,5 +1,6 @@
 import Foundation
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// Reads just as much YAML as our theme files use; the app reads them with libyaml.
 enum ThemeFile {

@@ -1,6 +1,7 @@
 import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// The messages while a write has no answer, and after it.
 @Suite struct UnansweredWriteTests {

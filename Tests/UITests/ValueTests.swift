@@ -1,7 +1,9 @@
 import Base
 import Testing
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 /// What is shown is what is stored, and nothing changes that the person did not change.
 @Suite struct ValueTests {

@@ -1,7 +1,9 @@
 import Base
 import Testing
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
 
 @Suite struct WatchTests {
     static func event(_ number: Int64, key: String = "/k", value: String = "v") -> WatchEvent {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import QuarterdeckPlatform
+import QuarterdeckScreenKit
 import QuarterdeckSystem
 import QuarterdeckUI
 import Replica

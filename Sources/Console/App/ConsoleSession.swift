@@ -3,10 +3,12 @@ import CQuarterdeckProcesses
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckScreenKit
 import QuarterdeckSession
 import QuarterdeckSystem
 import QuarterdeckTerminal
 import QuarterdeckUI
+import QuarterdeckWidgets
 import Synchronization
 
 /// One run of the console from the command line to the last line printed: takes the terminal, runs the loop, gives the terminal back

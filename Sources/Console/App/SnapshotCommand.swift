@@ -6,6 +6,7 @@ import QuarterdeckCtl
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckUI
+import QuarterdeckWidgets
 import Server
 
 /// Snapshots in etcd's format, with the names and meanings of etcdctl and etcdutl.

@@ -1,4 +1,5 @@
 import QuarterdeckUI
+import QuarterdeckWidgets
 
 /// What to ask of the terminal before it is opened, and what it turned out to be.
 package struct ColorCapability: Sendable {

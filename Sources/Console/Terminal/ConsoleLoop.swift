@@ -3,6 +3,7 @@ import CQuarterdeckProcesses
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckScreenKit
 import QuarterdeckSession
 import QuarterdeckSystem
 import QuarterdeckUI

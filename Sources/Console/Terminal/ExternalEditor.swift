@@ -4,6 +4,7 @@ import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckUI
+import QuarterdeckWidgets
 
 /// A value in $VISUAL or $EDITOR, by way of a file that only we can read and that does not outlive the edit.
 package enum ExternalEditor {

@@ -1,5 +1,6 @@
 import CQuarterdeckNcurses
 import QuarterdeckUI
+import QuarterdeckWidgets
 
 /// Where changed cells go: the terminal, or a test that looks at them.
 package protocol CellSink: AnyObject {

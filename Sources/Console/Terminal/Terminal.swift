@@ -3,6 +3,7 @@ import CQuarterdeckProcesses
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckUI
+import QuarterdeckWidgets
 
 package enum TerminalFailure: Error, Equatable, CustomStringConvertible {
     case notATerminal

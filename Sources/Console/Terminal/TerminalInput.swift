@@ -1,5 +1,6 @@
 import CQuarterdeckNcurses
 import QuarterdeckUI
+import QuarterdeckWidgets
 
 /// What the terminal said.
 package enum TerminalEvent: Hashable, Sendable {

@@ -1,6 +1,7 @@
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckUI
+import QuarterdeckWidgets
 
 package struct ThemeFailure: Error, CustomStringConvertible {
     package var description: String

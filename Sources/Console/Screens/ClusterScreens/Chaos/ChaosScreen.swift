@@ -1,0 +1,45 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+
+/// Faults on nodes, links, disks and clocks, what they do, and scenarios that use them.
+struct ChaosScreen: Screen {
+    var state: ChaosState
+    let world: World
+    let others: ScreenStates
+    var console: Console
+
+    static let id = ViewID.chaos
+    static let panels: [Panel] = [.links, .newFault, .activeFaults, .scenarios, .load, .happened]
+    static let contexts: [Context] = [.chaosTargets, .scenarios, .chaos]
+    static let initial = ChaosState()
+
+    func obstacle(to verb: Verb) -> String? {
+        switch verb {
+        case .open: cluster.kind == .attached ? Self.playgroundOnly : nil
+        case .own(let own): (own.verb as? ChaosVerb).flatMap { obstacle(to: $0) }
+        default: nodeObstacle(to: verb, selectedMember)
+        }
+    }
+
+    static let lists: [Panel: PanelList<ChaosScreen>] = [
+        .links: PanelList(\.console.members.cursor), .newFault: PanelList(\.state.acts, head: 0, resting: .hidden),
+        .activeFaults: PanelList(\.state.active.cursor, resting: .hidden),
+        .scenarios: PanelList(\.state.scenarios.cursor, head: 0, resting: .hidden), .happened: PanelList(\.console.events, head: 0),
+    ]
+}
+
+extension Panel {
+    static let links = Panel("links")
+    static let newFault = Panel("newFault")
+    static let activeFaults = Panel("activeFaults")
+    package static let scenarios = Panel("scenarios")
+    package static let load = Panel("load")
+    static let happened = Panel("happened")
+}
+
+extension Context {
+    static let chaos = Context(screen: .chaos)
+    /// All panels but the scenarios.
+    static let chaosTargets = Context(screen: .chaos, panels: [.links, .newFault, .activeFaults, .load, .happened])
+    package static let scenarios = Context(screen: .chaos, panels: [.scenarios])
+}

@@ -1,0 +1,342 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The Chaos view's panels. An empty rectangle is a panel that has no place.
+struct ChaosLayout: Hashable {
+    var links = Rect.empty
+    var newFault = Rect.empty
+    var active = Rect.empty
+    var scenarios = Rect.empty
+    var load = Rect.empty
+    var happened = Rect.empty
+    /// Roles, writes and latencies over time, where the effect of a fault shows. Only on large screens.
+    var course = Rect.empty
+
+    var panels: [(panel: Panel, rect: Rect)] {
+        [(.links, links), (.newFault, newFault), (.activeFaults, active), (.scenarios, scenarios), (.load, load), (.happened, happened)].filter { !$0.1.isEmpty }
+    }
+
+    /// - Parameters:
+    ///   - faults: the number of active ones.
+    ///   - scenarios: the rows that their panel can fill.
+    ///   - focus: a small window has room for one pair of the lower panels, and shows the pair of this panel.
+    init(body: Rect, members: Int, faults: Int = 4, scenarios count: Int = 4, focus: Panel, enlarged: Panel? = nil) {
+        switch enlarged {
+        case .newFault: newFault = body
+        case .activeFaults: active = body
+        case .scenarios: scenarios = body
+        case .load: load = body
+        case .happened: happened = body
+        case .some: links = body
+        case nil:
+            var rest = body
+            let isWide = body.columns >= 110
+            // On the left the matrix and the state of the nodes, on the right all faults that can be added.
+            let wanted = max(max(1, members) + 8, FaultAct.allCases.count + (isWide ? 5 : 2))
+            var top = rest.takeTop(min(wanted + (body.rows > 40 ? 2 : 0), body.rows - 7))
+            links = top.takeLeft(isWide ? top.columns * 58 / 100 : max(top.columns - 26, top.columns * 64 / 100))
+            newFault = top
+            if SizeClass(body) == .large { course = rest.takeBottom(rest.rows / 2) }
+            var left = rest.takeLeft(links.columns), right = rest
+            if rest.rows >= 15 {
+                // Each list has the rows that it can fill, and the panel below it has the others.
+                active = left.takeTop(min(max(4, faults + 3), max(7, rest.rows * 44 / 100)))
+                scenarios = right.takeTop(min(max(4, count + 2), max(7, rest.rows * 44 / 100)))
+                (load, happened) = (left, right)
+            } else if focus == .load || focus == .happened {
+                (load, happened) = (left, right)
+            } else {
+                (active, scenarios) = (left, right)
+            }
+        }
+    }
+}
+
+extension ChaosScreen {
+    func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
+        cluster.kind == .attached ? [] : panels(in: body).panels
+    }
+
+    private func panels(in body: Rect) -> ChaosLayout {
+        ChaosLayout(body: body, members: cluster.members.count, faults: faults.count, scenarios: scenarios.count + (scenario == nil ? 0 : 4), focus: panel, enlarged: enlargedPanel)
+    }
+
+    /// The state of the cluster, and below it the faults that are on.
+    var sentence: Sentence {
+        var sentence = clusterSentence
+        guard cluster.kind != .attached, hasClusterData else { return sentence }
+        if faults.isEmpty {
+            if sentence.facts.isEmpty { sentence.facts = [[Span("no fault is on", .dim)]] }
+        } else if sentence.next == nil {
+            let count = faults.count == 1 ? "1 fault is on" : "\(faults.count) faults are on", names = faults.map { faultLine($0.fault) }.joined(separator: "; ")
+            sentence.next = Sentence.Line(tone: .neutral, texts: ["\(count): \(names).", "\(count). H heals all of them.", "\(count)."])
+        }
+        return sentence
+    }
+
+    func listPart(of panel: Panel, _ inside: Rect) -> Rect {
+        var rest = inside
+        switch panel {
+        // The matrix has rows and columns.
+        case .links: return .empty
+        case .newFault: return rest.takeTop(FaultAct.allCases.count)
+        // Above the list: the scenario that runs, or ran.
+        case .scenarios: if scenario != nil { _ = rest.takeTop(rest.rows >= 8 ? 4 : 2) }
+        default: break
+        }
+        return rest
+    }
+
+    func draw(_ canvas: inout Canvas, _ body: Rect) {
+        if cluster.kind == .attached { return drawChaosLocked(&canvas, body) }
+        let layout = panels(in: body)
+        drawLinks(&canvas, layout.links)
+        drawActs(&canvas, layout.newFault)
+        drawActiveFaults(&canvas, layout.active)
+        drawScenarios(&canvas, layout.scenarios)
+        drawLoad(&canvas, layout.load)
+        drawEvents(&canvas, layout.happened, .happened, title: "What happened")
+        other(OverviewScreen.self).drawCourse(&canvas, layout.course)
+    }
+
+    private func drawChaosLocked(_ canvas: inout Canvas, _ body: Rect) {
+        let inside = canvas.panel(body, isFocused: true, title: [Span("Chaos", .title, .bold)], right: [Span("locked", .dim)])
+        var lines: [[Span]] = [
+            [Span("Faults act only on nodes that this console started.", .text, .bold)], [],
+            [Span("\(Format.fitted(cluster.name, 24)) is attached: nothing here can break its nodes.", .dim)], [],
+            [Span("quarterdeck playground", .accent), Span("                     nodes in this program", .dim)],
+            [Span("quarterdeck playground --engine process", .accent), Span("    nodes as processes", .dim)],
+            [Span("quarterdeck playground --engine etcd", .accent), Span("       real etcd: kill, pause, links", .dim)],
+        ]
+        if isSmall { lines = lines.filter { !$0.isEmpty }.flatMap { $0.wrapped(inside.columns) } }
+        for (index, line) in lines.prefix(inside.rows).enumerated() { canvas.spans(line, inside.column, inside.row + index, width: inside.columns) }
+    }
+
+    // MARK: Links and nodes
+
+    private func drawLinks(_ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty else { return }
+        let quorum = quorumFacts(), right = rect.columns >= 60 ? "a row sends to a column, in ms" : "row sends to column"
+        let needed = quorum.voters > 0 && rect.columns >= 60 ? [Span(" · \(quorum.needed) of \(quorum.voters) needed", .dim)] : []
+        let inside = canvas.panel(rect, isFocused: panel == .links, title: [Span("Links and nodes", .title, .bold)], right: [Span(right, .dim)] + needed)
+        guard !inside.isEmpty else { return }
+        if cluster.members.isEmpty { return drawPlaceholder(&canvas, inside, connectionText) }
+        let places = MatrixPlaces(inside: inside, names: cluster.members.map(\.name))
+        drawMatrix(&canvas, places, selection: (console.member, linkColumn), focused: panel == .links)
+        // What each node suffers, below its column. Blank lines go first where room is short.
+        let facts = [("process", processText), ("disk", diskText), ("clock", clockText)] as [(String, (MemberState) -> (String, Slot))]
+        var row = places.row(cluster.members.count)
+        if inside.endRow - row >= facts.count + 2 { row += 1 }
+        for (label, text) in facts where row < inside.endRow - 1 {
+            canvas.text(label, inside.column, row, .ink(.faint))
+            for index in 0..<places.shownColumns {
+                let (shown, slot) = text(cluster.members[index])
+                // A narrow cell has the word without its sign.
+                let fits = shown.cellWidth < places.cellWidth
+                canvas.text(fits ? shown : String(shown.drop { !$0.isLetter }), places.column(index), row, width: places.cellWidth - 1, .ink(slot))
+            }
+            row += 1
+        }
+        // The sentence has the quorum while it holds.
+        guard !quorum.holds, quorum.voters > 0 else { return }
+        if inside.endRow - row >= 2 { row += 1 }
+        guard row < inside.endRow else { return }
+        canvas.text("quorum", inside.column, row, .ink(.faint))
+        let x = places.column(0), room = inside.endColumn - x
+        canvas.text(quorum.sentence.cellWidth <= room ? quorum.sentence : quorum.brief, x, row, width: room, .ink(quorum.slot, .bold))
+    }
+
+    private func processText(_ member: MemberState) -> (String, Slot) {
+        switch member.health {
+        case .up, .isolated: return ("runs", .dim)
+        case .starting: return ("starting", .dim)
+        case .paused: return ("‖ paused", .warn)
+        case .unreachable: return ("? unseen", .warn)
+        case .down:
+            for fault in faults.reversed() {
+                switch fault.fault {
+                case .kill(member.id): return ("✕ killed", .down)
+                case .stop(member.id): return ("✕ stopped", .down)
+                case .tornTail(member.id): return ("✕ torn", .down)
+                default: continue
+                }
+            }
+            return ("✕ down", .down)
+        }
+    }
+
+    private func diskText(_ member: MemberState) -> (String, Slot) {
+        let found = faults.reversed().lazy.compactMap { fault in if case .disk(member.id, let disk) = fault.fault { disk } else { nil } }.first
+        return found.map { (FaultText.cell($0), $0.isSlow ? .warn : .bad) } ?? (reason(against: .disk) == nil ? "ok" : "—", .dim)
+    }
+
+    private func clockText(_ member: MemberState) -> (String, Slot) {
+        let found = faults.reversed().lazy.compactMap { fault in if case .clock(member.id, let clock) = fault.fault { clock } else { nil } }.first
+        return found.map { (FaultText.cell($0), .warn) } ?? (reason(against: .clock) == nil ? "ok" : "—", .dim)
+    }
+
+    // MARK: Add a fault
+
+    private func drawActs(_ canvas: inout Canvas, _ rect: Rect) {
+        let isWide = rect.columns >= 40
+        func reason(_ act: FaultAct) -> String? { mode == .readOnly ? "read-only" : self.reason(against: act) }
+        var columns: [Column<FaultAct>] = [
+            Column("", 2, rank: 0) { .text(String($0.key), reason($0) == nil ? .key : .faint, reason($0) == nil ? .bold : []) },
+            Column("", 13, rank: 1, isFlexible: !isWide) { .text($0.title, reason($0) == nil ? .text : .faint) },
+        ]
+        if isWide { columns.append(Column("", 8, rank: 2, isFlexible: true) { .text(reason($0) ?? $0.detail, reason($0) == nil ? .dim : .faint) }) }
+        let inside = drawList(
+            &canvas, rect, .newFault, title: [Span(isWide ? "Add a fault" : "Break", .title, .bold)], right: [Span(isWide ? "target " : "", .dim), Span(chaosTargetText, .accent)],
+            Table(FaultAct.allCases, columns))
+        let foot = inside.row + FaultAct.allCases.count + 1
+        guard isWide, foot < inside.endRow else { return }
+        canvas.spans([Span("↵", .key, .bold), Span(" sets one up with an end time, like ", .dim), Span("30s", .text)], inside.column, foot, width: inside.columns)
+        if foot + 1 < inside.endRow { canvas.text("all faults end with this program, even a crash", inside.column, foot + 1, width: inside.columns, .ink(.faint)) }
+    }
+
+    // MARK: Active
+
+    private func drawActiveFaults(_ canvas: inout Canvas, _ rect: Rect) {
+        var keys: [Span] = []
+        for (key, text, width) in faults.isEmpty ? [] : [("H", " heal all · ", 40), ("U", rect.columns >= 60 ? " undo last · " : " undo", 40), ("D", " heal", 60)] where rect.columns >= width {
+            keys += [Span(key, .key, .bold), Span(text, .dim)]
+        }
+        // The whole text of a fault is more important than its effect.
+        let longest = faults.map { faultLine($0.fault).cellWidth }.max() ?? 0
+        var columns: [Column<ActiveFault>] = [
+            Column("#", 3, .right, rank: 0) { .text(String($0.id), .dim) },
+            Column("FAULT", min(30, max(16, longest)), rank: 1, isFlexible: true) { .text(faultLine($0.fault), $0.fault.isDown ? .down : .warn) },
+            Column("SINCE", 6, .right, rank: 4) { .text(Format.age(milliseconds: now - $0.since), .dim) },
+            Column("ENDS", 11, rank: 2) { .text(endText($0), $0.ends == nil ? .dim : .text) },
+            Column("EFFECT", rect.columns >= 90 ? 22 : 14, rank: 3) { .text(effect(of: $0.fault)) },
+        ]
+        if faults.contains(where: { $0.by != "you" }) { columns.append(Column("BY", 12, rank: 6) { .text($0.by, .dim) }) }
+        drawList(
+            &canvas, rect, .activeFaults, title: [Span("Active faults", .title, .bold), Span(faults.isEmpty ? "" : " · \(faults.count) on", .warn)], right: keys,
+            Table(faults, columns, empty: [[Span("no fault is on", .faint)]]))
+    }
+
+    private func endText(_ fault: ActiveFault) -> String {
+        if let ends = fault.ends { return "in \(Format.age(milliseconds: ends - now + 999))" }
+        return fault.fault.isDown ? "R restarts" : "when healed"
+    }
+
+    // MARK: Scenarios
+
+    private func drawScenarios(_ canvas: inout Canvas, _ rect: Rect) {
+        let isRunning = runningScenario != nil
+        // R restarts a node until the keyboard is here.
+        let way: [Span] = panel == .scenarios ? [] : [Span("Tab", .key, .bold), Span(rect.columns >= 40 ? " here, then " : " ", .dim)]
+        let numbers = Dictionary(scenarios.enumerated().map { ($0.element.name, $0.offset + 1) }) { first, _ in first }
+        var columns: [Column<ScenarioSummary>] = [
+            Column("", 10, rank: 0, isFlexible: true) { item in
+                .spans([Span(item.title, item.obstacle == nil ? .text : .faint), Span(item.obstacle.map { " · \($0)" } ?? "", .faint)])
+            }
+        ]
+        if rect.columns >= 40 { columns.insert(Column("", String(scenarios.count).count, .right, rank: 1) { .text(numbers[$0.name].map(String.init), .faint) }, at: 0) }
+        let inside = drawList(
+            &canvas, rect, .scenarios, title: [Span("Scenarios", .title, .bold)], right: way + [Span(isRunning ? "D" : "R", .key, .bold), Span(isRunning ? " stops" : " runs", .dim)],
+            Table(scenarios, columns, empty: [[Span("no scenario was found", .faint)]]))
+        if let scenario, !inside.isEmpty { drawProgress(&canvas, scenario, Rect(column: inside.column, row: inside.row, columns: inside.columns, rows: inside.rows >= 8 ? 4 : min(2, inside.rows))) }
+    }
+
+    private func drawProgress(_ canvas: inout Canvas, _ scenario: ScenarioProgress, _ rect: Rect) {
+        var head = rect
+        let (mark, slot) = Self.mark(of: scenario.state)
+        let top = head.takeTop(1)
+        let count = "\(scenario.step) of \(scenario.steps)"
+        canvas.spans([Span("\(mark) ", slot, .bold), Span(scenario.title, .text, .bold)], top.column, top.row, width: top.columns - 2 - count.cellWidth)
+        canvas.textRight(count, endingAt: top.endColumn, top.row, .ink(slot))
+        guard !head.isEmpty else { return }
+        var lines = [Span(scenario.caption, .text)]
+        if case .failed(let why) = scenario.state { lines = [Span(why, .bad)] }
+        if head.rows == 1, let waiting = scenario.waitingFor { lines = [Span(waiting, .dim)] }
+        canvas.spans(lines, head.column, head.row, width: head.columns)
+        guard head.rows >= 3 else { return }
+        canvas.text(scenario.waitingFor ?? Self.endText(of: scenario.state), head.column, head.row + 1, width: head.columns, .ink(slot == .accent ? .dim : slot))
+        canvas.gauge(max(1, scenario.step), of: max(1, scenario.steps), head.column, head.row + 2, width: head.columns, .ink(slot))
+    }
+
+    // MARK: Load
+
+    private func drawLoad(_ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty else { return }
+        let state: Span = isSwitchingWorkload ? Span("switching…", .warn) : workload.isOn ? Span("running", .ok) : Span("off", .dim)
+        let inside = canvas.panel(rect, isFocused: panel == .load, title: [Span("Load", .title, .bold)], right: [Span("W", .key, .bold), Span(workload.isOn ? " stops · " : " starts · ", .dim), Span("e", .key, .bold), Span(rect.columns >= 50 ? " settings · " : " set · ", .dim), state])
+        guard !inside.isEmpty else { return }
+        // Before the first workload there are only its settings.
+        let last = workload.isOn ? workload.last : nil, hasRun = workload.isOn || !workload.samples.isEmpty
+        let settings = last?.settings ?? workload.settings
+        let wide = inside.columns >= 58
+        let x = inside.column
+        let sparkAt = x + 34
+        func row(_ y: Int, _ label: String, _ set: String, _ value: String?, _ slot: Slot, _ spark: ((WorkloadSample) -> Int?)? = nil) {
+            guard y < inside.endRow else { return }
+            canvas.text(label, x, y, .ink(.dim))
+            canvas.textRight(set, endingAt: x + 22, y, .ink(.text))
+            if hasRun { canvas.textRight(value ?? "—", endingAt: x + 32, y, .ink(value == nil ? .faint : .text)) }
+            guard let spark, wide, !workload.samples.isEmpty else { return }
+            let shown = workload.samples.suffix(max(0, inside.endColumn - sparkAt)).map(spark)
+            // Some air above the largest, so that the rows do not grow together.
+            canvas.sparkline(shown, sparkAt, y, width: inside.endColumn - sparkAt, maximum: max(1, (shown.compactMap { $0 }.max() ?? 1) * 3 / 2)) { _ in .slot(slot) }
+        }
+        var y = inside.row
+        var verdict = hasRun ? verdictLines : []
+        if inside.rows >= verdict.count + 6 {
+            canvas.textRight("SET", endingAt: x + 22, y, .ink(.faint))
+            if hasRun { canvas.textRight("NOW", endingAt: x + 32, y, .ink(.faint)) }
+            y += 1
+        }
+        if inside.rows < 6 { verdict = Array(verdict.prefix(1)) }
+        let bottom = inside.endRow - verdict.count
+        if y < bottom { row(y, "put/s", Format.count(settings.putsPerSecond), last.map { Format.count($0.put?.count ?? 0) }, .series1) { $0.put?.count ?? 0 }; y += 1 }
+        if y < bottom { row(y, "get/s", Format.count(settings.readsPerSecond), last.map { Format.count($0.read?.count ?? 0) }, .series2) { $0.read?.count ?? 0 }; y += 1 }
+        if hasRun, y < bottom { row(y, "put p99 ms", "", last?.put.map { Format.milliseconds($0.p99Microseconds) }, .dim) { $0.put?.p99Microseconds }; y += 1 }
+        if hasRun, y < bottom {
+            var spans = [Span("failed ", .dim), Span(last.map { String($0.failed) } ?? "—", (last?.failed ?? 0) > 0 ? .bad : .text), Span("  retried ", .dim), Span(last.map { String($0.retried) } ?? "—", .text)]
+            if wide { spans.append(Span("  in the last second", .faint)) }
+            canvas.spans(spans, x, y, width: inside.columns)
+            y += 1
+        }
+        if y < bottom {
+            let text = "\(settings.clients) clients, \(Format.count(settings.keyCount)) keys of \(Format.bytes(settings.valueBytes)), \(settings.distribution.rawValue), \(settings.consistency.rawValue), \(settings.pace.rawValue) loop"
+            for line in Format.wrapped(text, inside.columns) where y < bottom {
+                canvas.text(line, x, y, .ink(.dim))
+                y += 1
+            }
+        }
+        y = inside.rows > 14 ? y + 1 : max(y, bottom)
+        for line in verdict where y < inside.endRow {
+            canvas.spans(line, x, y, width: inside.columns)
+            y += 1
+        }
+    }
+
+    /// The result of the workload's check of its writes and reads.
+    var verdictLines: [[Span]] {
+        guard let verdict = workload.last?.verdict, verdict.acknowledgedWrites + verdict.checkedReads > 0 else { return [[Span("— ", .faint), Span("consistency: nothing checked yet", .dim)]] }
+        if let first = verdict.violations.first {
+            return [[Span("✕ ", .bad, .bold), Span("\(Format.plural(Int64(verdict.violations.count), "violation")) of consistency", .bad, .bold)], [Span("  \(first)", .bad)]]
+        }
+        var lines = [[Span("✓ ", .ok, .bold), Span("consistent so far: \(Format.count(verdict.acknowledgedWrites)) writes acknowledged, no violation", .text)]]
+        var facts = "  \(Format.count(verdict.confirmedWrites)) read back, \(Format.plural(Int64(verdict.checkedReads), "read")) checked"
+        if verdict.unknownWrites > 0 { facts += ", \(Format.count(verdict.unknownWrites)) without an answer" }
+        lines.append([Span(facts, .dim)])
+        return lines
+    }
+}
+
+extension DiskFault {
+    package var isSlow: Bool { if case .slow = self { true } else { false } }
+}
+
+extension Fault {
+    /// Its node is not running while it is on.
+    package var isDown: Bool {
+        switch self {
+        case .kill, .stop, .tornTail: true
+        default: false
+        }
+    }
+}

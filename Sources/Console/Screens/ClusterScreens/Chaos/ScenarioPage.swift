@@ -1,0 +1,46 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// Describes a scenario before it runs.
+struct ScenarioPage: Overlay {
+    let isPage = true
+    var summary: ScenarioSummary
+    /// First line that is shown, where not all of them have room.
+    var scroll = 0
+
+    mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool {
+        switch key.code {
+        case .escape, .character("q"): return false
+        case .character("R"), .character("y"), .enter:
+            if let reason = ChaosScreen.obstacle(to: .own(OwnVerb(ChaosVerb.runScenario)), in: model) { model.say(reason, .warn) } else { model.run(scenario: summary.name) }
+            return false
+        case .down, .character("j"): scroll += 1
+        case .up, .character("k"): scroll = max(0, scroll - 1)
+        default: break
+        }
+        return true
+    }
+
+    func draw(_ canvas: inout Canvas, _ model: Model) { model.drawScenarioPage(self, &canvas) }
+}
+
+extension Model {
+    fileprivate func drawScenarioPage(_ page: ScenarioPage, _ canvas: inout Canvas) {
+        let summary = page.summary
+        let width = min(size.columns - 8, 74)
+        let lines = Format.wrapped(summary.description, overlayColumns(width) - 4)
+        let inside = overlayBox(&canvas, columns: width, rows: lines.count + 7, title: summary.title, right: [Span(summary.name, .dim)])
+        guard inside.rows > 3 else { return }
+        func put(_ spans: [Span], _ row: Int) { canvas.spans(spans.map { Span($0.text, $0.style.on(.overlay)) }, inside.column + 2, row, width: inside.columns - 4) }
+        let room = max(1, inside.rows - 4), first = max(0, min(page.scroll, lines.count - room))
+        for (index, line) in lines.dropFirst(first).prefix(room).enumerated() { put([Span(line, .text)], inside.row + 1 + index) }
+        if lines.count - first > room { canvas.textRight("▼ \(lines.count - first - room) more ", endingAt: inside.endColumn, inside.row + 1 + room, Style.ink(.dim).on(.overlay)) }
+        if let reason = ChaosScreen.obstacle(to: .own(OwnVerb(ChaosVerb.runScenario)), in: self) ?? summary.obstacle {
+            put([Span(reason, .warn), Span("    Esc", .key, .bold), Span(" back", .dim)], inside.endRow - 2)
+        } else {
+            put(
+                [Span("R", .key, .bold), Span(" or ", .dim), Span("↵", .key, .bold), Span(" runs it", .text), Span("    Esc", .key, .bold), Span(" back", .dim)], inside.endRow - 2)
+        }
+    }
+}

@@ -1,0 +1,178 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// What only the Chaos screen does. (Kill, restart, pause, lead and workload are the Overview's verbs, with the same keys here.)
+enum ChaosVerb: ScreenVerb {
+    /// At once where there is nothing to ask, else by the form.
+    case act(FaultAct)
+    /// X: a link one way, or a node off its peers; again, and it is let back.
+    case cut
+    case undo
+    case heal
+    case runScenario, stopScenario
+}
+
+extension ChaosScreen {
+    static let entries: [CatalogueEntry] = [
+        CatalogueEntry(.open, "choose", .chaosTargets, KeyPress(.enter), "set up", "set up a fault with an end time; on a node: show its details", rank: 10),
+        ChaosVerb.row(.act(.stop), "stop-node", .chaos, "S", "stop", "stop the node gently: leadership is handed over first", rank: 31),
+        ChaosVerb.row(.cut, "cut", .chaos, "X", "cut", "cut the selected link one way, or isolate the node; again: reconnect", rank: 14),
+        ChaosVerb.row(.act(.flaky), "flaky-link", .chaos, "F", "flaky link", "delay, jitter, loss, duplicates or a rate on a link", rank: 17),
+        ChaosVerb.row(.act(.disk), "disk-fault", .chaos, "I", "disk", "slow or stuck fsync, full disk, I/O errors", rank: 18),
+        ChaosVerb.row(.act(.clock), "clock-fault", .chaos, "C", "clock", "let the clock leap or drift", rank: 19),
+        ChaosVerb.row(.act(.groups), "break-up", .chaos, "B", "break up", "cut the cluster into groups", rank: 20),
+        ChaosVerb.row(.act(.tear), "tear-log", .chaos, "T", "tear log", "kill the node and tear its last log record, as a power failure would", rank: 32),
+        ChaosVerb.row(.undo, "undo-fault", .chaos, "U", "undo", "heal the fault that came last", rank: 12),
+        ChaosVerb.row(.heal, "heal-fault", .chaosTargets, "D", "heal", "heal the selected fault, or the newest on the selected node or link", rank: 21),
+        CatalogueEntry(.open, "look-at-scenario", .scenarios, KeyPress(.enter), "look", "the steps of the scenario, and run it", rank: 10),
+        ChaosVerb.row(.runScenario, "run-scenario", .scenarios, "R", "run", "run the scenario", rank: 9),
+        ChaosVerb.row(.stopScenario, "stop-scenario", .scenarios, "D", "stop", "stop the scenario that runs", rank: 13),
+        .onNode(.healAll, .chaos, rank: 11), .onNode(.kill, .chaos, rank: 15), .onNode(.pause, .chaos, rank: 16), .onNode(.restart, .chaosTargets, rank: 22),
+        .onNode(.lead, .chaos, rank: 33), .onNode(.workload, .chaos, rank: 23), .workloadSettings(.chaos, rank: 34),
+    ]
+}
+
+extension ChaosScreen {
+    /// The node of the matrix's row and, when a link is selected, the node it goes to.
+    var chaosTarget: (node: MemberState, peer: MemberState?)? {
+        selectedMember.map { node in (node, cluster.members.first { $0.id == state.peer && $0.id != node.id }) }
+    }
+
+    /// The column of the selected link in the matrix.
+    var linkColumn: Int? { chaosTarget?.peer.flatMap { peer in cluster.members.firstIndex { $0.id == peer.id } } }
+
+    var chaosTargetText: String {
+        guard let target = chaosTarget else { return "no node" }
+        return target.peer.map { "\(target.node.name) → \($0.name)" } ?? target.node.name
+    }
+
+    var selectedFault: ActiveFault? { faults.first { $0.id == state.active.selected } }
+    var selectedScenario: ScenarioSummary? { scenarios.first { $0.name == state.scenarios.selected } }
+
+    mutating func perform(_ verb: Verb) {
+        switch verb {
+        case .left: if panel == .links { moveColumn(-1) }
+        case .right: if panel == .links { moveColumn(1) }
+        case .open: open()
+        case .own(let own): if let verb = own.verb as? ChaosVerb { perform(verb) }
+        default: performOnNode(verb)
+        }
+    }
+
+    private mutating func open() {
+        switch panel {
+        case .links:
+            guard let target = chaosTarget else { return }
+            if target.peer == nil { overlay = NodePage(member: target.node.id) } else { openFaultForm(.cut) }
+        case .newFault: openFaultForm(FaultAct.allCases[state.acts.selection])
+        case .activeFaults:
+            // To where it acts.
+            guard let node = selectedFault?.fault.nodes.first, console.members.select(node) else { return }
+            state.peer = nil
+            if case .cut(_, let to)? = selectedFault?.fault { state.peer = to }
+            panel = .links
+        case .scenarios: if let selectedScenario { overlay = ScenarioPage(summary: selectedScenario) }
+        case .load: overlay = Form(WorkloadForm(workload.settings, isOn: workload.isOn))
+        default: break
+        }
+    }
+
+    mutating func perform(_ verb: ChaosVerb) {
+        switch verb {
+        case .act(let act):
+            guard act.isImmediate, let target = chaosTarget else { return openFaultForm(act) }
+            if act == .stop { add([.stop(target.node.id)], milliseconds: nil) }
+        case .cut: toggleCut()
+        case .undo: if let last = faults.last { heal(last.fault) }
+        case .heal: if let fault = faultToHeal { heal(fault.fault) }
+        case .runScenario: if let selectedScenario { run(scenario: selectedScenario.name) }
+        case .stopScenario: stopScenario()
+        }
+    }
+
+    mutating func openFaultForm(_ act: FaultAct) {
+        let form = FaultForm(act, cluster.members, node: console.member, peer: linkColumn, support: faultSupport)
+        overlay = Form(form, at: form.start)
+    }
+
+    private mutating func toggleCut() {
+        guard let target = chaosTarget else { return }
+        guard let peer = target.peer else { return performOnNode(.isolate) }
+        let fault = Fault.cut(from: target.node.id, to: peer.id)
+        if faults.contains(where: { $0.fault == fault }) { heal(fault) } else { add([fault], milliseconds: nil) }
+    }
+
+    /// What D heals: the selected one in Active; elsewhere the newest that acts on what is selected in the matrix.
+    var faultToHeal: ActiveFault? {
+        if panel == .activeFaults { return selectedFault }
+        guard let target = chaosTarget else { return nil }
+        guard let peer = target.peer else { return faults(on: target.node.id).last }
+        return faults.last { fault in
+            switch fault.fault {
+            case .cut(target.node.id, peer.id): true
+            case .wire(let from, let to, _): (from ?? target.node.id) == target.node.id && (to ?? peer.id) == peer.id
+            case .isolate(let node): node == target.node.id || node == peer.id
+            case .partition(let groups): groups.contains { $0.contains(target.node.id) } && groups.contains { $0.contains(peer.id) }
+            default: false
+            }
+        }
+    }
+
+    func obstacle(to verb: ChaosVerb) -> String? {
+        if let readOnlyReason { return readOnlyReason }
+        if cluster.kind == .attached { return Self.playgroundOnly }
+        switch verb {
+        case .act(let act):
+            if let reason = reason(against: act) { return reason }
+            guard let target = chaosTarget else { return "no node yet" }
+            if act == .stop || act == .tear, case .down = target.node.health { return "\(target.node.name) is down: R restarts it" }
+        case .cut:
+            guard let target = chaosTarget else { return "no node yet" }
+            if target.peer == nil { return nodeObstacle(to: .isolate, target.node) }
+            return faultSupport.reason(.cut)
+        case .undo: if faults.isEmpty { return "nothing to undo: no fault is on" }
+        case .heal:
+            if faultToHeal == nil { return panel == .activeFaults || faults.isEmpty ? "no fault is on" : "no fault on \(chaosTargetText)" }
+            return panel == .activeFaults ? state.active.obstacle(at: now) : nil
+        case .runScenario:
+            if let running = runningScenario { return "\(running.name) runs: D stops it" }
+            guard let scenario = selectedScenario else { return "no scenario was found" }
+            return scenario.obstacle ?? state.scenarios.obstacle(at: now)
+        case .stopScenario: if runningScenario == nil { return "no scenario runs" }
+        }
+        return nil
+    }
+
+    // MARK: Moving
+
+    /// From the node to its links and back; the diagonal is the node itself and is passed over.
+    private mutating func moveColumn(_ step: Int) {
+        var next = (cluster.members.firstIndex { $0.id == state.peer } ?? -1) + step
+        if next == console.member { next += step }
+        if next < cluster.members.count { state.peer = next < 0 ? nil : cluster.members[next].id }
+    }
+
+    mutating func settle() {
+        state.acts.resize(to: FaultAct.allCases.count)
+        state.active.show(faults.map(\.id), at: now)
+        state.scenarios.show(scenarios.map(\.name), at: now)
+        if !cluster.members.contains(where: { $0.id == state.peer }) { state.peer = nil }
+    }
+
+    /// One step back inside the view; false when there is none.
+    mutating func stepBack() -> Bool {
+        if panel == .links, state.peer != nil { state.peer = nil; return true }
+        if panel == .happened, console.events.top > 0 { return console.events.move(.top) }
+        if panel != .links, cluster.kind != .attached { panel = .links; return true }
+        return false
+    }
+
+    mutating func point(at position: Position, step: Int, in body: Rect) {
+        // A cell of the matrix is a link.
+        guard panel == .links, let place = places(body).first(where: { $0.panel == .links }) else { return }
+        guard let cell = MatrixPlaces(inside: place.rect.content, names: cluster.members.map(\.name)).place(at: position) else { return }
+        console.member = cell.row
+        state.peer = cell.column.flatMap { $0 == cell.row ? nil : cluster.members[$0].id }
+    }
+}

@@ -1,0 +1,107 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The incidents of a recording, and the report on the selected one. The first row is the report on space.
+struct IncidentsScreen: Screen {
+    var state: IncidentsState
+    let world: World
+    let others: ScreenStates
+    var console: Console
+
+    static let id = ViewID.incidents
+    static let panels: [Panel] = [.incidents, .report]
+    static let contexts: [Context] = [.incidents]
+    static let initial = IncidentsState()
+    static let lists: [Panel: PanelList<IncidentsScreen>] = [.incidents: PanelList(\.state.list.cursor, head: 0), .report: PanelList(\.state.page, head: 0)]
+
+    static let entries: [CatalogueEntry] = [
+        CatalogueEntry(.open, "show-incident", .incidents, KeyPress(.enter), "replay", "replay this incident in all views", rank: 10),
+        IncidentsVerb.row(.copy, "copy-report", .incidents, "y", "copy", "copy the report as Markdown", rank: 20),
+        IncidentsVerb.row(.save, "save-report", .incidents, "o", "save", "save the report as Markdown", rank: 21),
+    ]
+
+    static func hears(_ event: DataEvent) -> Bool { if case .report = event { true } else { false } }
+
+    mutating func hear(_ event: DataEvent) { if case .report(let topic, let report) = event { state.answer = (topic, report) } }
+
+    struct Row {
+        var topic: Report.Topic
+        /// nil: the row for space.
+        var incident: RecordedPast.Incident?
+    }
+
+    /// The newest incident first.
+    var rows: [Row] { recorded.map { [Row(topic: .space)] + $0.incidents.reversed().map { Row(topic: .moment($0.at), incident: $0) } } ?? [] }
+
+    /// nil: it has not arrived yet.
+    var report: Report? { state.answer.flatMap { $0.topic == state.list.selected ? $0.report : nil } }
+
+    /// A report on a recording that grows may have changed.
+    mutating func enter() {
+        (state.asked, state.isPlaced) = (nil, false)
+        if replay == nil { ask(.refresh) }
+    }
+
+    mutating func settle() {
+        let rows = rows
+        state.list.show(rows.map(\.topic))
+        if !state.isPlaced, !rows.isEmpty {
+            // The incident that is on the screen, or the one before it.
+            state.list.select((rows.first { $0.incident.map { $0.at - now <= 5_000 } ?? false } ?? rows[rows.count - 1]).topic)
+            state.isPlaced = true
+        }
+        if let topic = state.list.selected, topic != state.asked {
+            (state.asked, state.page) = (topic, ListCursor(isPage: true))
+            ask(.report(topic))
+        }
+        state.page.resize(to: lines.count)
+    }
+
+    func obstacle(to verb: Verb) -> String? {
+        switch verb {
+        case .open: if case .moment? = state.list.selected { nil } else { "no incident is selected" }
+        case .own: report == nil ? "there is no report yet" : nil
+        default: nil
+        }
+    }
+
+    mutating func perform(_ verb: Verb) {
+        switch verb {
+        case .refresh: state.asked = nil
+        case .open:
+            guard case .moment(let moment)? = state.list.selected else { return }
+            afterwards { model in
+                model.enter(.overview)
+                model.show(mark: moment)
+            }
+        case .own(let own):
+            guard let text = report?.markdown else { return }
+            if own.verb as? IncidentsVerb == .copy { return send(.copy(text, named: "the report")) }
+            overlay = Form(file: "report-\(clockDigits).md", title: "Save the report", hint: "a new file, in Markdown") { model, path in
+                model.send(.export("the report", to: path, Array(text.utf8)))
+            }
+        default: break
+        }
+    }
+}
+
+struct IncidentsState: Sendable {
+    var list = ListPanel<Report.Topic>()
+    var page = ListCursor(isPage: true)
+    /// Whether a row was selected since the screen was entered.
+    var isPlaced = false
+    var asked: Report.Topic?
+    var answer: (topic: Report.Topic, report: Report)?
+}
+
+enum IncidentsVerb: ScreenVerb { case copy, save }
+
+extension Panel {
+    package static let incidents = Panel("incidents")
+    static let report = Panel("report")
+}
+
+extension Context {
+    package static let incidents = Context(screen: .incidents)
+}

@@ -1,0 +1,22 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+
+/// Asks where the log of a node is.
+struct LogForm: FormContent {
+    let title = "Read a node's log", action = "reads it"
+    var log = FormField.text(
+        "log",
+        hint:
+            "n1=/var/log/etcd.log · n1=journald:etcd · n2=command:ssh host2 journalctl -fu etcd -o json · n1= ends it. --logs, or logs in the cluster's file, keep them.")
+    var fields: [FieldPath] { [\.log] }
+
+    func submit(in model: inout Model) throws(Refusal) {
+        if let name = LogSource.endedName(written: log.text) {
+            model.send(Errand("log", receipt: "\(name) is read no longer", .dim) { .endLog($0, name: name) })
+            return
+        }
+        let source: LogSource
+        do throws(LogSource.Problem) { source = try LogSource(written: log.text) } catch { throw log.refusal(error.description) }
+        model.send(Errand("log", receipt: "reading \(source.name)", .dim) { .readLog($0, source) })
+    }
+}

@@ -1,0 +1,99 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// What only the Log screen does.
+enum LogVerb: ScreenVerb {
+    case hold, level, nextNode, showsAll, older, newer, copy, export, clear, add
+}
+
+extension LogScreen {
+    static let entries: [CatalogueEntry] = [
+        LogVerb.row(.hold, "hold-log", .log, " ", "freeze", "hold the log still, or follow it again", rank: 10),
+        LogVerb.row(.level, "log-level", .log, "v", "level", "least level that is shown: debug, info, warn, error", rank: 11),
+        LogVerb.row(.nextNode, "log-node", .log, "f", "node", "lines of one node, of the console, or of all (also ← →)", rank: 12),
+        LogVerb.row(.older, "match-before", .log, "n", "older match", "to the match above", rank: 21),
+        LogVerb.row(.newer, "match-after", .log, "N", nil, "to the match below", rank: 22),
+        LogVerb.row(.showsAll, "log-mode", .log, "m", "mode", "only matching lines, or all with the matches marked", rank: 23),
+        LogVerb.row(.copy, "copy-line", .log, "y", "copy", "copy the selected line, or the newest", rank: 24),
+        LogVerb.row(.export, "export-log", .log, "o", "export", "write the lines that are shown to a file", rank: 20),
+        LogVerb.row(.add, "add-log", .log, "a", "add", "read a node's log: from a file, journald or a command", rank: 45),
+        LogVerb.row(.clear, "clear-log", .log, "c", "clear", "forget the lines so far", rank: 40),
+    ]
+}
+
+extension LogScreen {
+    /// The choices of the node filter: the nodes, then the console itself.
+    var origins: [LogOrigin] { (cluster.kind == .attached ? [] : cluster.members.map { .node($0.id) }) + state.sources.map { .source($0) } + [.console] }
+    func logName(_ origin: LogOrigin) -> String {
+        switch origin {
+        case .console: "console"
+        case .node(let id): name(of: id)
+        case .source(let name): name
+        }
+    }
+
+    mutating func moved(in panel: Panel) { state.lines.moved() }
+    mutating func filtered(_ panel: Panel) { state.filter.text = Array(state.lines.cursor.filter.text.utf8) }
+
+    mutating func perform(_ verb: Verb) {
+        switch verb {
+        case .left: state.cycle(-1, origins)
+        case .right: state.cycle(1, origins)
+        case .own(let own): if let verb = own.verb as? LogVerb { perform(verb) }
+        default: break
+        }
+    }
+
+    private mutating func perform(_ verb: LogVerb) {
+        switch verb {
+        case .hold: if state.lines.isHeld { state.lines.follow() } else { state.lines.hold() }
+        case .level: state.filter.level = LogLine.Level(rawValue: (state.filter.level.rawValue + 1) % LogLine.Level.critical.rawValue) ?? .debug
+        case .nextNode: state.cycle(1, origins)
+        case .showsAll: state.filter.showsAll.toggle()
+        case .older: if !state.jump(-1) { say("no older line has \(state.lines.cursor.filter.text)", .dim) }
+        case .newer: if !state.jump(1) { say("no newer line has \(state.lines.cursor.filter.text)", .dim) }
+        case .copy:
+            if let line = state.lines.selected ?? state.lines.newest { send(.copy(logText(line), named: "the line")) }
+        case .export:
+            overlay = Form(file: "~/quarterdeck-\(clockDigits).log", title: "Export the log", hint: "the lines that are shown, oldest first; an existing file is not overwritten") { model, path in
+                LogScreen.act(in: &model) { $0.export(to: path) }
+            }
+        case .add: overlay = Form(LogForm())
+        case .clear: state.lines.clear()
+        }
+    }
+
+    /// A line as files and the clipboard get it.
+    func logText(_ line: LogLine) -> String { "\(Format.iso(line.at)) \(logName(line.origin)) \(line.level.label) \(line.part): \(line.text)" }
+
+    mutating func export(to path: String) {
+        let lines = state.lines.kept
+        let text = lines.map(logText).joined(separator: "\n") + "\n"
+        send(.export("\(Format.plural(Int64(lines.count), "line")) to \(path)", to: path, Array(text.utf8)))
+    }
+
+    func obstacle(to verb: LogVerb) -> String? {
+        switch verb {
+        case .hold: if state.lines.count == 0 { return "no line yet" }
+        case .older, .newer: if state.filter.text.isEmpty { return "nothing is searched for: / types a text" }
+        case .showsAll: if state.filter.text.isEmpty { return "no text is filtered for: / types one" }
+        case .copy, .export: if state.lines.rows.isEmpty { return "no line is shown" }
+        case .add:
+            if replay != nil { return "this is a recording" }
+            if cluster.kind != .attached { return "the logs of this playground's nodes are here" }
+        case .level, .nextNode, .clear: break
+        }
+        return nil
+    }
+
+    mutating func stepBack() -> Bool {
+        if state.lines.isHeld { state.lines.follow(); return true }
+        if state.filter.origin != nil { state.filter.origin = nil; return true }
+        return false
+    }
+
+    mutating func point(at position: Position, step: Int, in body: Rect) {
+        if let chip = logChips(parts(body.content).chips).first(where: { $0.rect.contains(position) }) { state.filter.origin = chip.origin }
+    }
+}

@@ -1,0 +1,139 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// Steps for a person on another machine: sentences, and commands to copy.
+struct Guide: Overlay {
+    let isPage = true
+    enum Part: Hashable, Sendable {
+        case heading(String)
+        case text(String)
+        case command(String)
+    }
+
+    let title: String
+    let parts: [Part]
+    private var scroll = 0
+
+    init(_ title: String, _ parts: [Part]) {
+        self.title = title
+        self.parts = parts
+    }
+
+    var commands: [String] { parts.compactMap { if case .command(let line) = $0 { line } else { nil } } }
+
+    mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool {
+        switch key.code {
+        case .escape, .enter, .character("q"): return false
+        case .character("y"):
+            model.send(.copy(commands.joined(separator: "\n"), named: Format.plural(Int64(commands.count), "line")))
+        case .down, .character("j"): scroll += 1
+        case .up, .character("k"): scroll -= 1
+        case .pageDown, .character(" "): scroll += 8
+        case .pageUp: scroll -= 8
+        default: break
+        }
+        scroll = min(max(0, scroll), max(0, lines(width: Guide.width(model.size) - 6).count - 4))
+        return true
+    }
+
+    private static func width(_ size: Size) -> Int { min(size.columns - 4, 112) }
+
+    private func lines(width: Int) -> [[Span]] {
+        parts.flatMap { part -> [[Span]] in
+            switch part {
+            case .heading(let text): [[], [Span(text, .accent, .bold)]]
+            case .text(let text): Format.wrapped(text, width).map { [Span($0, .text)] }
+            case .command(let line): Format.wrapped(line, width - 2).map { [Span("  " + $0, .key)] }
+            }
+        }
+    }
+
+    func draw(_ canvas: inout Canvas, _ model: Model) {
+        let width = Guide.width(model.size)
+        var lines = lines(width: width - 6)
+        if lines.first?.isEmpty == true { lines.removeFirst() }
+        let right = commands.isEmpty ? "Esc" : commands.count == 1 ? "y copies the line · Esc" : "y copies the lines · Esc"
+        let inside = model.overlayBox(&canvas, columns: width, rows: lines.count + 4, title: title, right: [Span(right, .dim)])
+        let top = min(scroll, max(0, lines.count - max(1, inside.rows - 2)))
+        for (index, line) in lines.dropFirst(top).prefix(max(0, inside.rows - 2)).enumerated() {
+            canvas.put(line, inside.column + 2, inside.row + 1 + index, width: inside.columns - 3)
+        }
+        let more = lines.count - top - max(0, inside.rows - 2)
+        if more > 0 { canvas.textRight("▼ \(more) more ", endingAt: inside.endColumn - 1, inside.endRow, Style.ink(.dim).on(.overlay)) }
+    }
+}
+
+extension Guide {
+    init(starting new: NewMember, in cluster: ClusterState) {
+        let lines = ClusterLines(cluster: cluster)
+        var parts: [Part] = [
+            .text("On the machine of \(new.name), with an empty data directory (\(new.name).etcd unless --data-dir names another):"), .command(lines.start(new)),
+            .text("The token does not matter: a member that joins takes the cluster's."),
+        ]
+        let isTLS = (new.peerURLs + cluster.members.flatMap { $0.clientURLs ?? [] }).contains { $0.hasPrefix("https://") }
+        if isTLS { parts.append(.text("Put the names of its certificates in place of those in capitals.")) }
+        parts.append(.text("Heartbeat and election times, if the others have theirs set, must be the same."))
+        if new.isLearner { parts.append(.text("It gets the data as a learner, and votes once P has promoted it.")) }
+        self.init("Start \(new.name)", parts)
+    }
+
+    static let quorumTitle = "Back to a quorum"
+
+    /// The voter with most of the log, of those that answer.
+    static func survivor(of cluster: ClusterState, _ verdict: ClusterVerdict) -> MemberState? {
+        let answering = cluster.members.filter { $0.role != .learner && verdict[$0.id]?.isReached == true }
+        return answering.max { ($0.applied ?? 0, $1.id) < ($1.applied ?? 0, $0.id) }
+    }
+
+    init(withoutQuorum cluster: ClusterState, _ verdict: ClusterVerdict, _ sentence: String) {
+        let lines = ClusterLines(cluster: cluster)
+        let voters = cluster.members.filter { $0.role != .learner }
+        let away = voters.filter { verdict[$0.id]?.works == false }
+        let survivor = Guide.survivor(of: cluster, verdict)
+        let missing = away.map(\.name).joined(separator: ", ")
+        var parts: [Part] = [
+            .text(sentence),
+            .heading("1  Start them again"),
+            .text("If the data of \(missing.isEmpty ? "the others" : missing) are whole, start enough of them as they were. Nothing is lost."),
+        ]
+        guard let survivor else {
+            parts += [.heading("2  From a snapshot"), .text("No member answers. With a snapshot, build a new cluster: a line on each machine.")]
+            self.init(
+                Guide.quorumTitle, parts + voters.map { .command(lines.restore($0)) } + [.text("Then start each on its restored directory, with --initial-cluster-state new.")])
+            return
+        }
+        parts += [
+            .heading("2  Continue with \(survivor.name) alone"),
+            .text(
+                "Only if the others are lost: writes that \(survivor.name) does not have are lost too, and the others must never start again on their old data. First save a snapshot (b):"
+            ),
+            .command(lines.snapshot(of: survivor)),
+            .text("Stop \(survivor.name), and start it once with its usual flags and one more:"),
+            .command(lines.forceNewCluster(survivor)),
+            .text("It leads a cluster of one then. Start it again without the flag, and add the others here (A) with empty data directories."),
+            .heading("3  Build a new cluster from the snapshot"),
+            .text("A line on each machine, with a copy of the file:"),
+        ]
+        parts += voters.map { .command(lines.restore($0)) }
+        parts.append(.text("Then start each on its restored directory with --initial-cluster-state new, and the same --initial-cluster and token."))
+        self.init(Guide.quorumTitle, parts)
+    }
+
+    init(upgrading cluster: ClusterState) {
+        let newest = cluster.members.compactMap(\.version).max { Release($0) < Release($1) } ?? ""
+        let behind = cluster.members.filter { $0.version != nil && $0.version != newest }
+        let leader = cluster.leader
+        let order = behind.filter { $0.id != leader?.id } + behind.filter { $0.id == leader?.id }
+        var parts: [Part] = [
+            .text("The cluster works as its oldest member does, until all run the same release. One minor version at a time."),
+            .text("Left to do, in this order: \(order.map(\.name).joined(separator: ", ")). For each: stop it, start \(newest) on its data, wait until it is not behind."),
+        ]
+        parts += MinorRelease.advice(from: behind.compactMap(\.version), to: newest).map { .text($0) }
+        if let leader, behind.contains(where: { $0.id == leader.id }) {
+            parts.append(.text("\(leader.name) leads: hand leadership to another one first (L), so that clients notice nothing."))
+        }
+        parts.append(.text("Save a snapshot first (b). While one member runs the old release, the others may return to it."))
+        self.init("Finish the upgrade to \(newest)", parts)
+    }
+}

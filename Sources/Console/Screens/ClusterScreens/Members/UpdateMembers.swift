@@ -1,0 +1,281 @@
+import QuarterdeckKeyScreens
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+enum MembersVerb: ScreenVerb {
+    case add, remove, promote, replace, changeURLs, defragment, compact, disarm, undo
+    case skip, hold
+    case snapshot, copy, claims, verify
+}
+
+extension MembersScreen {
+    static let entries: [CatalogueEntry] = [
+        CatalogueEntry(.open, "next-step", .members, KeyPress(.enter), "next step", "repair what is wrong; on a member: its figures, or the command that starts it", rank: 1),
+        MembersVerb.row(.snapshot, "save-snapshot", .members, "b", "backup", "save a snapshot of the selected member to a file; again: stop it", rank: 12),
+        MembersVerb.row(.claims, "show-claims", .members, "c", "claims", "the evidence for each claim", rank: 25),
+        MembersVerb.row(.verify, "compare-hashes", .members, "v", "verify", "compare the voters' hashes now", rank: 26),
+        MembersVerb.row(.hold, "hold-steps", .members, " ", "stop", "stop after the step under way", rank: 20),
+        MembersVerb.row(.copy, "copy-etcdctl", .members, "y", "copy", "copy the etcdctl line of the step; of a member the command that starts it, or its id", rank: 30),
+        MembersVerb.row(.add, "add-member", .members, "A", "add", "add a member, as a learner or a voter", rank: 10),
+        MembersVerb.row(.remove, "remove-member", .members, "D", "remove", "remove the selected member for good", rank: 11),
+        MembersVerb.row(.replace, "replace-member", .members, "R", "replace", "replace a dead member: remove it, add another, start that, promote it", rank: 13),
+        MembersVerb.row(.promote, "promote-member", .members, "P", "promote", "make a voter of a learner that has caught up", rank: 14),
+        .onNode(.lead, .members, rank: 15),
+        MembersVerb.row(.defragment, "defragment-member", .members, "F", "defrag", "write the member's database anew without its holes", rank: 16),
+        MembersVerb.row(.compact, "compact", .members, "C", "compact", "forget the history before a revision", rank: 17),
+        MembersVerb.row(.changeURLs, "change-peer-urls", .members, "E", "URLs", "change where the others reach the member", rank: 21),
+        MembersVerb.row(.disarm, "disarm-alarms", .members, "X", "disarm", "end the alarms, whether their cause is gone or not", rank: 22),
+        MembersVerb.row(.skip, "skip-step", .members, "S", "skip", "leave out the step that failed or waits, and continue", rank: 23),
+        MembersVerb.row(.undo, "undo-member-change", .members, "U", "undo", "take the last change of the members back", rank: 24),
+    ]
+
+    func obstacle(to verb: Verb) -> String? {
+        switch verb {
+        case .own(let own): (own.verb as? MembersVerb).flatMap { obstacle(to: $0) }
+        default: nodeObstacle(to: verb, selectedMember)
+        }
+    }
+
+    /// Only one procedure at a time changes the members and their files.
+    private var busyReason: String? {
+        if let procedure = state.procedure, procedure.isOn { return "\(procedure.title): under way, space stops it" }
+        return state.deployment?.state == .running ? "quarterdeck apply is at work on the members" : nil
+    }
+
+    func obstacle(to verb: MembersVerb) -> String? {
+        let member = selectedMember, name = member.map(shownName) ?? "", isAlone = cluster.members.count == 1
+        let needsMember = [.add, .remove, .replace, .promote, .changeURLs, .defragment].contains(verb) || verb == .snapshot && state.snapshot == nil
+        if needsMember, member == nil { return "no member yet" }
+        switch verb {
+        case .add: return busyReason
+        case .remove: return busyReason ?? (isAlone ? "\(name) is the only member" : nil)
+        case .replace:
+            if let reason = busyReason ?? (isAlone ? "\(name) is the only member: no other one has its data" : nil) { return reason }
+            guard let found = member.flatMap({ verdict[$0.id] }), found.works else { return nil }
+            return "\(name) works\(found.report.map { " (\($0))" } ?? ""): add the new one first (A), then remove this one (D)"
+        case .promote:
+            if member?.role != .learner { return "\(name) votes already" }
+            return member?.hasStarted == true ? nil : "\(name) has not started: ↵ shows the command"
+        case .changeURLs: return member?.peerURLs == nil ? "its peer URLs are not known" : nil
+        case .defragment: return busyReason ?? (member?.isUp == true ? nil : "\(name) does not answer")
+        case .compact: return busyReason ?? (cluster.revision == nil ? "the revision is not known" : nil)
+        case .disarm: return cluster.alarms.isEmpty ? "no alarm is on" : nil
+        case .undo: return state.undoSteps.isEmpty ? "nothing to undo: removals and promotions cannot be" : busyReason
+        case .skip:
+            guard let procedure = state.procedure, procedure.current != nil else { return "no step to skip" }
+            return procedure.isWorking ? "the step is under way" : nil
+        case .hold: return state.procedure?.state == .running ? nil : "nothing is under way"
+        case .snapshot: return state.snapshot != nil || member?.isUp == true ? nil : "\(name) does not answer: choose another member"
+        case .claims: return showsClaims ? nil : "no claim is checked here"
+        case .verify:
+            let voters = cluster.members.count { $0.isUp && $0.role != .learner }
+            return replay != nil ? "this is a recording" : voters < 2 ? "fewer than two voters answer" : nil
+        case .copy: return lineToCopy == nil ? "no line here" : nil
+        }
+    }
+
+    mutating func perform(_ verb: Verb) {
+        switch verb {
+        case .open: open()
+        case .lead: if let member = selectedMember { overlay = Confirmation(MoveLeader(member: member.id, name: member.name, before: cluster.leader)) }
+        case .own(let own): if let verb = own.verb as? MembersVerb { perform(verb) }
+        default: performOnNode(verb)
+        }
+    }
+
+    private mutating func perform(_ verb: MembersVerb) {
+        let member = selectedMember
+        switch verb {
+        case .add: overlay = Form(MemberForm(self, replacing: nil))
+        case .replace: if let member { overlay = Form(MemberForm(self, replacing: member)) }
+        case .remove: if let member { askRemoval(of: member) }
+        case .promote: if let member { overlay = Confirmation(PromoteMember(member: member.id, name: shownName(member))) }
+        case .changeURLs: if let member { overlay = Form(PeerURLForm(member)) }
+        case .defragment: if let member { askDefragmentation(of: member) }
+        case .compact: overlay = Form(SpaceForm(cluster, alsoFreesFiles: false))
+        case .disarm: overlay = Confirmation(DisarmAlarms())
+        case .undo: if let step = state.undoSteps.last { overlay = Confirmation(UndoMemberChange(step: step)) }
+        case .skip:
+            state.procedure?.skip()
+            drive()
+        case .hold:
+            state.procedure?.stop()
+            say(state.procedure?.state == .stopping ? "stops after this step · ↵ continues" : "stopped · ↵ continues", .dim)
+        case .snapshot: switchSnapshot()
+        case .claims: overlay = Guide(claims: health)
+        case .verify: compareHistories()
+        case .copy: if let line = lineToCopy { send(.copy(line, named: "the line")) }
+        }
+    }
+
+    private mutating func open() {
+        guard panel == .bench else {
+            guard let member = selectedMember else { return }
+            overlay = member.hasStarted ? NodePage(member: member.id) : Guide(starting: newMember(member), in: cluster)
+            return
+        }
+        if state.procedure == nil, state.deployment != nil {
+            if !putDeploymentAway() { say("quarterdeck apply is at work, where it was started", .dim) }
+            return
+        }
+        guard let procedure = state.procedure else {
+            if let problem = selectedProblem { return repair(problem) }
+            if showsClaims { overlay = Guide(claims: health) } else { say("no problem is known", .dim) }
+            return
+        }
+        if procedure.state == .running, let index = procedure.current, case .start(let new) = procedure.steps[index].job {
+            overlay = Guide(starting: new, in: cluster)
+        } else if procedure.state == .finished {
+            state.procedure = nil
+        } else if procedure.state != .running || procedure.holdup?.isOptional == true {
+            if let readOnlyReason { return say(readOnlyReason, .warn) }
+            state.procedure?.resume()
+            drive()
+        } else {
+            say(procedure.holdup?.reason ?? "under way: space stops after this step", .dim)
+        }
+    }
+
+    /// Begins the repair of a problem.
+    mutating func repair(_ problem: Problem) {
+        func changing() -> Bool {
+            guard let reason = readOnlyReason else { return true }
+            say(reason, .warn)
+            return false
+        }
+        func member(_ id: UInt64) -> MemberState? { cluster.members.first { $0.id == id } }
+        switch problem.kind {
+        case .noSpace, .nearlyFull: if changing() { overlay = Form(SpaceForm(cluster, alsoFreesFiles: true)) }
+        case .corrupt: repairCorruption()
+        case .noQuorum, .noLeader:
+            selectMember(with: problem)
+            overlay = Guide(withoutQuorum: cluster, verdict, problem.cause)
+        case .down(let id) where !mayBeLost(id): overlay = NodePage(member: id)
+        case .check:
+            guard let outlier = problem.outlier.flatMap(member) else { return overlay = Guide(claims: health) }
+            if changing() { overlay = Form(MemberForm(self, replacing: outlier)) }
+        case .down(let id): if changing(), let member = member(id) { overlay = Form(MemberForm(self, replacing: member)) }
+        case .notStarted(let id): if let member = member(id) { overlay = Guide(starting: newMember(member), in: cluster) }
+        case .caughtUp(let id): if changing(), let member = member(id) { overlay = Confirmation(PromoteMember(member: id, name: member.name)) }
+        case .versions: overlay = Guide(upgrading: cluster)
+        case .behind(let id), .cutOff(let id): overlay = NodePage(member: id)
+        case .loginRefused, .noRights: overlay = Form(LogInForm())
+        case .otherAlarm, .unanswered, .unseen, .unreachable, .badRelease, .clocks, .neverCompacted, .alert: say("nothing can be done about that from here", .dim)
+        }
+    }
+
+    /// Shows a problem and its member, from another screen.
+    mutating func show(_ problem: Problem) {
+        panel = .bench
+        state.problems.show(problems.map(\.kind))
+        state.problems.select(problem.kind)
+        selectMember(with: problem)
+    }
+
+    mutating func stepBack() -> Bool {
+        guard panel == .bench else { return false }
+        if let procedure = state.procedure, !procedure.isOn {
+            state.procedure = nil
+            return true
+        }
+        if state.procedure == nil, putDeploymentAway() { return true }
+        panel = .memberTable
+        return true
+    }
+
+    mutating func begin(_ procedure: Procedure) {
+        state.procedure = procedure
+        panel = .bench
+        drive()
+    }
+
+    /// Carries out the next step when it is time for it.
+    mutating func drive() {
+        guard var procedure = state.procedure, procedure.isOn else { return }
+        let act = procedure.next(cluster, at: now)
+        let isOver = procedure.state == .finished
+        state.procedure = procedure
+        if isOver { say("\(procedure.title): done") }
+        guard let act else { return }
+        if case .add(let new) = act { state.added = state.added.suffix(MembersState.undoLimit - 1) + [new] }
+        if send(StepRequest(act: act)) == nil {
+            procedure.ended(.failure(Procedure.Refused(reason: "read-only")), at: now)
+            state.procedure = procedure
+        }
+    }
+
+    mutating func stepEnded(_ act: MemberAct, _ result: Result<String?, Procedure.Refused>) {
+        let now = now
+        state.procedure?.ended(result, at: now)
+        if case (.add(let new), .success) = (act, result) { remember(.added(new)) }
+        if case .failure(let refused) = result, state.procedure?.state == .stopped { say("\(state.procedure?.title ?? "") stopped: \(refused.reason)", .bad) }
+        drive()
+    }
+
+    mutating func remember(_ step: MemberUndo) {
+        state.undoSteps.append(step)
+        if state.undoSteps.count > MembersState.undoLimit { state.undoSteps.removeFirst() }
+    }
+
+    private mutating func compareHistories() {
+        say("comparing the histories: every member reads all of its own", .dim)
+        send(CompareHistories())
+    }
+
+    private mutating func repairCorruption() {
+        guard let comparison = state.comparison else { return compareHistories() }
+        if let readOnlyReason { return say(readOnlyReason, .warn) }
+        let voters = Set(cluster.members.filter { $0.role != .learner }.map(\.id))
+        if comparison.isEqual {
+            overlay = Confirmation(DisarmAlarms())
+        } else if let outlier = comparison.outliers(among: voters)?.first, let member = cluster.members.first(where: { $0.id == outlier }) {
+            overlay = Form(MemberForm(self, replacing: member))
+        } else {
+            overlay = Guide(
+                "No majority holds the same",
+                [
+                    .text("The members' histories differ, and no majority of them agrees: so it is not known which one is right."),
+                    .text("Save a snapshot of each (b), compare them, and begin anew from the right one."),
+                ])
+        }
+    }
+
+    private mutating func switchSnapshot() {
+        if state.snapshot != nil {
+            send(Errand("snapshot", receipt: "stopping the snapshot", .dim) { .members(MemberCommand($0, .stopSnapshot)) })
+            return
+        }
+        guard let (id, name, endpoint) = selectedMember.map({ ($0.id, $0.name, $0.endpoint) }) else { return }
+        overlay = Form(
+            file: "\(name)-\(clockDigits).db", title: "Save a snapshot of \(name)", hint: "the whole database, as etcdctl snapshot save writes it; never replaces a file"
+        ) { model, path in
+            MembersScreen.act(in: &model) { screen in
+                let request = screen.send(SaveSnapshot(member: id, endpoint: endpoint, path: path))
+                screen.state.snapshot = SnapshotUnderWay(request: request, member: name)
+            }
+        }
+    }
+
+    /// The text that `y` copies.
+    var lineToCopy: String? {
+        if panel == .bench, let procedure = state.procedure, let index = procedure.current ?? procedure.steps.indices.last { return line(of: procedure.steps[index].job) }
+        guard panel == .memberTable, let member = selectedMember else { return nil }
+        return member.hasStarted ? "\(Format.hex(member.id))" : ClusterLines(cluster: cluster).start(newMember(member))
+    }
+
+    /// The command that does the same.
+    func line(of job: Procedure.Job) -> String? {
+        func id(_ new: NewMember) -> UInt64 { cluster.members.first { Set($0.peerURLs ?? []) == Set(new.peerURLs) }?.id ?? 0 }
+        return switch job {
+        case .compact(let revision): MemberAct.compact(revision: revision).etcdctl
+        case .defragment(let member): MemberAct.defragment(member, endpoint: cluster.members.first { $0.id == member }?.endpoint ?? "").etcdctl
+        case .disarm(let kind): MemberAct.disarm(kind: kind).etcdctl
+        case .remove(let member): MemberAct.remove(member).etcdctl
+        case .add(let new): MemberAct.add(new).etcdctl
+        case .start(let new): ClusterLines(cluster: cluster).start(new)
+        case .recover: nil
+        case .promote(let new): id(new) == 0 ? nil : MemberAct.promote(id(new)).etcdctl
+        }
+    }
+}

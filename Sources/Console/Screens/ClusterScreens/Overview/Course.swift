@@ -1,0 +1,183 @@
+import Algorithms
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// What happened over time: who led, how much was written, and how long clients waited, on one time axis.
+extension OverviewScreen {
+    struct Curve {
+        var title: String
+        /// The highest value between two times. nil: not measured.
+        var value: (Int64, Int64) -> Int?
+        var text: (Int) -> String
+        /// Whether an election shows in it.
+        var isLatency = true
+    }
+
+    var curves: [Curve] {
+        let writes = Curve(title: "writes/s", value: { rates.highest(from: Moment(microseconds: $0), to: Moment(microseconds: $1)) }, text: { Format.count($0) }, isLatency: false)
+        if cluster.kind == .attached, workload.samples.isEmpty, SizeClass(bodyRect) != .small {
+            return [writes, nodeCurve("log fsync ms", .walFsync), nodeCurve("commit ms", .backendCommit)].compactMap(\.self)
+        }
+        guard !workload.samples.isEmpty else { return [writes] }
+        func latency(_ title: String, _ part: @escaping (WorkloadSample) -> WorkloadSample.Latency?) -> Curve {
+            Curve(
+                title: title, value: { workload.samples(from: Moment(microseconds: $0), to: Moment(microseconds: $1)).compactMap { part($0)?.p99Microseconds }.max() },
+                text: { Format.milliseconds($0) })
+        }
+        return [writes, latency("put p99 ms") { $0.put }, latency("get p99 ms") { $0.read }]
+    }
+
+    /// The 99th percentile of the slowest member, from its `/metrics`. A page has the figures since the one before.
+    private func nodeCurve(_ title: String, _ source: LatencySource) -> Curve? {
+        let now = now.milliseconds / 1_000, step = LatencySeries.coarseStep
+        var slowest: [Int64: Int] = [:]
+        for key in latency.keys(source, nodes: cluster.members.map(\.id), now: self.now) {
+            for slot in latency.series[key]?.slots(now - 660, now + 1, isFine: false) ?? [] {
+                if let value = slot.histogram.quantile(0.99) { slowest[slot.second] = max(value, slowest[slot.second] ?? 0) }
+            }
+        }
+        guard !slowest.isEmpty else { return nil }
+        let seconds = slowest.keys.sorted()
+        return Curve(
+            title: title,
+            value: { from, _ in
+                let second = from / 1_000_000, index = seconds.partitioningIndex { $0 + step > second }
+                guard let found = index < seconds.count ? seconds[index] : seconds.last, abs(found - second) <= Self.longestPageGap else { return nil }
+                return slowest[found]
+            }, text: { Format.milliseconds($0) }, isLatency: false)
+    }
+
+    /// In seconds. After that, nothing was measured.
+    private static let longestPageGap: Int64 = 20
+
+    /// Grows with the session, so that the curves are never mostly empty.
+    private var courseSeconds: Int {
+        let spans = [15, 30, 60, 90, 120, 180, 240, 300, 600], known = rates.perSecond.count
+        let longest = cluster.kind == .attached ? 600 : SizeClass(bodyRect) == .large ? 120 : 60
+        return min(longest, spans.first { $0 >= known } ?? longest)
+    }
+
+    func drawCourse(_ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty else { return }
+        let seconds = courseSeconds, curves = curves, isWide = rect.columns >= 110
+        let inside = canvas.panel(rect, title: [Span("Last \(Format.period(seconds: seconds))", .title, .bold)], right: courseFacts, keys: workloadKeys)
+        let names = elections.lanes.map(\.name.cellWidth).max() ?? 0, labelWidth = max(isWide ? 12 : 11, min(16, names) + 2), valueWidth = isWide ? 9 : 5
+        guard inside.rows > 2, inside.columns > labelWidth + valueWidth + 20 else { return }
+        guard !elections.lanes.isEmpty else { return }
+        let axis = TimeAxis(column: inside.column + labelWidth, columns: inside.columns - labelWidth - valueWidth, lastSeconds: seconds, until: now)
+
+        // All roles, or where there is no room, only who led.
+        var row = inside.row
+        let hasLanes = cluster.kind == .playground && inside.rows >= elections.lanes.count + curves.count * 2 + 2
+        if hasLanes {
+            for lane in elections.lanes {
+                let isLeader = lane.state(at: now.microseconds) == .leader
+                canvas.text(lane.name, inside.column, row, width: labelWidth - 1, .ink(.text, isLeader ? .bold : []))
+                canvas.lane(lane, axis, row, until: now.microseconds)
+                row += 1
+            }
+        } else {
+            canvas.text("leader", inside.column, row, .ink(.text))
+            canvas.leaders(elections.lanes, axis, row, until: now.microseconds)
+            row += 1
+        }
+
+        // Blank rows part high curves. The last ones get the rows that are left over.
+        let room = inside.endRow - 1 - row, gap = room >= 3 * curves.count ? 1 : 0, height = max(0, room / curves.count - gap), more = room - (height + gap) * curves.count
+        for (index, curve) in curves.enumerated() where height > 0 {
+            let rows = height + (index >= curves.count - more ? 1 : 0)
+            drawCurve(&canvas, curve, axis, Rect(column: inside.column, row: row + gap, columns: inside.columns, rows: rows))
+            row += gap + rows
+        }
+        drawCourseLabels(&canvas, axis, inside.endRow - 1, seconds)
+    }
+
+    private func drawCurve(_ canvas: inout Canvas, _ curve: Curve, _ axis: TimeAxis, _ rect: Rect) {
+        let half = axis.microsecondsPerColumn / 2, values = (0..<axis.columns * 2).compactMap { curve.value(axis.start + Int64($0) * half, axis.start + Int64($0 + 1) * half) }
+        // One high value must not flatten the others.
+        let sorted = values.sorted(), top = max(1, min(sorted.last ?? 1, (sorted.isEmpty ? 1 : sorted[sorted.count / 2]) * 4)), outages = curve.isLatency ? outages : []
+        canvas.text(curve.title, rect.column, rect.endRow - 1, .ink(.text))
+        canvas.curve(
+            axis, rect, maximum: top, until: now.microseconds, slot: { time in outages.contains { $0.contains(time) } ? .warn : .series1 }, value: curve.value)
+        // The last second is known when it is over.
+        if let last = curve.value(now.microseconds - 1_500_000, now.microseconds) {
+            canvas.textRight(curve.text(last), endingAt: rect.endColumn, rect.endRow - 1, .ink(.title, .bold))
+        } else {
+            canvas.textRight("—", endingAt: rect.endColumn, rect.endRow - 1, .ink(.faint))
+        }
+        if rect.rows >= 4, let highest = sorted.last, highest > sorted[0] { canvas.textRight(curve.text(top), endingAt: rect.endColumn, rect.row, .ink(.faint)) }
+    }
+
+    /// Times without a leader, each with the whole seconds that the workload measured then.
+    private var outages: [Range<Int64>] {
+        elections.listed.prefix(20).filter { $0.cause != .firstLeader }.map { election in
+            let end = election.electedAt == nil ? elections.clock : election.end
+            let hit = workload.samples(from: Moment(microseconds: election.lostAt), to: Moment(microseconds: end + 1_000))
+            return min(election.lostAt, hit.first?.at.microseconds ?? .max)..<max(end + 1_000, (hit.last?.at.microseconds ?? .min / 2) + 1_000_000)
+        }
+    }
+
+    private func drawCourseLabels(_ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int, _ seconds: Int) {
+        func age(_ part: Int) -> String { "-" + Format.period(seconds: seconds * part / 4).filter { $0 != " " } }
+        var labels: [(column: Int, text: [Span])] = [(axis.endColumn - 3, [Span("now", .faint)]), (axis.column, [Span(age(4), .faint)])]
+        for election in elections.listed where election.cause != .firstLeader {
+            guard let column = axis.column(of: election.lostAt) else { continue }
+            // A time of 0 means that the election fell between two polls.
+            let text = election.noLeader.flatMap { $0 > 0 ? "no leader \(Format.exact($0))" : nil } ?? "no leader", arrow = Span("↑", .warn)
+            let hasRoom = column + text.cellWidth + 7 <= axis.endColumn
+            labels.append(hasRoom ? (column, [arrow, Span(" \(text)", .dim)]) : (column - text.cellWidth - 1, [Span("\(text) ", .dim), arrow]))
+            labels.append((column, [arrow]))
+        }
+        for part in [2, 3, 1] where seconds * part % (seconds < 120 ? 4 : 240) == 0 { labels.append((axis.column + axis.columns * (4 - part) / 4, [Span(age(part), .faint)])) }
+        canvas.labels(axis, row, labels)
+    }
+
+    private var courseFacts: [Span] {
+        guard workload.isOn, let sample = workload.last else { return [] }
+        let facts = [Span("\(sample.put?.count ?? 0) put/s  \(sample.read?.count ?? 0) get/s", .dim)]
+        return sample.failed > 0 ? [Span("\(Format.count(sample.failed)) failed  ", .bad)] + facts : facts
+    }
+
+    private var workloadKeys: [Span] {
+        if mode == .readOnly || cluster.kind == .attached && !workload.isOn { return [] }
+        return [Span("W", .key, .bold), Span(isSwitchingWorkload ? " …" : workload.isOn ? " stops" : " starts a workload", .dim)]
+    }
+
+    // MARK: The guide
+
+    /// A playground in which nothing has happened yet.
+    var isUntouched: Bool {
+        cluster.kind == .playground && mode != .readOnly && replay == nil && workload.samples.isEmpty && !workload.isOn && !isSwitchingWorkload && faults.isEmpty && scenario == nil
+            && world.lesson == nil
+            && elections.elections.allSatisfy { $0.cause == .firstLeader } && rates.perSecond.allSatisfy { $0 ?? 0 == 0 }
+    }
+
+    func drawGuide(_ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty else { return }
+        let inside = canvas.panel(rect, title: [Span("Begin here", .title, .bold)])
+        let lines = [
+            ("^n", "take the course", "nine short lessons on etcd and Raft, on a live cluster"),
+            ("W", "start a workload", "puts and gets; their rate and latency are drawn here"), ("2", "see the keys", "A adds one; what etcdctl writes appears at once"),
+            ("4", "see elections", "K kills the leader; every step is drawn"), ("9", "inject faults", "cut links, slow disks, wrong clocks; H ends them all"),
+            ("?", "all keys", "and what the words on the screen mean"),
+        ]
+        let address = cluster.members.first.map { "etcdctl --endpoints \($0.endpoint) put /greeting hello" }
+        // Blank rows where there is room for them.
+        let step = inside.rows >= 2 * lines.count + 3 ? 2 : 1
+        var row = inside.row + step - 1
+        for (key, act, reason) in lines where row < inside.endRow {
+            canvas.spans([Span(key.padded(4), .key, .bold), Span(act.padded(20), .text), Span(reason, .dim)], inside.column, row, width: inside.columns)
+            row += step
+        }
+        row += step - 1
+        guard let address, row < inside.endRow else { return }
+        let label = "From another terminal".padded(24)
+        canvas.spans([Span(label.cellWidth + address.cellWidth <= inside.columns ? label : "A shell:  ", .dim), Span(address, .text)], inside.column, row, width: inside.columns)
+    }
+}
+
+extension Format {
+    /// `60 s`, `10 min`.
+    static func period(seconds: Int) -> String { seconds < 120 || seconds % 60 > 0 ? "\(seconds) s" : "\(seconds / 60) min" }
+}

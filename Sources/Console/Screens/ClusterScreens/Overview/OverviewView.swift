@@ -1,0 +1,170 @@
+import QuarterdeckKeyScreens
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+extension OverviewScreen {
+    /// With what the clients of the workload, or the last backup, show.
+    var sentence: Sentence {
+        var sentence = clusterSentence
+        if problemToRepair(at: selectedMember) != nil {
+            sentence.facts = [[Span("↵", .key, .bold), Span(" repair", .dim)]]
+        } else if sentence.facts.isEmpty, let check = checkedWrites {
+            sentence.facts = check
+        } else if sentence.facts.isEmpty, let backup = cluster.backup {
+            let isSound = backup.full?.proof == .proven && backup.alert(at: now) == nil
+            sentence.facts = [[Span("last ", .dim), Span(backup.line(at: now), isSound ? .dim : .warn)]]
+        }
+        if sentence.tone == .good, cluster.kind == .attached, cluster.metricsFailure == nil, case let shares = limits.compactMap(\.share), let highest = shares.max(), highest <= Limit.warningShare {
+            sentence.line.texts.insert(sentence.line.texts[0] + " No limit is near.", at: 0)
+        }
+        return sentence
+    }
+
+    private var checkedWrites: [[Span]]? {
+        guard let verdict = workload.last?.verdict, verdict.acknowledgedWrites > 0 else { return nil }
+        let count = verdict.violations.count
+        if count > 0 { return [[Span("\(Format.plural(Int64(count), "write")) lost or wrong", .bad, .bold)]] }
+        return [[Span("\(Format.count(verdict.acknowledgedWrites)) writes acknowledged, ", .dim), Span("none lost", .ok)], [Span("no write lost", .ok)]]
+    }
+
+    func draw(_ canvas: inout Canvas, _ body: Rect) {
+        let layout = layout(body)
+        drawNodes(&canvas, layout.nodes)
+        drawLimits(&canvas, layout.limits)
+        other(MembersScreen.self).drawDetails(&canvas, layout.details)
+        if state.showsGuide { drawGuide(&canvas, layout.course) } else { drawCourse(&canvas, layout.course) }
+        let rate = isSmall ? rates.perSecond.last ?? nil : nil
+        drawEvents(&canvas, layout.events, .events, right: rate.map { [Span("\(Format.count($0)) writes/s  ", .text)] } ?? [])
+        other(WatchScreen.self).drawPreview(&canvas, layout.watch)
+        other(LogScreen.self).drawTail(&canvas, layout.log)
+        drawRaft(&canvas, layout.raft)
+        drawHistogram(&canvas, layout.histogram)
+    }
+
+    // MARK: Nodes
+
+    /// A member, judged once for all cells of its row.
+    private struct NodeRow {
+        var member: MemberState
+        var state: RoleLanes.State
+        /// It does not run, or not yet: only its last figures are known.
+        var isGone: Bool
+        /// Its figures are old.
+        var isStale: Bool
+    }
+
+    private func row(of member: MemberState) -> NodeRow {
+        let state = condition(of: member), age = member.sampledAt.map { now - $0 } ?? 0
+        return NodeRow(member: member, state: state, isGone: !member.isUp || state == .starting, isStale: age > 3 * max(1_000, cluster.periodMilliseconds))
+    }
+
+    /// Fewer entries than this are behind under any load.
+    private static let calmLag: UInt64 = 20
+    private static let calmTripMicroseconds = 20_000
+
+    private var nodeColumns: [Column<NodeRow>] {
+        let members = cluster.members
+        // A node that faults act on carries their number: `n5 ▲2`.
+        let nameWidth = min(16, max(4, members.map { $0.name.cellWidth + (faults(on: $0.id).isEmpty ? 0 : 3) }.max() ?? 4))
+        /// A figure of a running node, quiet unless it needs attention.
+        func figure<Value>(_ value: @escaping (MemberState) -> Value?, _ text: @escaping (Value) -> String, isHigh: @escaping (Value) -> Bool = { _ in false }) -> (NodeRow) -> TableCell {
+            { row in
+                guard !row.isGone, let value = value(row.member) else { return .text(nil) }
+                return .text(text(value), isHigh(value) ? .warn : .dim)
+            }
+        }
+        func milliseconds(_ value: Int) -> String { Format.milliseconds(value) + " ms" }
+        func count(_ value: UInt64) -> String { Format.count(value) }
+        var columns: [Column<NodeRow>] = [
+            Column("NODE", nameWidth, rank: 0, name(nameWidth)), Column("ROLE", 11, rank: 1, role),
+            Column("CLIENT ADDRESS", max(14, members.map(\.endpoint.cellWidth).max() ?? 0), rank: 7) { .text($0.member.endpoint, .dim) },
+            Column("BEHIND", 7, .right, rank: 2, figure(lag(of:), { $0 < 1_000_000 ? count($0) : Format.short(Int(clamping: $0)) }, isHigh: { $0 >= Self.calmLag })),
+            Column("ROUND TRIP", 10, .right, rank: 4, figure(trip, milliseconds, isHigh: { $0 >= Self.calmTripMicroseconds })),
+            Column("LOG FSYNC", 9, .right, rank: 5) { row in
+                guard !row.isGone, let fsync = row.member.fsyncMicroseconds else { return .text(nil) }
+                return .text((row.member.isFsyncBound == true ? "≤" : "") + milliseconds(fsync), fsync > LatencyHistory.fsyncLimitMicroseconds ? .warn : .dim)
+            },
+            Column("DATABASE", 8, .right, rank: 6, figure(\.dbSizeBytes, { Format.bytes(Int($0)) })), Column("UP", 7, .right, rank: 3, upTime),
+        ]
+        if SizeClass(bodyRect) == .large {
+            columns.insert(Column("IN USE", 7, .right, rank: 10, figure(\.dbSizeInUseBytes, { Format.bytes(Int($0)) })), at: 7)
+            columns.insert(Column("APPLIED", 9, .right, rank: 9, figure(\.applied, count)), at: 3)
+            columns.insert(Column("VERSION", 7, rank: 11) { .text($0.member.version, .dim) }, at: 3)
+        }
+        return columns
+    }
+
+    private func name(_ width: Int) -> (NodeRow) -> TableCell {
+        { row in
+            let count = faults(on: row.member.id).count, name = Format.fitted(row.member.name, width - (count > 0 ? 3 : 0))
+            let mark = count > 0 ? Span("▲\(min(count, 9))".leftPadded(width - name.cellWidth), .warn) : Span("")
+            return .spans([Span(name, row.isStale ? .dim : .text, row.state == .leader ? .bold : []), mark])
+        }
+    }
+
+    private func role(_ row: NodeRow) -> TableCell {
+        let (glyph, known, slot) = RoleLanes.text(row.state), isLeader = row.state == .leader
+        // Nodes of others were running before they were asked.
+        let label = row.state == .starting && cluster.kind == .attached ? "asked" : known
+        return .spans([Span(glyph, slot), Span(" "), Span(label, isLeader || row.isGone ? slot : row.isStale ? .dim : .text, isLeader ? .bold : [])])
+    }
+
+    /// The leader measures it to its peers. Where it reports nothing, it is the round trip of our own request.
+    private func trip(_ member: MemberState) -> Int? {
+        guard let leader = leaderSample else { return member.latencyMicroseconds }
+        return leader.node == member.id ? nil : roundTrip(member.id, leader.node)
+    }
+
+    private func upTime(_ row: NodeRow) -> TableCell {
+        if let found = verdict[row.member.id], let since = found.since, !found.works || !found.isReached {
+            let role = RoleLanes.text(found.state)
+            return .text("\(found.works ? "?" : role.glyph) \(Format.age(milliseconds: now - since))", found.works ? .warn : role.slot)
+        }
+        return .text(row.member.startedAt.map { Format.age(milliseconds: now - $0) }, .dim)
+    }
+
+    private func drawNodes(_ canvas: inout Canvas, _ rect: Rect) {
+        var facts: [Span] = []
+        if let last = clusterHeardAt, now - last > 3 * max(1_000, cluster.periodMilliseconds) { facts.append(Span("\(Format.age(milliseconds: now - last)) old  ", .warn)) }
+        let quorum = quorumFacts()
+        if quorum.voters > 0 { facts.append(Span("\(quorum.needed) of \(quorum.voters) needed", quorum.working < quorum.voters ? quorum.slot : .dim)) }
+        let inside = drawList(
+            &canvas, rect, .nodes, title: [Span("Nodes", .title, .bold)], right: facts, Table(cluster.members.map(row(of:)), nodeColumns, empty: [[]]))
+        guard isSmall, !cluster.members.isEmpty else { return }
+        // The sentence of a small window has little room for what is wrong.
+        let row = listPart(of: .nodes, inside).endRow
+        for (index, line) in problemRows(width: inside.columns).prefix(max(0, inside.endRow - row)).enumerated() { canvas.spans(line, inside.column, row + index, width: inside.columns) }
+    }
+
+    /// The rest of the first problem and the other problems, which do not fit into the sentence of a small window.
+    func problemRows(width: Int) -> [[Span]] {
+        let shown = clusterSentence.line.texts.first { $0.cellWidth <= width } ?? ""
+        return problems.flatMap { problem in
+            let rest = problem.cause.hasPrefix(shown) ? String(problem.cause.dropFirst(shown.count).drop { $0 == " " }) : shown.hasPrefix(problem.cause) ? "" : problem.cause
+            return rest.isEmpty ? [] : Format.wrapped(rest, width).map { [Span($0, problem.slot)] }
+        }
+    }
+
+    // MARK: Puts by latency
+
+    private func drawHistogram(_ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty else { return }
+        let buckets = workload.buckets(last: 60, until: now), total = buckets.reduce(0, +), top = buckets.max() ?? 1, bounds = WorkloadSample.bucketBoundsMicroseconds
+        let inside = canvas.panel(rect, title: [Span("Puts by latency", .title, .bold)], right: [Span("\(Format.plural(Int64(total), "put")) in 60 s", .dim)])
+        for (index, value) in buckets.enumerated() where index < inside.rows {
+            let label = index < bounds.count ? "≤" + Self.bucketBound(bounds[index]) : ">" + Self.bucketBound(bounds[bounds.count - 1]), isSlow = index > 0 && bounds[index - 1] >= 64_000
+            canvas.text(label, inside.column, inside.row + index, .ink(.dim))
+            canvas.bar(value, of: top, inside.column + 9, inside.row + index, width: inside.columns - 17, .ink(isSlow ? .warn : .series1))
+            if value > 0 { canvas.textRight(Format.count(value), endingAt: inside.endColumn, inside.row + index, .ink(.text)) }
+        }
+        guard let put = workload.recent(2, until: now).compactMap(\.self).last?.put, inside.rows > buckets.count + 1 else { return }
+        let figures = [("p50 ", put.p50Microseconds), ("  p99 ", put.p99Microseconds), ("  max ", put.maxMicroseconds)].flatMap { [Span($0, .dim), Span(Format.milliseconds($1), .text)] }
+        canvas.spans(figures + [Span(" ms in the last second", .dim)], inside.column, inside.row + buckets.count + 1, width: inside.columns)
+    }
+
+    private static func bucketBound(_ microseconds: Int) -> String {
+        if microseconds >= 1_000_000 { return "\(microseconds / 1_000_000) s" }
+        return microseconds >= 1_000 ? "\(microseconds / 1_000) ms" : "0.\(microseconds / 100) ms"
+    }
+}

@@ -1,0 +1,296 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// Roles, votes, clients and phases on one time axis. It shows the present, or one election over the whole width.
+extension ElectionsScreen {
+    var layout: ElectionsLayout { ElectionsLayout(body: bodyRect, lanes: elections.lanes.count, focused: panel, enlarged: enlargedPanel) }
+
+    // MARK: Time and columns
+
+    private var labelWidth: Int { max(bodyRect.columns >= 110 ? 12 : 9, min(16, elections.lanes.map(\.name.cellWidth).max() ?? 0) + 2) }
+
+    /// The place of the lanes.
+    var timelinePlot: Rect {
+        let inside = layout.timeline.content
+        return Rect(column: inside.column + labelWidth, row: inside.row + 1, columns: inside.columns - labelWidth, rows: inside.rows - 1)
+    }
+
+    var timelineWidth: Int {
+        let width = timelinePlot.columns
+        return width > 0 ? width : max(1, bodyRect.columns - labelWidth - 2 * Rect.marginColumns)
+    }
+
+    /// The left edge, on a grid of whole columns.
+    var timelineStart: Int64 {
+        let step = state.perColumn, end = ((state.right ?? elections.clock) + step) / step * step
+        return end - Int64(timelineWidth) * step
+    }
+
+    private var axis: TimeAxis { TimeAxis(column: timelinePlot.column, columns: timelinePlot.columns, start: timelineStart, microsecondsPerColumn: state.perColumn) }
+
+    /// The election that the axis is about. nil: it is about the present.
+    private var centre: Election? { state.selection == nil ? nil : shown }
+
+    // MARK: The panel
+
+    func drawTimeline(_ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty else { return }
+        let axis = axis, step = axis.microsecondsPerColumn
+        let span = Int64(axis.columns) * step / 1_000
+        var title = "Last \(span < 120_000 ? "\(span / 1_000) s" : Format.age(milliseconds: span))", keys: [Span] = []
+        if let centre {
+            title = centre.electedAt == nil ? "No leader" : "Election \(centre.number) of \(elections.elections.last?.number ?? centre.number)"
+        } else if state.right != nil {
+            title = "Held"
+        }
+        if state.right != nil, rect.columns >= 110 { keys = [Span(replay == nil ? "space" : "Esc", .key, .bold), Span(" back to now", .dim)] }
+        let inside = canvas.panel(rect, isFocused: panel == .timeline, title: [Span(title, .title, .bold)], right: [Span("1 column = \(Self.text(of: step))", .dim)], keys: keys)
+        guard inside.rows > 2, axis.columns > 10 else { return }
+        guard !elections.lanes.isEmpty else { return drawPlaceholder(&canvas, inside, connectionText) }
+        let cursor = cursorPlace(axis)
+        drawLabels(&canvas, axis, inside.row, besides: cursor?.label)
+        var row = inside.row + 1
+        for lane in elections.lanes where row < inside.endRow {
+            let isLeader = lane.state(at: min(axis.end, elections.clock)) == .leader
+            canvas.text(lane.name, inside.column, row, width: labelWidth - 1, .ink(.text, isLeader ? .bold : []))
+            canvas.lane(lane, axis, row, until: elections.clock)
+            row += 1
+        }
+        drawMarks(&canvas, axis, timelinePlot)
+        func next(_ title: String, _ draw: (inout Canvas, Int) -> Void) {
+            guard row < inside.endRow else { return }
+            canvas.text(title, inside.column, row, .ink(.text))
+            draw(&canvas, row)
+            row += 1
+        }
+        next("clients") { drawClients(&$0, axis, $1) }
+        let isLarge = SizeClass(bodyRect) == .large
+        if isLarge {
+            next("heartbeats") { drawHeartbeats(&$0, axis, $1) }
+            next("term") { drawTerms(&$0, axis, $1) }
+        }
+        if let cursor {
+            canvas.background(Rect(column: cursor.column, row: inside.row, columns: 1, rows: row - inside.row), .select)
+            canvas.text(cursor.text, cursor.label.lowerBound, inside.row, .ink(.accent, .bold))
+        }
+        if inside.endRow - row >= 4 { row += 1 }
+        let rest = Rect(column: inside.column, row: row, columns: inside.columns, rows: inside.endRow - row)
+        guard !rest.isEmpty else { return }
+        if let election = centre ?? elections.pending, election.cause != .firstLeader {
+            drawPhases(&canvas, axis, election, rest)
+        } else {
+            canvas.spans(invitation, rest.column, rest.row, width: rest.columns)
+        }
+        if isLarge { drawLegend(&canvas, Rect(column: rest.column, row: rest.endRow - 1, columns: rest.columns, rows: 1)) }
+    }
+
+    var invitation: [Span] {
+        if mode == .readOnly { return [Span("Elections are drawn here when they happen.", .dim)] }
+        let move = [Span("L", .key, .bold), Span(" moves leadership without a failure", .dim)]
+        return cluster.kind == .attached ? move : [Span("K", .key, .bold), Span(" kills the leader: every step until clients can write again is drawn here  ", .dim)] + move
+    }
+
+    static func text(of microseconds: Int64) -> String {
+        switch microseconds {
+        case ..<1_000: "0.\(microseconds / 100) ms"
+        case ..<1_000_000: "\(microseconds / 1_000) ms"
+        case _ where microseconds % 1_000_000 == 0: "\(microseconds / 1_000_000) s"
+        default: "\(microseconds / 1_000_000).\(microseconds / 100_000 % 10) s"
+        }
+    }
+
+    // MARK: The axis
+
+    /// A time with as many digits as the window needs: `18:41`, `41:25`, `41:25.5`, `25.512`.
+    static func axisText(_ at: Int64, _ window: Int64, zone: Int) -> String {
+        let moment = Moment(microseconds: at), stamp = Format.stamp(moment, zone: zone)
+        if window >= 1_800_000_000 { return String(Format.clock(moment, zone: zone).prefix(5)) }
+        if window >= 20_000_000 { return String(stamp.prefix(5)) }
+        return window >= 2_000_000 ? String(stamp.prefix(7)) : stamp
+    }
+
+    static let distances: [Int64] =
+        [1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000, 500_000, 1_000_000, 2_000_000, 5_000_000, 10_000_000, 15_000_000, 30_000_000, 60_000_000]
+        + [120_000_000, 300_000_000, 600_000_000, 1_800_000_000, 3_600_000_000]
+
+    /// From the loss of the leader on, or the time of day.
+    private func drawLabels(_ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int, besides taken: Range<Int>?) {
+        let window = axis.end - axis.start, origin = centre.flatMap { axis.column(of: $0.lostAt) == nil ? nil : $0.lostAt }
+        func text(_ at: Int64) -> String { origin.map { Format.relative(at - $0) } ?? Self.axisText(at, window, zone: timeZoneOffsetSeconds) }
+        let width = text(origin.map { $0 + window } ?? axis.start).cellWidth,
+            distance = Self.distances.first { $0 / axis.microsecondsPerColumn >= Int64(width + 6) } ?? Self.distances.last!
+        var labels: [(column: Int, text: [Span])] = [], at = origin ?? (axis.start / distance + 1) * distance
+        while at < axis.end {
+            if let column = axis.column(of: at) { labels.append((column, [Span(at == origin ? centre?.beginning ?? "" : text(at), .faint)])) }
+            at += distance
+        }
+        canvas.labels(axis, row, labels.filter { label in taken.map { !(label.column - 1..<label.column + label.text.cellWidth + 1).overlaps($0) } ?? true })
+    }
+
+    /// The chosen step, with its time. The time is to the left of it where there is no room to its right.
+    private func cursorPlace(_ axis: TimeAxis) -> (column: Int, label: Range<Int>, text: String)? {
+        guard let index = state.step, let election = shown else { return nil }
+        let steps = elections.steps(of: election)
+        guard steps.indices.contains(index), let column = axis.column(of: steps[index].at) else { return nil }
+        let time = Format.relative(steps[index].at - election.lostAt), width = time.cellWidth + 2
+        return column + width <= axis.endColumn ? (column, column..<column + width, "▾ " + time) : (column, column - width + 1..<column + 1, time + " ▾")
+    }
+
+    // MARK: Lanes
+
+    /// Votes where they were cast, faults where they began and ended.
+    private func drawMarks(_ canvas: inout Canvas, _ axis: TimeAxis, _ plot: Rect) {
+        func place(_ node: UInt64, _ at: Int64) -> Position? {
+            guard let column = axis.column(of: at), let lane = elections.lanes.firstIndex(where: { $0.member == node }) else { return nil }
+            return Position(column: column, row: plot.row + lane)
+        }
+        for mark in elections.marks {
+            // The lane of a node shows these itself.
+            switch mark.fault {
+            case .kill, .stop, .tornTail, .pause, .isolate: continue
+            case .cut, .partition, .wire, .disk, .clock: break
+            }
+            for node in mark.fault.nodes {
+                if let position = place(node, mark.at) { canvas.glyph(mark.isOn ? "▲" : "▽", position.column, position.row, .ink(mark.isOn ? .warn : .ok, .bold)) }
+            }
+        }
+        for vote in elections.votes {
+            guard let position = place(vote.voter, vote.at), position.row < plot.endRow else { continue }
+            // A crown stays a crown.
+            let there = canvas.grid[position.column, position.row].scalar
+            if there == 0x265b || there == 0x2715 || vote.isPreVote && there == 0x25c2 { continue }
+            canvas.glyph(vote.isPreVote ? "◃" : "◂", position.column, position.row, .ink(vote.isPreVote ? .candidate : .ok, .bold))
+        }
+    }
+
+    private func drawHeartbeats(_ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int) {
+        for column in axis.column..<axis.endColumn {
+            let from = axis.time(of: column)
+            if from > elections.clock { break }
+            if elections.hasHeartbeat(from: from, to: min(from + axis.microsecondsPerColumn, elections.clock)) { canvas.glyph("·", column, row, .ink(.dim)) }
+        }
+    }
+
+    /// Each term where it begins.
+    private func drawTerms(_ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int) {
+        var labels: [(column: Int, text: [Span])] = []
+        for (index, change) in elections.terms.enumerated() {
+            let next = index + 1 < elections.terms.count ? elections.terms[index + 1].at : elections.clock
+            guard let columns = axis.columns(from: change.at, to: next) else { continue }
+            labels.append((columns.lowerBound, [Span(String(change.term), change.at >= axis.start ? .leader : .dim)]))
+        }
+        canvas.labels(axis, row, labels.reversed())
+    }
+
+    // MARK: Clients
+
+    /// A time in which no client got an answer.
+    private func gap(of election: Election) -> (from: Int64, to: Int64)? {
+        guard election.cause != .firstLeader else { return nil }
+        guard election.electedAt != nil else { return (election.lostAt, elections.clock) }
+        guard let length = election.noWrites else { return nil }
+        let end = election.clients?.firstAcknowledged ?? election.committedAt ?? election.lostAt + length
+        return (end - length, end)
+    }
+
+    func drawClients(_ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int) {
+        let writes = elections.writes(from: axis.start - ElectionHistory.waitMicroseconds, to: axis.end)
+        let load = workload.samples(from: Moment(microseconds: axis.start), to: Moment(microseconds: axis.end))
+        guard !writes.isEmpty || !load.isEmpty else {
+            let way = mode == .readOnly || isCanaryOn ? [] : [Span("  ", .dim), Span("C", .key, .bold), Span(" starts a canary, which measures it", .dim)]
+            canvas.spans([Span("writes are not timed", .faint)] + way, axis.column, row, width: axis.columns)
+            return
+        }
+        // From the first to the last write that is known.
+        let first = min(writes.isEmpty ? .max : elections.writes[writes.lowerBound].dueMicroseconds, load.first?.at.microseconds ?? .max)
+        let isOn = isCanaryOn || workload.isOn,
+            last = isOn ? elections.clock : max(writes.isEmpty ? 0 : elections.writes[writes.upperBound - 1].dueMicroseconds, load.last.map { $0.at.microseconds + 1_000_000 } ?? 0)
+        if let columns = axis.columns(from: first, to: min(last, elections.clock)) { for column in columns { canvas.glyph("─", column, row, .ink(.ok)) } }
+        for election in elections.listed {
+            guard let gap = gap(of: election), let columns = axis.columns(from: gap.from, to: gap.to) else { continue }
+            for column in columns { canvas.glyph("╌", column, row, .ink(.warn)) }
+            let text = " \(Format.exact(gap.to - gap.from)) without an answer "
+            if text.cellWidth + 4 <= columns.count { canvas.text(text, columns.lowerBound + (columns.count - text.cellWidth) / 2, row, .ink(.warn)) }
+            if election.electedAt != nil, let end = axis.column(of: gap.to) { canvas.glyph("●", end, row, .ink(.ok)) }
+        }
+        for write in elections.writes[writes] where write.outcome == .failed {
+            if let column = axis.column(of: write.dueMicroseconds) { canvas.glyph("✕", column, row, .ink(.bad, .bold)) }
+        }
+    }
+
+    // MARK: Phases
+
+    private func drawPhases(_ canvas: inout Canvas, _ axis: TimeAxis, _ election: Election, _ rect: Rect) {
+        canvas.text("phases", rect.column, rect.row, .ink(.text))
+        guard !election.isOutline else {
+            let tolerance = election.toleranceMilliseconds.map { " This cluster is polled: times are exact to ± \($0) ms." } ?? "", text = "Only nodes of this program report them."
+            canvas.text((text + tolerance).cellWidth <= axis.columns ? text + tolerance : text, axis.column, rect.row, width: axis.columns, .ink(.faint))
+            return
+        }
+        let times: [(Election.Phase, Int64?, Int64?)] = [
+            (.detect, election.lostAt, election.detectedAt), (.preVote, election.detectedAt, election.votingAt), (.vote, election.votingAt, election.electedAt),
+            (.firstCommit, election.electedAt, election.committedAt),
+        ]
+        let isShort = rect.rows < 3
+        var labels: [(column: Int, name: String, figure: String)] = []
+        for (phase, from, to) in times {
+            guard let from, let to, let columns = axis.columns(from: from, to: to) else { continue }
+            // A blank parts long phases.
+            for column in columns.prefix(max(1, columns.count - 1)) { canvas.glyph("━", column, rect.row, .ink(Self.slot(of: phase))) }
+            labels.append((columns.lowerBound, phase.title, Format.exact(to - from)))
+        }
+        // Names of short phases are beside each other, in their order.
+        func width(_ index: Int) -> Int {
+            isShort ? labels[index].name.cellWidth + labels[index].figure.cellWidth + 1 : max(labels[index].name.cellWidth, labels[index].figure.cellWidth)
+        }
+        for index in labels.indices.dropFirst() { labels[index].column = max(labels[index].column, labels[index - 1].column + width(index - 1) + 2) }
+        var end = axis.endColumn
+        for index in labels.indices.reversed() {
+            labels[index].column = max(axis.column, min(labels[index].column, end - width(index)))
+            end = labels[index].column - 2
+        }
+        guard rect.rows > 1 else { return }
+        for label in labels {
+            let used = canvas.text(label.name, label.column, rect.row + 1, .ink(.dim))
+            canvas.text(label.figure, isShort ? label.column + used + 1 : label.column, rect.row + (isShort ? 1 : 2), .ink(.title, .bold))
+        }
+    }
+
+    static func slot(of phase: Election.Phase) -> Slot {
+        switch phase {
+        case .detect: .warn
+        case .preVote, .vote: .candidate
+        case .firstCommit: .series1
+        }
+    }
+
+    private func drawLegend(_ canvas: inout Canvas, _ rect: Rect) {
+        var parts: [(String, Slot, String)] = [
+            ("━", .leader, "leader"), ("─", .follower, "follower"), ("◌", .candidate, "pre-vote"), ("╌", .candidate, "candidate"), ("♛", .leader, "elected"),
+            ("◃", .candidate, "would vote"),
+            ("◂", .ok, "vote"), ("✕", .down, "kill, failed write"), ("╎", .down, "down"), ("▲", .warn, "fault on"), ("▽", .ok, "off"), ("‖", .warn, "paused"),
+            ("≠", .warn, "cut off"),
+        ]
+        for (glyph, slot, text) in elections.rareStates { parts.insert((glyph, slot, text), at: 2) }
+        var x = rect.column
+        for (glyph, slot, text) in parts {
+            guard x + text.cellWidth + 2 <= rect.endColumn else { break }
+            x += canvas.spans([Span(glyph, slot), Span(" \(text)   ", .faint)], x, rect.row)
+        }
+    }
+}
+
+extension Election {
+    /// A word for the moment at which the leader was lost.
+    fileprivate var beginning: String {
+        switch cause {
+        case .fault(let words, _): String(words.prefix { $0 != " " })
+        case .stopped: "stop"
+        case .transfer: "handover"
+        case .died, .majorityLost: "down"
+        case .timer: "last heartbeat"
+        case .firstLeader, .connectionLost, .steppedDown, .unknown: "lost"
+        }
+    }
+}

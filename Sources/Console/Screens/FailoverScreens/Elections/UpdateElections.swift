@@ -1,0 +1,298 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// What only the Elections screen does.
+enum ElectionsVerb: ScreenVerb {
+    case zoomIn, zoomOut, earlier, later, hold
+    case bookmark, compare, export, record
+    case killLeader, pauseLeader, cutOffLeader, restartDown, moveLeader, healAll, canary
+}
+
+extension ElectionsScreen {
+    static let entries: [CatalogueEntry] = [
+        ElectionsVerb.row(.earlier, "earlier-election", .elections, "(", ") election", "show the previous election on the timeline", rank: 11),
+        ElectionsVerb.row(.later, "later-election", .elections, ")", nil, "show the next election; after the last: now", rank: 12),
+        ElectionsVerb.row(.zoomIn, "zoom-in", .elections, "<", "> zoom", "less time on the timeline", rank: 14),
+        ElectionsVerb.row(.zoomOut, "zoom-out", .elections, ">", nil, "more time on the timeline", rank: 14),
+        ElectionsVerb.row(.hold, "hold-timeline", .elections, " ", "hold", "hold the timeline still, or follow what happens now", rank: 24),
+        ElectionsVerb.row(.bookmark, "bookmark-election", .elections, "b", "bookmark", "mark this election, for comparing", rank: 26),
+        ElectionsVerb.row(.compare, "compare-elections", .elections, "c", "compare", "compare this election with the marked or previous one; again: with the median", rank: 13),
+        ElectionsVerb.row(.export, "export-elections", .elections, "o", "export", "write all elections to a JSON file", rank: 18),
+        ElectionsVerb.row(.record, "record", .elections, "r", "record", "record this session to a file for `quarterdeck replay`, or end the recording", rank: 19),
+        ElectionsVerb.row(.killLeader, "kill-leader", .elections, "K", "kill leader", "kill the leader: nothing flushed, links dropped", rank: 10),
+        ElectionsVerb.row(.restartDown, "restart-down", .elections, "R", "restart", "start the nodes that are down again", rank: 15),
+        ElectionsVerb.row(.pauseLeader, "pause-leader", .elections, "P", "pause", "pause the leader, or let a paused node run on", rank: 21),
+        ElectionsVerb.row(.cutOffLeader, "cut-off-leader", .elections, "X", "cut off", "cut off the leader, or reconnect a cut off node", rank: 22),
+        ElectionsVerb.row(.moveLeader, "move-leader", .elections, "L", "move", "move leadership to the most up-to-date follower", rank: 17),
+        ElectionsVerb.row(.healAll, "heal-all", .elections, "H", "heal", "end every fault that is on", rank: 23),
+        ElectionsVerb.row(.canary, "canary", .elections, "C", "canary", "switch the canary on or off: small writes that show what clients feel", rank: 16),
+    ]
+}
+
+extension ElectionsScreen {
+    // MARK: Who is meant
+
+    private var downMembers: [MemberState] {
+        cluster.members.filter { if case .down = $0.health { true } else { false } }
+    }
+
+    private var pausedMember: MemberState? {
+        cluster.members.first { if case .paused = $0.health { true } else { false } }
+    }
+
+    private var isolatedMember: MemberState? {
+        cluster.members.first { if case .isolated = $0.health { true } else { false } }
+    }
+
+    /// Who leadership would be handed to: the follower with the longest log.
+    private var heir: MemberState? {
+        cluster.members.filter { $0.role == .follower && $0.health == .up && $0.id != cluster.leader?.id }.max { ($0.lastIndex ?? $0.applied ?? 0) < ($1.lastIndex ?? $1.applied ?? 0) }
+    }
+
+    func obstacle(to verb: ElectionsVerb) -> String? {
+        switch verb {
+        case .zoomIn: return state.zoom == 0 ? "this is as close as it gets" : nil
+        case .zoomOut: return state.zoom == ElectionsState.zooms.count - 1 ? "this is as wide as it gets" : nil
+        case .earlier, .later, .export: return elections.elections.isEmpty ? "no election was seen yet" : nil
+        case .bookmark: return shown == nil ? "no election was seen yet" : nil
+        case .compare: return elections.elections.count < 2 ? "it takes two elections to compare" : nil
+        case .hold: return nil
+        case .record: return replay != nil ? "this is a recording" : nil
+        case .killLeader:
+            if cluster.kind == .attached { return Self.ownNodesOnly }
+            return cluster.leader == nil ? "there is no leader now" : nil
+        case .pauseLeader:
+            if cluster.kind == .attached { return Self.ownNodesOnly }
+            return cluster.leader == nil && pausedMember == nil ? "there is no leader now" : faultSupport.reason(.pause)
+        case .cutOffLeader:
+            if cluster.kind == .attached { return Self.ownNodesOnly }
+            return cluster.leader == nil && isolatedMember == nil ? "there is no leader now" : faultSupport.reason(.isolate)
+        case .restartDown:
+            if cluster.kind == .attached { return Self.ownNodesOnly }
+            return downMembers.isEmpty ? "no node is down" : nil
+        case .moveLeader:
+            if cluster.leader == nil { return "no leader now: leadership cannot be handed over" }
+            return heir == nil ? "no follower could take over" : nil
+        case .healAll:
+            if cluster.kind == .attached { return Self.ownNodesOnly }
+            return faults.isEmpty ? "no fault is on" : nil
+        case .canary: return cluster.members.isEmpty ? "no node yet" : nil
+        }
+    }
+
+    mutating func perform(_ verb: Verb) {
+        state.passing = nil
+        switch verb {
+        case .left: pan(-1)
+        case .right: pan(1)
+        case .open:
+            if panel == .elections { panel = .steps }
+            show(shown)
+        case .own(let own): if let verb = own.verb as? ElectionsVerb { perform(verb) }
+        // The timeline and the costs are about the steps, too.
+        default: if state.steps.move(verb) { moved(in: .steps) }
+        }
+    }
+
+    private mutating func perform(_ verb: ElectionsVerb) {
+        switch verb {
+        case .zoomIn: zoom(-1)
+        case .zoomOut: zoom(1)
+        case .earlier: selectElection(1)
+        case .later: selectElection(-1)
+        case .hold: if state.right == nil { state.right = elections.clock } else { follow() }
+        case .bookmark:
+            guard let number = shown?.number else { return }
+            state.bookmark = state.bookmark == number ? nil : number
+            say(state.bookmark == nil ? "bookmark taken off" : "election \(number) is marked: c compares another with it", .dim)
+        case .compare: compare()
+        case .export:
+            let count = Format.plural(Int64(elections.elections.count), "election")
+            overlay = Form(file: "~/elections-\(clockDigits).json", title: "Export elections", hint: "JSON: \(count) with phases, steps and cost; an existing file is not overwritten") { model, path in
+                let content = Array(ElectionsScreen.seen(in: model).exported.utf8)
+                model.send(.export(path, to: path, content))
+            }
+        case .record:
+            guard recordingPath == nil else {
+                send(Errand("recording", receipt: "recording ended") { .record($0, path: nil) })
+                return
+            }
+            overlay = Form(file: "~/quarterdeck-\(clockDigits).jsonl", title: "Record this session", hint: "everything from now on, for quarterdeck replay; r again ends it", action: "starts it") { model, path in
+                model.send(Errand("recording", receipt: "recording") { .record($0, path: path) })
+            }
+        case .killLeader:
+            guard let leader = cluster.leader else { return }
+            strike("kill", .kill(leader.id), leader)
+            follow()
+        case .pauseLeader:
+            if let paused = pausedMember { return release("resume", .pause(paused.id), paused) }
+            guard let leader = cluster.leader else { return }
+            strike("pause", .pause(leader.id), leader)
+            follow()
+        case .cutOffLeader:
+            if let isolated = isolatedMember { return release("rejoin", .isolate(isolated.id), isolated) }
+            guard let leader = cluster.leader else { return }
+            strike("isolate", .isolate(leader.id), leader)
+            follow()
+        case .restartDown: for member in downMembers { restart(member) }
+        case .moveLeader:
+            guard let heir else { return }
+            handLeadership(to: heir)
+            if overlay == nil { follow() }
+        case .healAll: healAll()
+        case .canary:
+            if !isCanaryOn, cluster.kind == .attached { askToWrite("canary", "It writes one small key of its own many times a second,") { $0.switchCanary() } } else { switchCanary() }
+        }
+    }
+
+    // MARK: Moving
+
+    mutating func settle() {
+        state.list.show(elections.listed.map(\.number))
+        guard let shown else { return }
+        state.list.select(shown.number)
+        let count = elections.steps(of: shown).count
+        // While an election is under way, its newest step is in sight.
+        state.steps.resize(to: count, selecting: state.step ?? (shown.electedAt == nil ? count - 1 : 0))
+    }
+
+    mutating func moved(in panel: Panel) {
+        state.passing = nil
+        if panel == .elections {
+            // Above the newest: back to now.
+            if state.list.beyond < 0 { return follow() }
+            state.step = nil
+            show(elections.listed.first { $0.number == state.list.selected })
+        } else if let election = shown, let step = state.step {
+            let steps = elections.steps(of: election)
+            guard steps.indices.contains(step) else { return }
+            // The timeline is held still while the person follows the steps.
+            if state.selection == nil { state.selection = election.number }
+            let width = Int64(timelineWidth) * state.perColumn, right = state.right ?? elections.clock
+            let span = max(election.end - election.lostAt, 1)
+            if state.right == nil || steps[step].at > right || steps[step].at < right - width || span < width / 20 { show(election) }
+        }
+    }
+
+    private mutating func selectElection(_ rows: Int) {
+        // The newest election is shown already, but its row has no mark in the other panels.
+        if state.selection == nil, rows > 0, panel != .elections { return show(shown) }
+        state.list.cursor.move(by: rows)
+        moved(in: .elections)
+    }
+
+    /// How long an election fills the timeline after it ended.
+    private static let passingMicroseconds: Int64 = 10_000_000
+
+    /// Shows an election that has just ended over the whole width, and after some seconds the present again.
+    mutating func advance() {
+        if let number = state.passing {
+            // Late facts belong to it, too.
+            guard let election = elections.election(number), elections.pending == nil, elections.clock - election.end < Self.passingMicroseconds else { return follow() }
+            show(election)
+        } else if state.right == nil, state.selection == nil, elections.pending == nil, let last = elections.elections.last, last.cause != .firstLeader, last.number != state.passed,
+            elections.clock - last.end < Self.passingMicroseconds
+        {
+            show(last)
+            (state.passing, state.passed) = (last.number, last.number)
+        }
+    }
+
+    /// Puts an election into the timeline, as large as it fits.
+    private mutating func show(_ election: Election?) {
+        guard let election else { return }
+        state.selection = election.number
+        let width = Int64(max(1, timelineWidth))
+        let end = election.electedAt == nil ? elections.clock : election.end
+        let span = max(end - election.lostAt, 5_000)
+        if state.right == nil { state.liveZoomNow = state.zoom }
+        state.zoom = ElectionsState.zooms.firstIndex { $0 * width * 5 >= span * 6 } ?? ElectionsState.zooms.count - 1
+        // It begins near the left edge.
+        state.right = election.lostAt + (width - max(4, width / 16)) * state.perColumn
+    }
+
+    /// Back to what happens now.
+    mutating func follow() {
+        if state.right != nil || state.selection != nil { state.zoom = state.liveZoomNow }
+        state.right = nil
+        state.selection = nil
+        state.passing = nil
+        state.step = nil
+    }
+
+    private mutating func pan(_ direction: Int64) {
+        let step = max(1, Int64(timelineWidth) / 8) * state.perColumn
+        let right = (state.right ?? elections.clock) + direction * step
+        if right >= elections.clock {
+            if state.right != nil, state.step == nil, state.selection == nil { state.right = nil } else { state.right = right }
+        } else {
+            state.right = right
+        }
+    }
+
+    private mutating func zoom(_ delta: Int) {
+        let width = Int64(timelineWidth)
+        let before = state.perColumn
+        state.zoom = min(max(0, state.zoom + delta), ElectionsState.zooms.count - 1)
+        guard let right = state.right else {
+            state.liveZoomNow = state.zoom
+            return
+        }
+        // About the cursor, else about the middle.
+        var focus = right - width * before / 2
+        if let step = state.step, let election = shown {
+            let steps = elections.steps(of: election)
+            if steps.indices.contains(step), steps[step].at <= right, steps[step].at >= right - width * before { focus = steps[step].at }
+        }
+        state.right = focus + (right - focus) * state.perColumn / before
+    }
+
+    private mutating func compare() {
+        if state.compared != nil {
+            state.compared = nil
+            say("compared with the median of all", .dim)
+            return
+        }
+        guard let shown = shown else { return }
+        if let mark = state.bookmark, mark != shown.number, elections.election(mark) != nil {
+            state.compared = mark
+        } else {
+            state.compared = elections.elections.last { $0.number != shown.number && $0.number < shown.number }?.number ?? elections.elections.first { $0.number != shown.number }?.number
+        }
+        if state.selection == nil { state.selection = shown.number }
+    }
+
+    /// One step back inside the view; false when there is none.
+    mutating func stepBack() -> Bool {
+        if state.compared != nil { state.compared = nil; return true }
+        if state.step != nil { state.step = nil; return true }
+        if state.right != nil || state.selection != nil { follow(); return true }
+        if panel != .timeline { panel = .timeline; return true }
+        return false
+    }
+
+    func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] { [(.steps, layout.steps), (.elections, layout.list)] }
+
+    mutating func point(at position: Position, step: Int, in body: Rect) {
+        state.passing = nil
+        let layout = layout
+        if layout.timeline.contains(position) {
+            panel = .timeline
+            let plot = timelinePlot
+            if step != 0 {
+                pan(Int64(step.signum()))
+            } else if let election = shown, plot.contains(position) {
+                // The step that happened nearest to where was clicked.
+                let at = timelineStart + Int64(position.column - plot.column) * state.perColumn + state.perColumn / 2
+                let steps = elections.steps(of: election)
+                guard let nearest = steps.indices.min(by: { abs(steps[$0].at - at) < abs(steps[$1].at - at) }), abs(steps[nearest].at - at) < 6 * state.perColumn else { return }
+                if state.right == nil { state.right = elections.clock }
+                state.selection = election.number
+                state.step = nearest
+            }
+        } else if layout.cost.contains(position) {
+            panel = .cost
+        }
+    }
+}

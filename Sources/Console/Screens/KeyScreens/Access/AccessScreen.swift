@@ -1,0 +1,117 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// Users, roles and permissions, and who may do what with a key.
+package struct AccessScreen: Screen {
+    package var state: AccessState
+    package let world: World
+    package let others: ScreenStates
+    package var console: Console
+
+    package init(state: AccessState, world: World, others: ScreenStates, console: Console) {
+        self.state = state
+        self.world = world
+        self.others = others
+        self.console = console
+    }
+
+    package static let id = ViewID.access
+    package static let panels: [Panel] = [.users, .roles, .rights, .test]
+    package static let contexts: [Context] = [.users, .roles, .rights, .test, .access]
+    package static let initial = AccessState()
+
+    package static let entries: [CatalogueEntry] = [
+        AccessVerb.row(.test, "test-key", .access, "t", "test a key", "who may read and write a key, and why", rank: 10),
+        AccessVerb.row(.logIn, "log-in", .access, "i", "log in", "log in as another user", rank: 30),
+        AccessVerb.row(.copy, "copy-access", .access, "y", nil, "copy the etcdctl line that shows this user or role", rank: 42),
+        AccessVerb.row(.addUser, "add-user", .users, "A", "add", "add a user", rank: 14),
+        AccessVerb.row(.deleteUser, "delete-user", .users, "D", "delete", "delete the user", rank: 17),
+        AccessVerb.row(.password, "password", .users, "P", "password", "give the user another password", rank: 16),
+        AccessVerb.row(.addRole, "add-role", .roles, "A", "add", "add a role", rank: 14),
+        AccessVerb.row(.deleteRole, "delete-role", .roles, "D", "delete", "delete the role, and take it from its users", rank: 17),
+        AccessVerb.row(.revoke, "revoke-right", .rights, "D", "take away", "take the permission from the role, or the role from the user", rank: 15),
+        AccessVerb.row(.editRights, "edit-rights", .access, "E", "rights", "the roles of a user, or a permission of a role", rank: 13),
+        AccessVerb.row(.authentication, "authentication", .access, "O", "auth on/off", "switch authentication on or off", rank: 18),
+        AccessVerb.row(.undo, "undo-access", .access, "U", "undo", "take the last change made here back", rank: 20),
+    ]
+
+    package func obstacle(to verb: Verb) -> String? {
+        guard case .own(let own) = verb, let verb = own.verb as? AccessVerb else { return nil }
+        let isOn = state.control?.isEnabled == true
+        switch verb {
+        case .test, .addUser, .addRole: return nil
+        case .logIn: return replay != nil ? "this is a recording: there is no cluster to log in to" : nil
+        case .copy: return subjectName == nil ? "no user or role is selected" : nil
+        case .password: return state.user == nil ? "no user is selected" : nil
+        case .deleteUser:
+            guard let user = state.user else { return "no user is selected" }
+            return isOn && user.name == .root ? "root cannot be deleted while authentication is on" : nil
+        case .deleteRole:
+            guard let role = state.role else { return "no role is selected" }
+            return isOn && role.name == .root ? "the role root cannot be deleted while authentication is on" : nil
+        case .editRights:
+            if state.subject == .user { return state.user == nil ? "no user is selected" : state.user?.roles == nil ? "its roles are not known" : nil }
+            if state.role?.name == .root { return "the role root may do everything already" }
+            return state.role == nil ? "no role is selected: A adds one" : state.role?.rights == nil ? "its permissions are not known" : nil
+        case .revoke:
+            guard let row = selectedRight else { return "nothing to take away" }
+            return isOn && state.subject == .user && row.role == .root && state.user?.name == .root ? "root keeps the role root while authentication is on" : nil
+        case .authentication:
+            if state.control?.isEnabled == nil { return state.control?.failure.map { "not known whether it is on: \($0)" } ?? "not known yet whether it is on" }
+            return nil
+        case .undo: return state.undoSteps.isEmpty ? "nothing to undo: no change made here yet that can be taken back" : nil
+        }
+    }
+
+    package static let lists: [Panel: PanelList<AccessScreen>] = [
+        .users: PanelList(\.state.userList.cursor, head: 0, hasFilter: true), .roles: PanelList(\.state.roleList.cursor, head: 0, hasFilter: true),
+        .rights: PanelList(\.state.rightList.cursor, resting: .hidden), .test: PanelList(\.state.testList.cursor, resting: .hidden),
+    ]
+
+    package mutating func filtered(_ panel: Panel) { state.rebuild() }
+    /// Another user or role has other rights.
+    package mutating func moved(in panel: Panel) { if panel == .users || panel == .roles { state.rightList = ListPanel() } }
+
+    var selectedRight: AccessState.RightRow? { state.rightList.selected }
+
+    var subjectName: String? { state.subject == .user ? state.user?.name.text : state.role?.name.text }
+
+    package mutating func stepBack() -> Bool {
+        guard panel != .users else { return false }
+        panel = .users
+        state.subject = .user
+        return true
+    }
+
+    package mutating func type(_ key: KeyPress) -> Bool {
+        guard state.isTyping, !key.passesFilters else { return false }
+        if key.code == .escape || key.code == .enter { state.isTyping = false } else { _ = state.test.handle(key) }
+        return true
+    }
+
+    package mutating func paste(_ text: String) -> Bool {
+        if state.isTyping { state.test.insert(text) }
+        return state.isTyping
+    }
+}
+
+enum AccessVerb: ScreenVerb {
+    case test, logIn, copy
+    case addUser, deleteUser, password, addRole, deleteRole, editRights, revoke, authentication, undo
+}
+
+extension Panel {
+    static let users = Panel("users")
+    static let roles = Panel("roles")
+    static let rights = Panel("rights")
+    static let test = Panel("test")
+}
+
+extension Context {
+    static let access = Context(screen: .access)
+    static let users = Context(screen: .access, panels: [.users])
+    static let roles = Context(screen: .access, panels: [.roles])
+    static let rights = Context(screen: .access, panels: [.rights])
+    static let test = Context(screen: .access, panels: [.test])
+}

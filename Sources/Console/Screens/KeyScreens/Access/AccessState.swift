@@ -1,0 +1,131 @@
+import Base
+import QuarterdeckAuth
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// How to take back what was done to users and roles here.
+package struct AccessUndo: Hashable, Sendable {
+    package var title: String
+    package var steps: [AccessStep]
+
+    package static let limit = 50
+}
+
+/// State of the Access view.
+package struct AccessState: Sendable {
+    /// The owner of the rights that are shown.
+    package enum Subject: Hashable, Sendable { case user, role }
+
+    package var control: AccessControl?
+    /// When it was read, or found to be unchanged.
+    var heardAt: Moment?
+    /// The question that is under way.
+    var askedAt: Moment?
+    /// Those that pass the filters of their lists.
+    private(set) var users: [AccessControl.User] = []
+    private(set) var roles: [AccessControl.Role] = []
+    var userList = ListPanel<UserName>()
+    var roleList = ListPanel<RoleName>()
+    var rightList = ListPanel<RightRow>()
+    /// The users again, below the key that is asked about.
+    var testList = ListPanel<UserName>()
+    package var subject = Subject.user
+    /// The key that is asked about.
+    var test = TextField(holdsKey: true)
+    var isTyping = false
+    package var undoSteps: [AccessUndo] = []
+
+    package var user: AccessControl.User? { users.indices.contains(userList.selection) ? users[userList.selection] : nil }
+    package var role: AccessControl.Role? { roles.indices.contains(roleList.selection) ? roles[roleList.selection] : nil }
+
+    /// After news or another filter.
+    mutating func rebuild() {
+        func isShown(_ name: String, _ filter: TextField) -> Bool { filter.isEmpty || name.lowercased().contains(filter.text.lowercased()) }
+        users = control?.users.filter { isShown($0.name.text, userList.filter) } ?? []
+        roles = control?.roles.filter { isShown($0.name.text, roleList.filter) } ?? []
+        userList.show(users.map(\.name))
+        testList.show(userList.rows)
+        roleList.show(roles.map(\.name))
+    }
+
+    /// A row of the panel of rights: a permission of a role, or of a user by one of its roles.
+    struct RightRow: Hashable, Sendable {
+        var role: RoleName
+        /// nil: the role gives everything, or nothing yet, or is not known.
+        var right: Permission?
+        var note: String?
+    }
+
+    var rights: [RightRow] {
+        switch subject {
+        case .role:
+            guard let role else { return [] }
+            return role.rights?.map { RightRow(role: role.name, right: $0) } ?? []
+        case .user:
+            return user?.roles?.flatMap { name -> [RightRow] in
+                if name == .root { return [RightRow(role: name, note: "everything")] }
+                guard let rights = control?.role(name)?.rights else { return [RightRow(role: name, note: "not known")] }
+                return rights.isEmpty ? [RightRow(role: name, note: "nothing yet")] : rights.map { RightRow(role: name, right: $0) }
+            } ?? []
+        }
+    }
+}
+
+extension Permission.Kind {
+    /// As in the tables: r, w, rw.
+    var letters: String {
+        switch self {
+        case .read: "r"
+        case .write: "w"
+        case .readWrite: "rw"
+        }
+    }
+
+    package var words: String {
+        switch self {
+        case .read: "read"
+        case .write: "write"
+        case .readWrite: "read and write"
+        }
+    }
+}
+
+extension Permission {
+    /// `/app/web/*`
+    var rangeText: String { keys.isEmpty ? "no key" : keys.text }
+    package var keys: KeyBounds { KeyBounds(range) }
+
+    /// A key beside the directory that a prefix without its separator covers as well; nil: it is not such a prefix.
+    func neighbour(separator: UInt8?) -> Key? {
+        guard let separator, !keys.isOneKey, let last = keys.start.last, last != separator, keys.isPrefix else { return nil }
+        return Key(keys.start + [UInt8(ascii: "2")])
+    }
+}
+
+/// The Access view's panels.
+struct AccessLayout: Hashable {
+    var users: Rect
+    var roles: Rect
+    var rights: Rect
+    /// The users beside the keys that roles name. Only where the rights of one user leave room for it.
+    var matrix = Rect.empty
+    var test: Rect
+
+    init(body: Rect, enlarged: Panel? = nil) {
+        var rest = body
+        if let enlarged {
+            users = enlarged == .users ? rest : .empty
+            roles = enlarged == .roles ? rest : .empty
+            rights = enlarged == .rights ? rest : .empty
+            test = enlarged == .test ? rest : .empty
+            return
+        }
+        test = rest.takeBottom(max(8, rest.rows * 2 / 5))
+        var left = rest.takeLeft(max(30, min(70, body.columns * 35 / 100)))
+        roles = left.takeBottom(max(5, left.rows * 2 / 5))
+        users = left
+        if rest.rows >= 16 { matrix = rest.takeBottom(rest.rows * 3 / 5) }
+        rights = rest
+    }
+}

@@ -1,0 +1,98 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// Changes of users, roles and permissions, with what is said of them before and after.
+struct ChangeAccess: Request, Question {
+    var verb: String
+    var title: String
+    var lines: [[Span]]
+    var steps: [AccessStep]
+    var receipt: String
+    var isUndo = false
+
+    func command(_ id: RequestID) -> Command { .cluster(.access(.change(id, steps))) }
+
+    func done(_ answer: Answer, in model: inout Model) {
+        AccessScreen.act(in: &model) { screen in
+            let back = screen.state.control?.inverse(of: steps)
+            for step in steps { screen.state.control?.apply(step) }
+            screen.state.rebuild()
+            if isUndo { screen.state.undoSteps.removeLast(min(1, screen.state.undoSteps.count)) }
+            var end = ""
+            if !isUndo, let back, !back.isEmpty {
+                screen.state.undoSteps.append(AccessUndo(title: receipt, steps: back))
+                if screen.state.undoSteps.count > AccessUndo.limit { screen.state.undoSteps.removeFirst() }
+                end = " · U undoes"
+            }
+            screen.say("\(receipt)\(answer.receipt)\(end)")
+        }
+    }
+
+    func failed(_ message: String, in model: inout Model) {
+        model.say("\(verb) failed: \(message)", .bad)
+        // Some of the steps may have been taken.
+        AccessScreen.act(in: &model) { $0.reload() }
+    }
+
+    func unknown(_ message: String, in model: inout Model) {
+        model.say("\(verb): may or may not have happened: \(message)", .bad)
+        AccessScreen.act(in: &model) { $0.reload() }
+    }
+
+    func text(_ model: Model) -> QuestionText {
+        let canUndo = !isUndo && model.screens[AccessScreen.self].control?.inverse(of: steps) != nil
+        return QuestionText(title, note: [Span(isUndo ? "" : canUndo ? "U undoes" : "no undo", canUndo || isUndo ? .dim : .warn)], lines + [[], sameByHand])
+    }
+}
+
+extension AccessScreen {
+    mutating func askDelete(_ user: AccessControl.User) {
+        var lines: [[Span]] = [[Span(user.name.text, .text, .bold), Span(user.roles.map { $0.isEmpty ? "  no roles" : "  " + $0.map(\.text).joined(separator: " ") } ?? "", .dim)]]
+        lines.append([Span("Its sessions end at once. Its password is lost: there is no undo.", .text)])
+        if state.control?.you == user.name { lines.append([Span("This console is logged in as \(user.name): it will be refused from then on.", .bad, .bold)]) }
+        let change = ChangeAccess(verb: "delete user", title: "Delete this user?", lines: lines, steps: [.deleteUser(user.name)], receipt: "user \(user.name) deleted")
+        overlay = Confirmation(change, proof: Self.proof(user.name.text))
+    }
+
+    mutating func askDelete(_ role: AccessControl.Role) {
+        let holders = state.control?.holders(of: role.name) ?? []
+        let lines: [[Span]] = [
+            [Span(role.name.text, .text, .bold), Span(role.rights.map { "  \(Format.plural(Int64($0.count), "permission"))" } ?? "", .dim)],
+            [Span(holders.isEmpty ? "No user has it." : "Taken from \(Self.list(holders)).", holders.isEmpty ? .dim : .warn)],
+        ]
+        let change = ChangeAccess(verb: "delete role", title: "Delete this role?", lines: lines, steps: [.deleteRole(role.name)], receipt: "role \(role.name) deleted")
+        overlay = Confirmation(change, proof: holders.isEmpty && mode != .ask ? nil : Self.proof(role.name.text))
+    }
+
+    mutating func askRevoke(_ row: AccessState.RightRow) {
+        if state.subject == .user, let user = state.user {
+            let lines: [[Span]] = [
+                [Span("\(user.name) loses what only the role \(row.role) gives.", .text)],
+                state.control?.you == user.name ? [Span("This console is logged in as \(user.name).", .bad, .bold)] : [],
+            ]
+            overlay = Confirmation(
+                ChangeAccess(
+                    verb: "revoke role", title: "Take the role \(row.role) from \(user.name)?", lines: lines, steps: [.revokeRole(row.role, from: user.name)],
+                    receipt: "role \(row.role) taken from \(user.name)"))
+        } else if let right = row.right {
+            let holders = state.control?.holders(of: row.role) ?? []
+            let lines: [[Span]] = [
+                [Span("\(right.kind.words) ", .dim), Span(right.rangeText, .text, .bold)],
+                [Span(holders.isEmpty ? "No user has the role." : "Concerns \(Self.list(holders)).", .dim)],
+            ]
+            overlay = Confirmation(
+                ChangeAccess(
+                    verb: "revoke permission", title: "Take this permission from \(row.role)?", lines: lines, steps: [.revoke(right, from: row.role)],
+                    receipt: "\(row.role) lost \(right.kind.letters) \(right.rangeText)"))
+        }
+    }
+
+    package static func list(_ names: [some CustomStringConvertible]) -> String {
+        let shown = names.prefix(5).map(\.description).joined(separator: ", ")
+        return names.count > 5 ? "\(shown) and \(Format.count(names.count - 5)) more" : shown
+    }
+
+    /// A name to type; of a long one its end.
+    private static func proof(_ name: String) -> String { name.count <= 40 ? name : String(name.suffix(12)) }
+}

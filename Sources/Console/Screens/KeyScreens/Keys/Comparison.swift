@@ -1,0 +1,134 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The differences between the keys at another point and now.
+@dynamicMemberLookup
+package struct KeyComparison: Hashable, Sendable {
+    package var from: KeyPoint
+    /// `rev 48,102`, `backup.db`.
+    var fromText: String
+    package var prefix: Key
+    package var request: RequestID
+    package var tree: DifferenceTree
+    package var news = DifferenceNews(found: [], counts: DifferenceCounts(), scanned: 0, isFinished: false)
+    package var cursor = ListCursor()
+
+    package subscript<Value>(dynamicMember member: KeyPath<DifferenceNews, Value>) -> Value { news[keyPath: member] }
+
+    var selectedRow: DifferenceTree.Row? { tree.rows.indices.contains(cursor.selection) ? tree.rows[cursor.selection] : nil }
+
+    /// The point at which the value of the selected key is read: now, if the key did not exist before.
+    package var point: KeyPoint {
+        if case .key(let difference)? = selectedRow?.kind, difference.old == nil { return .now }
+        return from
+    }
+}
+
+extension KeysScreen {
+    /// Compares with the revision on the screen, or asks for another point.
+    mutating func askForComparison() {
+        if let past = state.past { return compare(with: .revision(past.revision), past.name) }
+        overlay = Form(ComparisonForm())
+    }
+
+    package mutating func compare(with point: KeyPoint, _ text: String) {
+        closeSearch()
+        panel = .tree
+        let directory = state.selectedRow.flatMap { $0.isDirectory && !state.isFlat ? $0.path : nil } ?? state.tree.root
+        start(KeyComparison(from: point, fromText: text, prefix: directory, request: newRequest(), tree: DifferenceTree(separator: state.isFlat ? nil : state.separator)))
+    }
+
+    mutating func compareAgain() {
+        guard let old = state.comparison else { return }
+        start(KeyComparison(from: old.from, fromText: old.fromText, prefix: old.prefix, request: newRequest(), tree: DifferenceTree(separator: old.tree.separator)))
+    }
+
+    private mutating func start(_ comparison: KeyComparison) {
+        state.comparison = comparison
+        ask(.past(.compare(comparison.request, prefix: comparison.prefix, from: comparison.from, to: .now, limit: DifferenceTree.limit)))
+    }
+
+    mutating func endComparison() {
+        if state.comparison?.isFinished == false { ask(.past(.endComparison)) }
+        state.comparison = nil
+        schedulePreview()
+    }
+
+    package mutating func receive(_ request: RequestID, _ news: DifferenceNews) {
+        guard state.comparison?.request == request else { return }
+        state.comparison!.tree.add(news.found)
+        state.comparison!.news = news
+        state.comparison!.news.found = []
+    }
+
+    private static func spans(_ counts: DifferenceCounts) -> [Span] {
+        var spans: [Span] = []
+        if counts.added > 0 { spans.append(Span(" +\(Format.count(counts.added))", .ok)) }
+        if counts.changed > 0 { spans.append(Span(" ~\(Format.count(counts.changed))", .warn)) }
+        if counts.removed > 0 { spans.append(Span(" −\(Format.count(counts.removed))", .bad)) }
+        return spans
+    }
+
+    func drawComparison(_ canvas: inout Canvas, _ rect: Rect, _ comparison: KeyComparison) {
+        let facts = comparison.isFinished || comparison.counts.sum > 0 ? Self.spans(comparison.counts) : [Span(comparison.preparation ?? "compared \(Format.count(comparison.scanned))…", .warn)]
+        let isMarked = !state.marks.isEmpty
+        var footer = [Span("B", mode == .readOnly ? .faint : .key, .bold), Span(isMarked ? " bring \(state.marks.count) marked back  " : " bring back  ", .faint), Span("Esc", .key, .bold), Span(" all keys", .faint)]
+        if !comparison.isFinished { footer = [Span("compared \(Format.count(comparison.scanned))…  ", .warn), Span("Esc", .key, .bold), Span(" stops", .faint)] }
+        if comparison.counts.sum > Int64(comparison.tree.listed), comparison.isFinished { footer.insert(Span("the first \(Format.count(comparison.tree.listed))  ", .warn), at: 0) }
+        let title = [Span("Since ", .title, .bold), Span(Format.fitted(comparison.fromText, max(8, rect.columns / 2 - 8)), .warn, .bold)]
+        let empty = comparison.failure.map { Span($0, .bad) } ?? Span(comparison.isFinished ? "all keys are the same" : comparison.preparation ?? "comparing…", .dim)
+        let column = Column<DifferenceTree.Row>("", 10, rank: 0, isFlexible: true) { row in .drawing { draw(&$0, row, $1) } }
+        drawList(&canvas, rect, .tree, title: title, right: facts, keys: footer, Table(comparison.failure == nil ? comparison.tree.rows : [], [column], empty: [[empty]]))
+    }
+
+    private func draw(_ canvas: inout Canvas, _ row: DifferenceTree.Row, _ place: Rect) {
+        let x = place.column + min(row.depth * 2, place.columns / 2), end = place.endColumn, y = place.row
+        switch row.kind {
+        case .directory(let isExpanded, let counts):
+            let facts = Self.spans(counts)
+            canvas.text(isExpanded ? "▾" : "▸", x, y, .ink(.accent))
+            canvas.text(ownName(row.path, isDirectory: true), x + 2, y, width: end - x - 2 - facts.cellWidth, .ink(.text))
+            canvas.spans(facts, end - facts.cellWidth, y)
+        case .key(let difference):
+            let (mark, slot): (String, Slot) =
+                switch difference.kind {
+                case .added: ("+", .ok)
+                case .changed: ("~", .warn)
+                case .removed: ("−", .bad)
+                }
+            if state.isMarked(row.path) { canvas.text("•", place.column - 1, y, .ink(.match, .bold)) }
+            let text = [difference.old, difference.new].map { $0.map { "v\($0.version)" } ?? "·" }.joined(separator: " → ")
+            canvas.text(mark, x, y, .ink(slot, .bold))
+            canvas.text(ownName(row.path, isDirectory: false), x + 2, y, width: end - x - 3 - text.cellWidth, .ink(slot))
+            canvas.textRight(text, endingAt: end, y, .ink(.dim))
+        }
+    }
+
+    /// The part of the path that the row above does not have.
+    private func ownName(_ path: Key, isDirectory: Bool) -> String {
+        guard let separator = state.comparison?.tree.separator else { return Format.text(path) }
+        let body = isDirectory ? path.bytes.dropLast() : path.bytes[...]
+        let own = body[(body.lastIndex(of: separator).map { $0 + 1 } ?? 0)...]
+        return KeyNotation.drawn(own) + (isDirectory ? Format.text([separator]) : "")
+    }
+}
+
+struct ComparisonForm: FormContent {
+    let title = "Compare with", action = "compares"
+    var other = FormField.text("with", hint: "a revision (48102, -500), a time (20m, 14:05), a snapshot file, or another cluster by name or endpoints")
+    var fields: [FieldPath] { [\.other] }
+
+    func submit(in model: inout Model) throws(Refusal) {
+        let place = other.text.trimmed
+        if place.isEmpty { throw other.refusal("nothing is named") }
+        guard let phrase = PastPhrase(place, now: model.now, zone: model.timeZoneOffsetSeconds) else {
+            let name = place.split(separator: "/").last.map(String.init) ?? place
+            return KeysScreen.act(in: &model) { $0.compare(with: .place(place), name) }
+        }
+        if phrase == .now { throw other.refusal("this is now") }
+        if case .back = phrase, model.cluster.revision == nil { throw other.refusal("the revision is not known yet") }
+        KeysScreen.act(in: &model) { $0.find(phrase, "compare") { $0.compare(with: .revision($1.revision), $1.name) } }
+    }
+}

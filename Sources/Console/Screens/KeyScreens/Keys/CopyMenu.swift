@@ -1,0 +1,55 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// Copies a part of the selected key to the clipboard, with one key press each.
+struct CopyMenu: Overlay {
+    struct Item: Hashable, Sendable {
+        var key: Character
+        var name: String
+        var text: String
+    }
+
+    var items: [Item]
+
+    mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool {
+        if key.code == .escape { return false }
+        guard let item = items.first(where: { KeyPress($0.key) == key }) else { return true }
+        model.send(.copy(item.text, named: item.name))
+        return false
+    }
+
+    func draw(_ canvas: inout Canvas, _ model: Model) {
+        let inside = model.overlayBox(&canvas, columns: 76, rows: items.count + 2, title: "Copy", right: [Span("Esc", .dim)])
+        for (index, item) in items.prefix(inside.rows).enumerated() {
+            let row = inside.row + index
+            canvas.put([Span(String(item.key), .key, .bold), Span("  \(item.name)", .text)], inside.column + 2, row, width: 26)
+            canvas.put([Span(Format.fitted(Format.oneLine(item.text), max(4, inside.columns - 32)), .dim)], inside.column + 30, row, width: inside.columns - 32)
+        }
+    }
+}
+
+extension KeysScreen {
+    mutating func askWhatToCopy() {
+        guard let row = state.selectedRow else { return }
+        let isKey = !row.isDirectory && !row.isGap
+        var items = [
+            CopyMenu.Item(key: "k", name: isKey ? "the key" : "the directory", text: String(validating: row.path.bytes, as: UTF8.self) ?? KeyNotation.write(row.path.bytes))
+        ]
+        if isKey, let bytes = state.value.shownBytes, state.value.key == row.path {
+            let text = String(validating: bytes, as: UTF8.self)
+            items.append(CopyMenu.Item(key: "v", name: text == nil ? "the value as hex" : "the value", text: text ?? HexText.dump(bytes)))
+            if state.value.mode == .json, let text = try? JSON.formatted(bytes), let line = state.value.topLine, let path = JSONPath.of(line: line, in: text) {
+                items.append(CopyMenu.Item(key: "p", name: "the path of line \(line)", text: path))
+            }
+            items.append(CopyMenu.Item(key: "w", name: "the line that writes it", text: EtcdctlText.put(row.path, bytes, 0, .none, revision: nil)))
+        }
+        items.append(CopyMenu.Item(key: "l", name: "the line that reads it", text: Self.etcdctlLine(row)))
+        overlay = CopyMenu(items: items.filter { !$0.text.isEmpty })
+    }
+}
+
+extension ValuePane {
+    /// The number of the first line in sight. nil: lines are not counted.
+    var topLine: Int? { document.rows.prefix(page.top + 1).last { $0.line != nil }?.line }
+}

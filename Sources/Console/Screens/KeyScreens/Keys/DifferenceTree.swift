@@ -1,0 +1,79 @@
+import Algorithms
+import Base
+import QuarterdeckModel
+
+/// Keys that are not the same at two points, as a tree with counts. Costs O(rows shown · log keys) to lay out.
+package struct DifferenceTree: Hashable, Sendable {
+    package struct Row: Hashable, Sendable {
+        package enum Kind: Hashable, Sendable {
+            case directory(isExpanded: Bool, DifferenceCounts)
+            case key(KeyDifference)
+        }
+
+        package var path: Key
+        var depth: Int
+        package var kind: Kind
+
+        package init(path: Key, depth: Int, kind: Kind) {
+            self.path = path
+            self.depth = depth
+            self.kind = kind
+        }
+    }
+
+    package static let limit = 100_000
+
+    package let separator: UInt8?
+    private var keys: [KeyDifference] = []
+    /// `sums[n]` counts the first n keys.
+    private var sums = [DifferenceCounts()]
+    private var expanded: Set<Key> = []
+    package private(set) var rows: [Row] = []
+
+    init(separator: UInt8?) { self.separator = separator }
+
+    package var listed: Int { keys.count }
+
+    func parent(of index: Int) -> Int? { rows[..<index].lastIndex { $0.depth < rows[index].depth } }
+
+    package mutating func add(_ found: [KeyDifference]) {
+        guard !found.isEmpty else { return }
+        for difference in found.prefix(DifferenceTree.limit - keys.count) {
+            keys.append(difference)
+            var sum = sums[sums.count - 1]
+            sum.count(difference.kind)
+            sums.append(sum)
+        }
+        layOut()
+    }
+
+    package mutating func toggle(_ index: Int) {
+        guard case .directory(let isExpanded, _) = rows[index].kind else { return }
+        if isExpanded { expanded.remove(rows[index].path) } else { expanded.insert(rows[index].path) }
+        layOut()
+    }
+
+    private mutating func layOut() {
+        rows = []
+        lay(0..<keys.count, prefix: 0, depth: 0)
+    }
+
+    /// - Parameter prefix: bytes that all keys of the range share.
+    private mutating func lay(_ range: Range<Int>, prefix: Int, depth: Int) {
+        var next = range.lowerBound
+        while next < range.upperBound {
+            let key = keys[next].key
+            guard let separator, let cut = key.bytes.dropFirst(prefix).firstIndex(of: separator) else {
+                rows.append(Row(path: key, depth: depth, kind: .key(keys[next])))
+                next += 1
+                continue
+            }
+            let path = Key(Array(key.bytes[...cut]))
+            let end = path.prefixEnd.map { end in keys[next..<range.upperBound].partitioningIndex { !($0.key < end) } } ?? range.upperBound
+            let isExpanded = expanded.contains(path)
+            rows.append(Row(path: path, depth: depth, kind: .directory(isExpanded: isExpanded, sums[end] - sums[next])))
+            if isExpanded { lay(next..<end, prefix: cut + 1, depth: depth + 1) }
+            next = end
+        }
+    }
+}

@@ -1,0 +1,234 @@
+import Base
+import QuarterdeckKubernetes
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The inline editor, and the write that it prepares.
+///
+/// A key press costs only what it changes and what is in sight. Checks of the whole text wait for a pause of typing if the text is large.
+package struct EditorState: Hashable, Sendable {
+    package enum Format: Hashable, Sendable {
+        case text, hex
+        case object(StoredObject)
+    }
+
+    package struct Verdict: Hashable, Sendable {
+        package enum Kind: Hashable, Sendable {
+            case text
+            case json
+            /// It was JSON, or begins like it.
+            case brokenJSON(String, line: Int)
+            case hex
+            case incompleteHex
+            case object(StoredObject)
+            case brokenObject(String)
+        }
+
+        /// The state of the text that was checked.
+        package var state: Int
+        package var kind: Kind
+        /// The size of the write in bytes. nil: too much work for a large text with restored blanks.
+        package var size: Int?
+    }
+
+    package struct Question: Hashable, Sendable {
+        package var changes: [LineDiff.Line]
+        /// Why the new value is not valid JSON although the old one was.
+        package var problem: String?
+        /// A Kubernetes object, which is written past its API server.
+        package var object: StoredObject?
+    }
+
+    package var key: Key
+    /// The value that was edited. nil: the key is new.
+    var base: KeyValue?
+    package var lease: UInt64
+    private(set) var format: Format
+    package var text: TextEditor
+    package var scroll = 0
+    var savingRequest: RequestID?
+    /// The text was sent, and it is not known whether it was written.
+    var mayBeWritten = false
+    package var question: Question?
+    /// The blanks of one-line JSON, which is edited with a line for each member. By the `form` of the text, so that undo restores them, too.
+    private var spacings: [JSONSpacing?] = [nil]
+    package private(set) var verdict: Verdict?
+    /// When a large text is checked, unless another key comes first.
+    private(set) var judgeAt: Moment?
+    private var awaitedState: Int?
+    /// The state of the text that is the value itself. nil: the editor has never had it.
+    private var cleanState: Int?
+    /// The newest change of the key since `base` was read.
+    package private(set) var change: KeyChange?
+
+    /// Whole values from $EDITOR, a merge or the store whose blanks are kept.
+    private static let formLimit = 16
+
+    /// The limit of the text in the editor. The server has its own limit.
+    static let sizeLimit = 8 * 1_024 * 1_024
+    /// Larger values open in $EDITOR, since this one costs time for each byte. etcd takes 1.5 MiB by default.
+    static let inlineLimit = 2 * 1_024 * 1_024
+    /// Larger texts show no size, because their blanks would have to be restored first.
+    private static let countedLimit = 256 * 1_024
+    /// Texts up to this size are checked after every key.
+    static let judgeAtOnceLimit = 4 * 1_024
+    private static let judgeRestMilliseconds: Int64 = 150
+
+    package init(key: Key, base: KeyValue?, value: [UInt8]? = nil) {
+        self.key = key
+        self.base = base
+        lease = base?.summary.lease ?? 0
+        format = .text
+        text = TextEditor("")
+        cleanState = text.state
+        guard let value = value ?? base?.value else { return }
+        let (shown, spacing, format) = EditorState.layout(value)
+        text = TextEditor(shown)
+        (spacings, self.format) = ([spacing], format)
+        cleanState = value == base?.value ? text.state : nil
+    }
+
+    /// JSON on one line gets a line for each member. Bytes that are not text are shown as digits.
+    private static func layout(_ value: [UInt8]) -> (String, JSONSpacing?, Format) {
+        if let object = StoredObject(value), object.editObstacle == nil { return (object.yaml.text, nil, .object(object)) }
+        guard let text = String(validating: value, as: UTF8.self) else { return (HexText.dump(value), nil, .hex) }
+        if let spacing = JSONSpacing(ofOneLine: value), spacing.laidOut.contains("\n") { return (spacing.laidOut, spacing, .text) }
+        return (text, nil, .text)
+    }
+
+    /// The value is shown with other blanks than it has.
+    var spacing: JSONSpacing? { spacings[text.form] }
+
+    /// - Parameter request: the write under way. nil: it has ended.
+    mutating func sent(_ request: RequestID?, mayBeWritten: Bool = false) {
+        savingRequest = request
+        self.mayBeWritten = mayBeWritten
+    }
+
+    package mutating func handle(_ key: KeyPress, pageRows: Int) -> Bool {
+        // A tab character, or blanks where they are only layout.
+        text.tab = format == .hex ? " " : format == .text && spacing == nil ? "\t" : "  "
+        return text.handle(key, pageRows: pageRows)
+    }
+
+    private mutating func replace(_ shown: String, _ spacing: JSONSpacing?) {
+        if spacings.count > EditorState.formLimit { spacings[spacings.count - EditorState.formLimit] = nil }
+        spacings.append(spacing)
+        text.replaceAll(shown, form: spacings.count - 1)
+    }
+
+    /// Replaces the value, as one step of undo. Returns false if this editor cannot show it in the same way.
+    package mutating func load(_ value: [UInt8]) -> Bool {
+        if case .object = format {
+            replace(String(decoding: value, as: UTF8.self), nil)
+            return true
+        }
+        let (shown, spacing, format) = EditorState.layout(value)
+        guard format == self.format else { return false }
+        replace(shown, spacing)
+        if value == base?.value { cleanState = text.state }
+        return true
+    }
+
+    /// Takes the merge with a change of another client, to be written over that change.
+    mutating func take(_ merge: ThreeWayMerge, over theirs: KeyValue) {
+        base = theirs
+        lease = theirs.summary.lease
+        change = nil
+        if format == .text { replace(merge.merged.joined(separator: "\n"), merge.isLaidOut ? JSONSpacing(of: theirs.value) : nil) }
+        if case .object = format, let object = StoredObject(theirs.value) {
+            format = .object(object)
+            replace(merge.merged.joined(separator: "\n"), nil)
+        }
+        cleanState = nil
+    }
+
+    /// The key was deleted, and saving creates it again.
+    mutating func startOver() {
+        base = nil
+        change = nil
+        cleanState = nil
+    }
+
+    /// The bytes to write; nil while `fault` says why there are none.
+    package var bytes: [UInt8]? {
+        if case .object(let object) = format { return try? object.encoded(text.text) }
+        guard format == .text else { return HexText.parse(text.text) }
+        let bytes = Array(text.text.utf8)
+        return spacing?.restored(bytes) ?? bytes
+    }
+
+    /// Something was typed and not undone. `bytes` may still be those of the old text.
+    var isModified: Bool { text.state != cleanState }
+
+    package mutating func heard(_ changes: [KeyChange]) {
+        for change in changes where change.summary.key == key && change.summary.modRevision > base?.summary.modRevision ?? 0 {
+            if (self.change?.summary.modRevision ?? 0) <= change.summary.modRevision { self.change = change }
+        }
+    }
+
+    mutating func judge(at now: Moment) {
+        if verdict?.state == text.state {
+            judgeAt = nil
+            return
+        }
+        if text.byteCount > EditorState.judgeAtOnceLimit {
+            if awaitedState != text.state || judgeAt == nil {
+                awaitedState = text.state
+                judgeAt = now.advanced(byMilliseconds: EditorState.judgeRestMilliseconds)
+            }
+            if let due = judgeAt, now < due { return }
+        }
+        judgeAt = nil
+        if case .object(let object) = format {
+            verdict = judged(object)
+            return
+        }
+        guard format == .text else {
+            let size = HexText.parse(text.text)?.count
+            verdict = Verdict(state: text.state, kind: size == nil ? .incompleteHex : .hex, size: size ?? 0)
+            return
+        }
+        let shown = Array(text.text.utf8)
+        let isJSON = ValueDocument.looksLikeJSON(shown)
+        let kind: Verdict.Kind = problem(in: shown).map { .brokenJSON($0.message, line: $0.line) } ?? (isJSON ? .json : .text)
+        verdict = Verdict(state: text.state, kind: kind, size: spacing == nil ? shown.count : shown.count > EditorState.countedLimit ? nil : spacing?.restored(shown).count)
+    }
+
+    /// The first mistake of a text that should be JSON: the old value was, or a new one begins like it.
+    private func problem(in shown: [UInt8]) -> (message: String, line: Int)? {
+        let isExpected = base.map { ValueDocument.isJSON($0.value, limit: EditorState.sizeLimit) } ?? ValueDocument.looksLikeJSON(shown)
+        guard isExpected, let problem = JSON.check(shown) else { return nil }
+        return (problem.message, shown.prefix(problem.offset).count { $0 == 0x0a } + 1)
+    }
+
+    package func question(writing bytes: [UInt8]) -> Question {
+        let shown = text.text, old = base?.value ?? []
+        func changes(_ old: [String], _ new: [String]) -> [LineDiff.Line] {
+            LineDiff.diff(old, new).filter { !$0.isSame }
+        }
+        // The lines as they were edited, or else as values are compared elsewhere, or else as they are stored, if only blanks changed.
+        if case .object(let object) = format {
+            return Question(changes: changes(LineDiff.rawLines(Array(object.yaml.text.utf8)), LineDiff.rawLines(Array(shown.utf8))), object: object)
+        }
+        var difference: [LineDiff.Line] = []
+        if let spacing, spacing.original == old {
+            difference = changes(LineDiff.rawLines(Array(spacing.laidOut.utf8)), LineDiff.rawLines(Array(shown.utf8)))
+        }
+        if difference.isEmpty { difference = changes(base == nil ? [] : LineDiff.lines(old), LineDiff.lines(bytes)) }
+        if difference.isEmpty { difference = changes(LineDiff.rawLines(old), LineDiff.rawLines(bytes)) }
+        let problem = format == .hex ? nil : problem(in: Array(shown.utf8))
+        return Question(changes: difference, problem: problem.map { "\($0.message), line \($0.line)" })
+    }
+}
+
+/// The result of an external editor such as vi.
+enum EditedFile {
+    /// Editors end the last line. The value does not get that line end if it had none before.
+    static func value(before: [UInt8], after: [UInt8]) -> [UInt8] {
+        guard after.last == 0x0a, before.last != 0x0a else { return after }
+        let hasCR = LineEnd(of: before) == .crlf && after.dropLast().last == 0x0d
+        return Array(after.dropLast(hasCR ? 2 : 1))
+    }
+}

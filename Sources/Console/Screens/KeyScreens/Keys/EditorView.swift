@@ -1,0 +1,107 @@
+import QuarterdeckModel
+import QuarterdeckWidgets
+
+extension KeysScreen {
+    func drawEditor(_ canvas: inout Canvas, _ editor: EditorState, _ body: Rect) {
+        var rect = body
+        if overlay is ConflictPage { rect = rect.takeTop(body.rows - conflictRows) }
+        let key = Format.fittedTail(Format.text(editor.key), max(10, rect.columns - 50))
+        let inside = canvas.panel(rect, isFocused: true, title: [Span("Edit ", .title, .bold), Span(key, .text, .bold)], right: editorFacts(editor))
+        guard inside.rows > 1 else { return }
+        drawText(&canvas, editor, inside)
+    }
+
+    /// The numbered lines, the status line below them, and the cursor. Costs only the text in sight: lines are drawn from their
+    /// beginning, the cursor's line from as far left of the cursor as there is room.
+    func drawText(_ canvas: inout Canvas, _ editor: EditorState, _ inside: Rect) {
+        let gutter = max(2, String(editor.text.lines.count).utf8.count) + 2
+        let width = inside.columns - gutter
+        let cursor = editor.text.cursor
+        for row in 0..<inside.rows - 1 {
+            let index = editor.scroll + row
+            let y = inside.row + row
+            guard index < editor.text.lines.count else {
+                canvas.text("~", inside.column + gutter - 2, y, .ink(.faint))
+                continue
+            }
+            canvas.textRight(String(index + 1), endingAt: inside.column + gutter - 1, y, .ink(index == cursor.line ? .dim : .faint))
+            let line = editor.text.lines[index]
+            let isHere = index == cursor.line
+            var column = isHere ? Self.firstColumn(line, cursor: cursor.column, width: width) : 0
+            let start = inside.column + gutter
+            var x = start
+            if column > 0 { canvas.text("…", x - 1, y, .ink(.faint)) }
+            while true {
+                if isHere, column == cursor.column, overlay == nil { canvas.grid.cursor = Position(column: x, row: y) }
+                guard column < line.count else { break }
+                let (text, look) = ValueText.look(line[column])
+                let cells = text.cellWidth
+                guard x + cells <= start + width else {
+                    canvas.text("…", start + width, y, .ink(.faint))
+                    break
+                }
+                canvas.text(text, x, y, .ink(look == .plain ? Self.editorSlot(line[column]) : look == .tab ? .faint : .change))
+                x += cells
+                column += 1
+            }
+        }
+        canvas.spans(editorStatus(editor), inside.column, inside.endRow - 1, width: inside.columns - 18)
+        canvas.textRight("line \(cursor.line + 1), column \(cursor.column + 1)", endingAt: inside.endColumn, inside.endRow - 1, .ink(.faint))
+    }
+
+    /// The first column in sight of a line that is too long: as far left as leaves a cell for the cursor.
+    private static func firstColumn(_ line: [Character], cursor: Int, width: Int) -> Int {
+        var column = cursor
+        var cells = 1
+        if cursor < line.count { cells = ValueText.look(line[cursor]).text.cellWidth }
+        while column > 0 {
+            cells += ValueText.look(line[column - 1]).text.cellWidth
+            if cells > width { break }
+            column -= 1
+        }
+        return column
+    }
+
+    private static func editorSlot(_ character: Character) -> Slot {
+        "{}[],:\"".contains(character) ? .jsonPunctuation : character.isNumber ? .jsonNumber : .text
+    }
+
+    /// The revision that was edited, and the changes of the key since then.
+    func editorFacts(_ editor: EditorState) -> [Span] {
+        var facts: [Span] = []
+        let base = editor.base.map { "rev \(Format.count($0.summary.modRevision))" }
+        if let change = editor.change, editor.savingRequest == nil {
+            let now = Format.count(change.summary.modRevision)
+            let news =
+                change.isDelete
+                ? "deleted since, at rev \(now)"
+                : base.map { "changed since: \($0) → \(now)" } ?? "created since, at rev \(now)"
+            facts.append(Span(news, .warn, .bold))
+        } else {
+            facts.append(Span(base.map { "based on " + $0 } ?? "new key", .dim))
+        }
+        if editor.lease != 0 { facts.append(Span(" · lease \(Format.hex(editor.lease)) stays", .learner)) }
+        if editor.savingRequest != nil { facts.append(Span(editor.mayBeWritten ? " · no answer: may be written" : " · writing…", .warn)) }
+        if editor.savingRequest == nil, editor.isModified { facts.append(Span(" · modified", .change)) }
+        return facts
+    }
+
+    private func editorStatus(_ editor: EditorState) -> [Span] {
+        let ends = editor.text.lineEnd == .crlf ? [Span(" · CRLF", .dim)] : []
+        guard let verdict = editor.verdict, verdict.state == editor.text.state else {
+            // A large text is checked in a pause of typing.
+            return [Span("…", .faint)] + ends
+        }
+        let size = verdict.size.map { [Span(" · \(Format.plural(Int64($0), "byte"))", .dim)] } ?? []
+        let layout = editor.spacing.map { [Span(" · written " + ($0.isOneLine ? "on one line, as it was" : "with the blanks it had"), .dim)] } ?? []
+        switch verdict.kind {
+        case .text: return [Span("text", .dim)] + size + ends
+        case .json: return [Span("valid json", .ok)] + size + ends + layout
+        case .brokenJSON(let message, let line): return [Span("not valid json: \(message), line \(line)", .warn)] + size + ends
+        case .hex: return [Span("hex · \(Format.bytes(verdict.size ?? 0))", .dim)]
+        case .incompleteHex: return [Span("hex digits are not complete", .warn)]
+        case .object(let object): return [Span("valid \(object.kind)", .ok), Span(" · \(object.apiVersion) · stored as \(object.encoding.rawValue)", .dim)] + size
+        case .brokenObject(let message): return [Span(message, .warn)]
+        }
+    }
+}

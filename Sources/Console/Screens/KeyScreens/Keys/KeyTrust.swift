@@ -1,0 +1,96 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckWidgets
+
+/// When to repeat a failed read: after a pause that grows.
+struct RetryPlan: Hashable, Sendable {
+    private static let firstMilliseconds: Int64 = 1_000
+    private static let longestMilliseconds: Int64 = 30_000
+
+    private var pause: Int64 = 0
+    private(set) var due: Moment?
+
+    mutating func failed(at now: Moment) {
+        guard due == nil else { return }
+        pause = min(RetryPlan.longestMilliseconds, max(RetryPlan.firstMilliseconds, pause * 2))
+        due = now.advanced(byMilliseconds: pause)
+    }
+
+    mutating func begin() { due = nil }
+    mutating func clockWasSet(to time: Moment) { if due != nil { due = time } }
+    mutating func worked() { self = RetryPlan() }
+}
+
+/// The trust in the keys on the screen: whether changes arrive, which keys may be read, and whether one member or the cluster answered.
+extension KeysScreen {
+    /// The number of keys that this user may read. A tree that is loaded and followed knows it first. nil: not known now.
+    package var keyCount: Int64? {
+        if lacksLeader, !state.tree.isOld { return nil }
+        if state.following == .live, let count = state.tree.keyCount { return count }
+        return state.access.isAll ? cluster.keyCount : nil
+    }
+
+    /// This user may read nothing of a key, or of a directory, which ends with the separator.
+    func lacksRight(toRead path: Key) -> Bool {
+        guard let separator = state.separator, path.bytes.last == separator else { return !state.access.allows(path) }
+        return state.access.parts(from: path, to: path.prefixEnd).isEmpty
+    }
+
+    package mutating func receive(_ access: KeyAccess) {
+        guard access != state.access else { return }
+        state.access = access
+        reload()
+        if let wanted = state.wanted, !lacksRight(toRead: wanted) { state.reveal = wanted }
+        state.wanted = nil
+    }
+
+    /// Repeats failed reads at once when there is a leader again.
+    package mutating func leaderIsBack() {
+        if state.tree.isOld {
+            ask(.readOld(false))
+            reload(isOld: false)
+            say("a leader is back: reads are linearizable again")
+        }
+        if state.retry.due != nil { retry() }
+    }
+
+    /// Repeats failed reads. The failure stays on the screen until the answer.
+    mutating func retry() {
+        state.retry.begin()
+        state.tree.retryFailed()
+        if case .failed = state.value.content { schedulePreview() }
+        if state.search?.failure != nil { state.search!.askAt = now }
+    }
+
+    /// The user lacks the right to read the key. If the permissions are not known for certain, a read finds out.
+    mutating func refuseReveal(_ target: Key) {
+        state.reveal = nil
+        guard state.access.isCertain else {
+            state.wanted = target
+            ask(.tryAccess(target))
+            return
+        }
+        say("no right to read \(Format.fittedTail(Format.text(target), 40)): this user may read \(state.access.text)", .warn)
+    }
+
+    mutating func toggleOldReads() {
+        let isOld = !state.tree.isOld
+        ask(.readOld(isOld))
+        reload(isOld: isOld)
+        say(isOld ? "read from one member: it may be behind" : "linearizable reads only", isOld ? .warn : .dim)
+    }
+
+    /// Shown instead of a list or a value that could not be read.
+    func failureLines(_ reason: String) -> [[Span]] {
+        if replay != nil { return [[Span(reason, .dim)]] }
+        guard lacksLeader, !state.tree.isOld else { return [[Span(reason, .bad)], [Span("It is read again soon.", .dim)], [Span("F5", .key, .bold), Span(" now", .dim)]] }
+        return [[Span("no leader: no linearizable reads", .bad)], [Span("o", .key, .bold), Span(" reads one member", .dim)]]
+    }
+
+    /// The reason for an empty tree, if no read has failed.
+    var emptyTreeLines: [[Span]] {
+        if state.access.isAll || !state.access.keys.isEmpty { return [[Span(mode == .readOnly ? "no keys yet" : "no keys yet · A adds one", .dim)]] }
+        if state.access.isCertain { return [[Span("this user may read no key", .warn)]] }
+        return [[Span("this user may not list all keys", .warn)], [Span(":", .key, .bold), Span(" go /a/key opens that", .dim)]]
+    }
+}

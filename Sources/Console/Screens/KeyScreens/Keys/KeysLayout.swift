@@ -1,0 +1,33 @@
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The Keys view's panels. An empty rectangle is a panel that has no place.
+package struct KeysLayout: Hashable {
+    package var tree = Rect.empty
+    package var value = Rect.empty
+    /// The version before the shown one, beside it. Only on large screens.
+    var former = Rect.empty
+    var history = Rect.empty
+
+    /// - Parameters:
+    ///   - hasFormer: an earlier version is known, and can be compared by its lines.
+    ///   - enlarged: the panel that fills the body, if one does.
+    init(body: Rect, hasHistory: Bool = true, hasFormer: Bool = false, isHistoryFocused: Bool = false, enlarged: Panel? = nil) {
+        switch enlarged {
+        case .value: value = body
+        case .history: history = body
+        case .some: tree = body
+        case nil:
+            let sizeClass = SizeClass(body)
+            var rest = body
+            tree = rest.takeLeft(min(60, max(26, body.columns * (sizeClass == .large ? 26 : 32) / 100)))
+            if hasHistory {
+                // In a small window it has the newest version only, until it has the keyboard.
+                let rows = sizeClass == .small ? isHistoryFocused ? body.rows / 2 : 3 : body.rows * 3 / 10
+                history = rest.takeBottom(min(14, rows))
+            }
+            if hasFormer, sizeClass == .large { former = rest.takeRight(rest.columns / 2) }
+            value = rest
+        }
+    }
+}

@@ -1,0 +1,221 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+package struct KeysScreen: Screen {
+    package var state: KeysState
+    package let world: World
+    package let others: ScreenStates
+    package var console: Console
+
+    package init(state: KeysState, world: World, others: ScreenStates, console: Console) {
+        self.state = state
+        self.world = world
+        self.others = others
+        self.console = console
+    }
+
+    package static let id = ViewID.keys
+    package static let panels: [Panel] = [.tree, .value, .history]
+    package static let contexts: [Context] = [.tree, .value, .history, .keys]
+    package static let lists: [Panel: PanelList<KeysScreen>] = [
+        .tree: PanelList(\.state.list, head: 0, hasFilter: true), .value: PanelList(\.state.value.page, head: 0), .history: PanelList(\.state.history.list.cursor, head: 0),
+    ]
+    package static let initial = KeysState(separator: UInt8(ascii: "/"))
+
+    package static let entries: [CatalogueEntry] = [
+        CatalogueEntry(.open, "open-key", .tree, KeyPress(.enter), "open", "open a directory, or the value", rank: 10),
+        KeysVerb.row(.edit, "edit-key", .keys, "e", "edit", "edit the value here (^S inside writes it)", rank: 12),
+        KeysVerb.row(.externalEdit, "edit-in-editor", .keys, "v", "$EDITOR", "edit the value in $EDITOR", rank: 30),
+        KeysVerb.row(.history, "history", .keys, "t", "history", "earlier versions of this key", rank: 26),
+        KeysVerb.row(.watch, "watch-key", .keys, "w", "watch", "watch this key or directory", rank: 21),
+        KeysVerb.row(.valueMode, "value-mode", .keys, "m", "mode", "show the value as json, text or hex", rank: 40),
+        KeysVerb.row(.flatList, "flat-list", .keys, "s", "tree/flat", "tree or flat list", rank: 41),
+        KeysVerb.row(.copy, "copy-key", .keys, "y", "copy", "copy the etcdctl line that reads this key", rank: 42),
+        KeysVerb.row(.export, "export-keys", .keys, "x", nil, "write the marked or selected keys out"),
+        KeysVerb.row(.load, "import-keys", .keys, "I", nil, "bring keys in; says first what changes", rank: 46),
+        KeysVerb.row(.copyPart, "copy-part", .keys, "c", nil, "copy the key, the value, the JSON path of its first line, or an etcdctl line"),
+        KeysVerb.row(.rights, "who-may", .keys, "p", nil, "who may read and write this key"),
+        KeysVerb.row(.oldReads, "read-old", .keys, "o", nil, "without a leader: read from one member"),
+        KeysVerb.row(.mark, "mark", .tree, " ", "mark", "mark this key; D deletes the marked ones", rank: 44),
+        KeysVerb.row(.clearMarks, "clear-marks", .tree, "*", nil, "take all marks off"),
+        KeysVerb.row(.past, "go-back", .keys, "b", "past", "all keys as of a revision or a time", rank: 27),
+        KeysVerb.row(.older, "older-keys", .keys, "[", nil, "slide back in time, along the revisions that are kept"),
+        KeysVerb.row(.newer, "newer-keys", .keys, "]", nil, "slide forward again, to now"),
+        KeysVerb.row(.compare, "compare-keys", .keys, "=", "compare", "what changed since a revision, a time, a snapshot or in another cluster", rank: 28),
+        KeysVerb.row(.beside, "side-by-side", .keys, "d", "diff", "the version before, or two marked keys, side by side", rank: 29),
+        KeysVerb.row(.bookmarks, "bookmarks", .keys, "'", nil, "keys and directories to come back to"),
+        KeysVerb.row(.together, "edit-together", .keys, "E", nil, "edit the marked keys or the directory as one text", rank: 46),
+        KeysVerb.row(.bringBack, "bring-back", .keys, "B", nil, "write the selected or marked keys as they were", rank: 46),
+        KeysVerb.row(.add, "add-key", .keys, "A", "add", "add a key", rank: 15),
+        KeysVerb.row(.delete, "delete", .keys, "D", "delete", "delete the key, the marked keys, or the directory", rank: 16),
+        KeysVerb.row(.rename, "rename-key", .tree, "R", "rename", "rename the key, or all keys of the directory", rank: 17),
+        KeysVerb.row(.duplicate, "duplicate", .tree, "C", nil, "copy the key or the directory under another name", rank: 47),
+        KeysVerb.row(.rename, "rename-key", .value, "R", "rename", "rename the key", rank: 17),
+        KeysVerb.row(.restoreVersion, "restore-version", .history, "R", "restore", "write this old value as a new revision", rank: 20),
+        CatalogueEntry(.open, "show-version", .history, KeyPress(.enter), "show", "show this version", rank: 10),
+        KeysVerb.row(.lease, "lease-of-key", .keys, "L", nil, "give the key a lease, or take it from it", rank: 45),
+        KeysVerb.row(.undo, "undo", .keys, "U", "undo", "take the last change made here back", rank: 18),
+        EditorVerb.row(.save, "editor-save", .editor, .control("s"), "save", "write the value", rank: 1),
+        EditorVerb.row(.external, "editor-external", .editor, .control("o"), "$EDITOR", "continue in $EDITOR", rank: 2),
+        EditorVerb.row(.undo, "editor-undo", .editor, .control("u"), "undo", "take the last change back", rank: 3),
+        EditorVerb.row(.redo, "editor-redo", .editor, .control("r"), "redo", "the change again", rank: 4),
+        EditorVerb.row(.format, "editor-format", .editor, KeyPress(.function(2)), "format", "lay the JSON out", rank: 5),
+        EditorVerb.row(.copyPath, "editor-path", .editor, KeyPress(.function(3)), "path", "copy the JSON path under the cursor", rank: 7),
+        EditorVerb.row(.cancel, "editor-cancel", .editor, KeyPress(.escape), "cancel", "leave the editor", rank: 6),
+    ]
+
+    package var activeContexts: [Context] { state.editor == nil ? Self.contexts.filter { $0.panels.isEmpty || $0.panels.contains(panel) } + [.everywhere] : [.editor] }
+
+    package func obstacle(to verb: Verb) -> String? {
+        guard case .own(let own) = verb else { return nil }
+        if own.verb as? EditorVerb == .save { return state.editor?.savingRequest != nil ? "being written" : nil }
+        return (own.verb as? KeysVerb).flatMap { obstacle(to: $0) }
+    }
+
+    private func obstacle(to verb: KeysVerb) -> String? {
+        let isKey = state.selectedKey != nil
+        let isNothing = state.selectedRow.map(\.isGap) ?? true
+        if [.edit, .externalEdit, .add, .rename, .duplicate, .delete, .lease, .restoreVersion, .undo, .load, .together].contains(verb), let pastObstacle { return pastObstacle }
+        switch verb {
+        case .edit, .externalEdit, .lease: return state.editObstacle
+        case .rename:
+            if isNothing { return "select a key or a directory" }
+            if !isKey { return nil }
+            return state.value.current == nil ? "the value is still on its way" : nil
+        case .delete: return state.marks.isEmpty && isNothing ? "select a key or a directory" : nil
+        case .history:
+            if case .place = state.point { return "the versions there are not known here" }
+            return state.selectedKey == nil ? "a directory has no history: select a key" : nil
+        case .copy, .copyPart, .duplicate: return isNothing ? "select a key" : nil
+        case .oldReads: return hasLeader && !state.tree.isOld ? "a leader answers: nothing here is old" : nil
+        case .valueMode: return state.value.current == nil ? "no value to show" : nil
+        case .restoreVersion:
+            guard let version = state.historyVersion else { return "no earlier version selected" }
+            if state.history.list.selection == 0 { return "that is the value now" }
+            return version.version == 0 ? "that is a deletion: D deletes" : state.history.list.obstacle(at: now)
+        case .undo: return state.undoSteps.isEmpty ? "nothing to undo: no change made here yet" : nil
+        case .watch, .rights: return obstacle(toSeeing: verb == .watch ? .watch : .access) ?? (isNothing ? "select a key or a directory" : nil)
+        case .mark: return isKey ? nil : "only keys can be marked; D on a directory deletes all of it"
+        case .bringBack:
+            if state.past == nil, state.comparison == nil { return "nothing here is past: b goes back, = compares" }
+            return isNothing && state.marks.isEmpty ? "select a key or a directory" : nil
+        case .older, .newer: return cluster.revision == nil ? "the revision is not known yet" : nil
+        case .beside: return sideBySideObstacle
+        case .together: return state.edited == nil && state.marks.isEmpty && isNothing ? "select a key or a directory, or mark keys with space" : nil
+        case .add, .clearMarks, .flatList, .past, .compare, .export, .load, .bookmarks: return nil
+        }
+    }
+
+    package mutating func stepBack() -> Bool {
+        if panel == .tree, state.comparison != nil {
+            endComparison()
+        } else if panel == .tree, state.past != nil {
+            returnToNow()
+        } else if state.value.version != nil {
+            state.value.version = nil
+        } else if panel != .tree {
+            panel = .tree
+        } else {
+            return false
+        }
+        return true
+    }
+
+    package mutating func type(_ key: KeyPress) -> Bool {
+        guard state.editor != nil else { return false }
+        handleEditor(key)
+        return true
+    }
+
+    package mutating func paste(_ text: String) -> Bool {
+        guard let editor = state.editor, editor.savingRequest == nil else { return false }
+        pasteIntoEditor(text)
+        return true
+    }
+
+    package static func hears(_ event: DataEvent) -> Bool {
+        switch event {
+        case .directory, .value, .decoded, .history, .count, .searchResults, .changes, .following, .access, .keysStale, .editorClosed, .past, .differences, .bookmarks: true
+        default: false
+        }
+    }
+
+    package mutating func hear(_ event: DataEvent) {
+        switch event {
+        case .directory(let page): receive(page)
+        case .value(let request, let key, let value, let failure):
+            if var pair = overlay as? SideBySide, pair.receive(request, value, failure) { overlay = pair } else { receiveValue(request, key, value, failure) }
+        case .decoded(let decoded): receive(decoded)
+        case .history(let request, let key, let versions, let isComplete, let compactRevision, let failure):
+            if state.deletedRequest == request { return receiveDeleted(key, versions) }
+            guard state.history.request == request else { return }
+            state.history = HistoryPane(key: key, versions: versions, isComplete: isComplete, compactRevision: compactRevision, failure: failure, list: state.history.list)
+            state.history.compare()
+            state.history.list.show(versions.map(\.revision), at: now)
+        case .count(let request, _, let count, let samples, let leased, let failure):
+            guard var confirmation = overlay as? Confirmation, var question = confirmation.question as? DeletePrefix, question.request == request else { return }
+            question.count = failure == nil ? count : nil
+            (question.leased, question.samples, question.failure) = (leased, samples, failure)
+            confirmation.question = question
+            overlay = confirmation
+        case .searchResults(let request, let found, let scanned, let isFinished, let failure):
+            guard state.search?.request == request else { return }
+            state.search!.results += found.prefix(max(0, KeySearch.limit - state.search!.results.count))
+            state.search!.scanned = scanned
+            state.search!.isFinished = isFinished
+            state.search!.failure = failure
+            schedulePreview()
+        case .past(.kept(let revision)): state.keptFrom = revision
+        case .bookmarks(let keys): state.bookmarks = keys
+        case .differences(let request, let news): receive(request, news)
+        case .changes(let changes, _): receive(changes)
+        case .following(let following): state.following = following
+        case .access(let access): receive(access)
+        case .keysStale: if screen == .keys || state.isFollowing { reload() }
+        case .editorClosed(let request, let content, let message):
+            if !receiveEditedKeys(request, content, message) { receiveEditor(request, content, message) }
+        default: break
+        }
+    }
+
+    package mutating func advance() {
+        if let due = state.previewDue, due <= now { loadPreview() }
+        if let due = state.search?.askAt, due <= now { runSearch() }
+        if let due = state.retry.due, due <= now { retry() }
+    }
+
+    package var due: Moment? { [state.previewDue, state.search?.askAt, state.editor?.judgeAt].compactMap(\.self).min() }
+
+    /// The clock was set back. Reads that wait for the old time are due now.
+    package mutating func clockWasSet(to time: Moment) {
+        if state.previewDue != nil { state.previewDue = time }
+        if state.search?.askAt != nil { state.search!.askAt = time }
+        state.retry.clockWasSet(to: time)
+    }
+}
+
+enum KeysVerb: ScreenVerb {
+    case add, edit, externalEdit, delete, rename, undo
+    case mark, clearMarks, valueMode, flatList, history, watch, copy, restoreVersion, oldReads, lease, rights
+    case past, older, newer, compare, bringBack, copyPart, export, load, duplicate
+    case beside, together, bookmarks
+}
+
+enum EditorVerb: ScreenVerb {
+    case save, external, undo, redo, format, copyPath, cancel
+}
+
+extension Panel {
+    package static let tree = Panel("tree")
+    package static let value = Panel("value")
+    package static let history = Panel("history")
+}
+
+extension Context {
+    package static let keys = Context(screen: .keys)
+    package static let tree = Context(screen: .keys, panels: [.tree])
+    package static let value = Context(screen: .keys, panels: [.value])
+    package static let history = Context(screen: .keys, panels: [.history])
+    package static let editor = Context(screen: .keys, mode: "editor")
+}

@@ -1,0 +1,181 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+extension KeysScreen {
+    package func panels(in body: Rect) -> KeysLayout {
+        let hasHistory = state.selectedKey != nil || panel == .history, hasFormer = state.value.formerDocument != nil
+        return KeysLayout(body: body, hasHistory: hasHistory, hasFormer: hasFormer, isHistoryFocused: panel == .history, enlarged: enlargedPanel)
+    }
+
+    package func draw(_ canvas: inout Canvas, _ body: Rect) {
+        if let editor = state.editor { return drawEditor(&canvas, editor, body) }
+        let layout = panels(in: body)
+        drawTree(&canvas, layout.tree)
+        drawValue(&canvas, layout.value)
+        drawFormer(&canvas, layout.former)
+        drawHistory(&canvas, layout.history)
+    }
+
+    /// The keys that the tree shows, if they are not all keys as they are now. A cluster that refuses writes is more important.
+    package var sentence: Sentence {
+        var sentence = clusterSentence
+        guard let (line, facts) = treeLine else { return sentence }
+        if sentence.tone == .bad {
+            sentence.next = line
+            return sentence
+        }
+        let trouble = sentence.tone == .warning ? sentence.line : nil
+        (sentence.line, sentence.facts, sentence.next) = (line, facts, trouble)
+        return sentence
+    }
+
+    private var treeLine: (line: Sentence.Line, facts: [[Span]])? {
+        func line(_ tone: Sentence.Tone, _ texts: String..., key: String? = nil, does text: String = "") -> (Sentence.Line, [[Span]]) {
+            (Sentence.Line(tone: tone, texts: texts), key.map { [[Span($0, .key, .bold), Span(" " + text, .dim)]] } ?? [])
+        }
+        if let comparison = state.comparison {
+            let other = comparison.fromText, counts = comparison.counts
+            if let failure = comparison.failure { return line(.warning, "Not compared with \(other): \(failure)", "Not compared: \(failure)", key: "Esc", does: "all keys") }
+            guard comparison.isFinished else { return line(.neutral, "Comparing with \(other): \(Format.count(comparison.scanned)) keys so far.", "Comparing…", key: "Esc", does: "stops") }
+            if counts.sum == 0 { return line(.good, "No key differs from \(other).", "No difference.", key: "Esc", does: "all keys") }
+            let parts = [(counts.added, "new"), (counts.changed, "changed"), (counts.removed, "gone")].filter { $0.0 > 0 }.map { "\(Format.count($0.0)) \($0.1)" }.joined(separator: ", ")
+            let head = counts.sum == 1 ? "1 key differs" : "\(Format.count(counts.sum)) keys differ"
+            return line(.neutral, "\(head) from \(other): \(parts).", "\(head): \(parts).", "\(head).", key: "Esc", does: "all keys")
+        }
+        if let past = state.past {
+            let age = past.at.map { ", \(Format.age(milliseconds: now - $0)) ago" } ?? "", revision = Format.count(past.revision)
+            return line(.neutral, "These are the keys at revision \(revision)\(age). They cannot be changed.", "The keys at revision \(revision)\(age)", "Revision \(revision)", key: "Esc", does: "now")
+        }
+        if state.tree.isOld { return line(.warning, "These keys are from one member, and may be old.", "May be old: from one member", key: "o", does: "ends that") }
+        if case .stopped(let since, let reason, let nextTry)? = state.following {
+            let head = "Changes have not been followed for \(Format.age(milliseconds: now - since))", tail = nextTry.map { " Again in \(Format.age(milliseconds: max(0, $0 - now)))." } ?? ""
+            return line(.warning, "\(head): \(reason).\(tail)", "\(head).\(tail)", "\(head).", key: "F5", does: "reads again")
+        }
+        if !state.access.isAll, !state.access.keys.isEmpty {
+            return line(.neutral, "You may read only \(state.access.text).", "You may read only some of the keys.", "Only what you may read")
+        }
+        return nil
+    }
+
+    private func drawTree(_ canvas: inout Canvas, _ rect: Rect) {
+        if let search = state.search { return drawSearch(&canvas, rect, search) }
+        if let comparison = state.comparison { return drawComparison(&canvas, rect, comparison) }
+        var facts: [Span] = []
+        if let count = keyCount { facts.append(Span(Format.plural(count, "key"), .dim)) }
+        if !state.marks.isEmpty { facts = [Span("\(state.marks.count) marked", .match)] }
+        let hasTitleRow = state.cursor.titleRows > 0
+        var title = [Span("Keys", .title, .bold)]
+        if hasTitleRow { title.append(Span(" " + name(state.tree.rows[0]), .title, .bold)) }
+        if let past = state.past { title.append(Span(" at rev \(Format.count(past.revision))", .title)) }
+        if state.isFlat { title.append(Span(" · flat", .dim)) } else if state.separator != UInt8(ascii: "/") { title.append(Span(" · tree \(separatorText)", .dim)) }
+        var rows = state.tree.rows, empty = emptyTreeLines
+        if rows.count == 1, case .gap(let gap) = rows[0].kind {
+            rows = []
+            empty = gap.failure.map { failureLines($0) } ?? [[Span(hasClusterData && cluster.connection == .connected ? "loading…" : connectionText, .dim)]]
+        }
+        let column = Column<KeyRow>("", 10, rank: 0, isFlexible: true) { row in .drawing { draw(&$0, row, $1) } }
+        let inside = drawList(&canvas, rect, .tree, title: title, right: facts, keys: slider(room: rect.columns - 8) ?? [], Table(rows, [column], empty: empty))
+        guard !rows.isEmpty, !inside.isEmpty else { return }
+        if hasTitleRow, state.selection == 0 {
+            let isFocused = panel == .tree
+            canvas.background(Rect(column: rect.column, row: rect.row, columns: Rect.marginColumns + title.cellWidth + 1, rows: 1), .select)
+            if isFocused { canvas.text("▸", rect.column, rect.row, .ink(.accent).on(.select)) }
+        }
+        // Rows that changed in the last minute have a mark in the margin. The rows of an open directory have their own.
+        let first = state.cursor.first(of: inside.rows)
+        for (line, row) in rows.dropFirst(first).prefix(inside.rows).enumerated() {
+            if case .directory(isExpanded: true, _) = row.kind { continue }
+            guard let slot = changeSlot(row) else { continue }
+            canvas.text("▎", inside.column - 1, inside.row + line, first + line == state.selection ? .ink(slot).on(.select) : .ink(slot))
+        }
+    }
+
+    private func draw(_ canvas: inout Canvas, _ row: KeyRow, _ place: Rect) {
+        let depth = max(0, row.depth - state.cursor.titleRows), indent = min(depth * 2, place.columns / 2), x = place.column + indent, y = place.row, end = place.endColumn
+        let isWide = place.columns >= Self.wideTree
+        switch row.kind {
+        case .directory(let isExpanded, let count):
+            let facts = (isWide ? [ageSpan(row)] : []) + [Span(" " + (count.map { Format.count($0) } ?? "…").leftPadded(isWide ? 6 : 0), .dim)]
+            let width = end - x - 2 - facts.cellWidth
+            canvas.text(isExpanded ? "▾" : "▸", x, y, .ink(.accent))
+            canvas.text(name(row), x + 2, y, width: width, .ink(.text))
+            canvas.spans(facts, end - facts.cellWidth, y)
+        case .key(let summary):
+            // The name has priority: the size is left out first, then the version.
+            let text = name(row)
+            var facts = keyFacts(summary, row, isWide: isWide)
+            while facts.count > 1, end - x - 2 - facts.cellWidth < text.cellWidth { facts.remove(at: max(0, facts.count - 2)) }
+            let width = end - x - 2 - facts.cellWidth
+            let isMarked = state.isMarked(summary.key)
+            if isMarked { canvas.text("•", x, y, .ink(.match, .bold)) }
+            canvas.text(text, x + 2, y, width: width, .ink(isMarked ? .match : .text))
+            canvas.spans(facts, end - facts.cellWidth, y)
+            if isMarked { canvas.background(Rect(column: place.column - 1, row: y, columns: place.columns + 2, rows: 1), .mark) }
+        case .gap(let gap):
+            canvas.text(gap.failure.map { "! \($0) · ↵ again" } ?? "loading…", x + 2, y, width: end - x - 2, .ink(gap.failure == nil ? .faint : .bad))
+        }
+    }
+
+    /// From this width on, the rows have the size, the version and the age of the last change.
+    private static let wideTree = 44
+
+    /// Aligned at the right. The value's panel has the same facts of the selected key.
+    private func keyFacts(_ summary: KeySummary, _ row: KeyRow?, isWide: Bool) -> [Span] {
+        var spans: [Span] = []
+        if summary.lease != 0 { spans.append(Span(" ◷" + (leaseLeft(summary.lease).map { "\($0)s" } ?? ""), .learner)) }
+        guard isWide else { return spans }
+        if let row { spans.insert(ageSpan(row), at: 0) }
+        if let size = summary.valueSizeBytes { spans.append(Span(" " + Format.shortBytes(Int64(size)).leftPadded(5), .dim)) }
+        return spans + [Span(" " + "v\(summary.version)".leftPadded(4), .dim)]
+    }
+
+    /// nil: no change in the last minute.
+    private func changeSlot(_ row: KeyRow) -> Slot? { row.changedAt.flatMap { now - $0 < 5_000 ? .change : now - $0 < 60_000 ? .dim : nil } }
+
+    private func ageSpan(_ row: KeyRow) -> Span { Span(changeSlot(row).map { _ in " Δ" + Format.age(milliseconds: now - row.changedAt!).leftPadded(3) } ?? "", changeSlot(row) ?? .dim) }
+
+    func leaseLeft(_ id: UInt64) -> Int64? {
+        guard let lease = leases.first(where: { $0.id == id }), lease.leftSeconds >= 0 else { return nil }
+        return max(0, lease.leftSeconds - (now - lease.sampledAt) / 1_000)
+    }
+
+    private func name(_ row: KeyRow) -> String {
+        // The whole path, because a user who may read only some directories needs to know where they are.
+        if row.depth == 0, !state.tree.tops.isEmpty { return Format.text(row.path) }
+        guard let separator = state.tree.separator else { return Format.text(row.path) }
+        let body = row.rank == 0 ? row.path.bytes.dropLast() : row.path.bytes[...]
+        let cut = body.lastIndex(of: separator)
+        let own = body[(cut.map { $0 + 1 } ?? 0)...]
+        // The separator is drawn apart, so that a blank at the end of the name is visible.
+        if row.rank == 0 { return KeyNotation.drawn(own) + Format.text([separator]) }
+        return own.isEmpty && cut != nil ? "(same name as the directory)" : KeyNotation.drawn(own)
+    }
+
+    private func drawSearch(_ canvas: inout Canvas, _ rect: Rect, _ search: KeySearch) {
+        var facts: [Span] = []
+        if !search.isFinished {
+            facts = [Span("scanned \(Format.count(search.scanned))…", .warn)]
+        } else if !search.text.isEmpty, search.askAt == nil, search.failure == nil {
+            let count = search.results.count
+            facts = [Span(count >= KeySearch.limit ? "first \(Format.count(KeySearch.limit))" : count == 1 ? "1 match" : "\(Format.count(count)) matches", .dim)]
+        }
+        if !state.marks.isEmpty { facts = [Span("\(state.marks.count) marked", .match)] }
+        var empty = [Span(search.isFinished && search.askAt == nil ? "no key matches" : "searching…", .faint)]
+        if search.text.isEmpty { empty = [Span("a part of a key, or a path · =part of a value · ~expression", .faint)] }
+        if let failure = search.failure { empty = [Span(failure, .bad)] }
+        let pattern = try? search.pattern, needle = pattern?.kind == .part && pattern?.isInValues == false ? search.text : ""
+        let column = Column<KeySummary>("", 10, rank: 0, isFlexible: true) { summary in
+            .drawing { canvas, place in
+                let facts = keyFacts(summary, nil, isWide: place.columns >= Self.wideTree), text = Format.fittedTail(Format.text(summary.key), place.columns - 2 - facts.cellWidth)
+                if state.isMarked(summary.key) { canvas.text("•", place.column, place.row, .ink(.match, .bold)) }
+                canvas.spans(Span.highlighted(text, needle), place.column + 2, place.row)
+                canvas.spans(facts, place.endColumn - facts.cellWidth, place.row)
+            }
+        }
+        drawList(
+            &canvas, rect, .tree, title: [Span("Keys", .title, .bold), Span(" · filter", .dim)], right: facts,
+            keys: [Span("↵", .key, .bold), Span(search.cursor.isFiltering ? " list  " : " go there  ", .faint), Span("Esc", .key, .bold), Span(" all keys", .faint)],
+            Table(search.failure == nil ? search.results : [], [column], empty: [empty]))
+    }
+}

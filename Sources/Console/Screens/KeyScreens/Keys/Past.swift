@@ -1,0 +1,159 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The revision that the tree shows instead of now.
+package struct Past: Hashable, Sendable {
+    package var revision: Int64
+    /// The time that the person asked for.
+    package var at: Moment?
+
+    package var name: String { "rev \(Format.count(revision))" }
+}
+
+extension KeysScreen {
+    var pastObstacle: String? {
+        if let comparison = state.comparison { return "this compares with \(comparison.fromText): Esc returns, B brings back" }
+        return state.past.map { "this is \($0.name): Esc returns to now, B brings back" }
+    }
+
+    mutating func askForPast() {
+        ask(.past(.survey))
+        overlay = Form(PastForm())
+    }
+
+    /// Calls `act` with the revision that a phrase means. The cluster has to look for a time first.
+    mutating func find(_ phrase: PastPhrase, _ verb: String, _ act: @escaping @Sendable (inout KeysScreen, Past) -> Void) {
+        switch phrase {
+        case .now: returnToNow()
+        case .revision(let revision): act(&self, Past(revision: revision))
+        case .back(let count): if let newest = cluster.revision { act(&self, Past(revision: max(1, newest - count))) }
+        case .time(let moment): send(FindRevision(at: moment, verb: verb, act: act))
+        }
+    }
+
+    package mutating func show(_ past: Past) {
+        if let newest = cluster.revision, past.revision >= newest { return returnToNow() }
+        if let reason = loss(of: past.revision) { return say(reason, .warn) }
+        state.past = past
+        reload()
+    }
+
+    /// Why a revision cannot be read. nil: it can.
+    package func loss(of revision: Int64) -> String? {
+        state.keptFrom.flatMap { revision < $0 ? "kept back to rev \(Format.count($0)): earlier revisions are compacted" : nil }
+    }
+
+    mutating func returnToNow() {
+        guard state.past != nil else { return say("this is now", .dim) }
+        state.past = nil
+        reload()
+        say("now", .dim)
+    }
+
+    /// Moves by a twentieth of the revisions that are kept.
+    mutating func slide(_ step: Int64) {
+        guard let newest = cluster.revision else { return }
+        if state.keptFrom == nil { ask(.past(.survey)) }
+        let kept = state.keptFrom ?? 1
+        let width = max(1, (newest - kept) / 20)
+        let here = state.past?.revision ?? newest
+        if step > 0, state.past == nil { return say("this is now", .dim) }
+        show(Past(revision: min(newest, max(kept, here + step * width))))
+    }
+
+    /// `rev 40,211 ├──────●───┤ now`
+    func slider(room: Int) -> [Span]? {
+        guard let past = state.past, let newest = cluster.revision else { return nil }
+        let kept = min(state.keptFrom ?? 1, past.revision)
+        let low = state.keptFrom == nil ? "" : "\(Format.count(kept)) "
+        let columns = min(30, room - low.count - 14)
+        guard columns >= 5 else { return [Span("[ ]", .key, .bold), Span(" slide", .faint)] }
+        let place = Int(Double(past.revision - kept) / Double(max(1, newest - kept)) * Double(columns - 1))
+        let bar = String(repeating: "─", count: max(0, place)) + "●" + String(repeating: "─", count: max(0, columns - 1 - place))
+        return [Span("[", .key, .bold), Span(" \(low)├", .faint), Span(bar, .accent), Span("┤ now ", .faint), Span("]", .key, .bold)]
+    }
+}
+
+struct PastForm: FormContent {
+    let title = "Go back in time", action = "goes there"
+    var to = FormField.text("to", hint: "a revision (48102, or -500 from now) or a time (20m, 14:05) since this console looks", ifEmpty: "now")
+    var fields: [FieldPath] { [\.to] }
+
+    func submit(in model: inout Model) throws(Refusal) {
+        guard let phrase = PastPhrase(to.text, now: model.now, zone: model.timeZoneOffsetSeconds) else {
+            throw to.refusal("neither a revision nor a time: 48102, -500, 20m, 14:05")
+        }
+        if case .revision(let revision) = phrase, let reason = KeysScreen.seen(in: model).loss(of: revision) { throw to.refusal(reason) }
+        KeysScreen.act(in: &model) { $0.find(phrase, "go back") { $0.show($1) } }
+    }
+}
+
+private struct FindRevision: Request {
+    var at: Moment
+    let verb: String
+    let act: @Sendable (inout KeysScreen, Past) -> Void
+
+    func command(_ id: RequestID) -> Command { .cluster(.past(.find(id, at: at))) }
+    func done(_ answer: Answer, in model: inout Model) {
+        if let revision = answer.revision { KeysScreen.act(in: &model) { act(&$0, Past(revision: revision, at: at)) } }
+    }
+}
+
+struct BringBackFrom: Request, Question {
+    var choice: KeyChoice
+    var from: KeyPoint
+    var fromText: String
+    /// The counts of a comparison.
+    var counts: DifferenceCounts?
+
+    let verb = "bring back"
+    func command(_ id: RequestID) -> Command { .cluster(.past(.bringBack(id, choice, from: from))) }
+
+    func done(_ answer: Answer, in model: inout Model) {
+        model.say((answer.detail ?? "brought back") + answer.receipt)
+        KeysScreen.act(in: &model) { screen in
+            if case .keys(let keys) = choice, screen.state.marks == keys { screen.state.marks = [] }
+            if screen.state.comparison != nil { screen.compareAgain() } else { screen.schedulePreview() }
+        }
+    }
+
+    func text(_ model: Model) -> QuestionText {
+        var lines: [[Span]] = []
+        let title: String, isOneKey: Bool
+        switch choice {
+        case .folder(let prefix):
+            (title, isOneKey) = ("Bring all of it back?", false)
+            lines += QuestionText.keys([prefix])
+        case .keys(let keys):
+            isOneKey = keys.count == 1
+            title = isOneKey ? "Bring this key back?" : "Bring \(Format.count(keys.count)) marked keys back?"
+            lines += QuestionText.keys(keys, limit: 5)
+        }
+        lines.append([Span("as \(isOneKey ? "it was" : "they were") in \(fromText)", .text)])
+        if let counts {
+            lines.append([
+                Span("\(Format.count(counts.removed)) that are gone, \(Format.count(counts.changed)) that changed; \(Format.count(counts.added)) that came since stay", .text)
+            ])
+        } else if case .folder = choice {
+            lines.append([Span("Keys that came since stay as they are.", .dim)])
+        }
+        lines.append([Span("Written without leases. The present values stay in the history until it is compacted.", .dim)])
+        if let revision = model.cluster.revision { lines.append([Span("b ", .key, .bold), Span("\(revision) shows it, and brings it back.", .dim)]) }
+        return QuestionText(title, lines)
+    }
+}
+
+extension KeysScreen {
+    mutating func askToBringBack() {
+        guard let from = state.comparison?.from ?? state.past.map({ .revision($0.revision) }), let name = state.comparison?.fromText ?? state.past?.name else { return }
+        if !state.marks.isEmpty {
+            overlay = Confirmation(BringBackFrom(choice: .keys(state.marks), from: from, fromText: name))
+            return
+        }
+        guard let row = state.selectedRow else { return }
+        let counts: DifferenceCounts? = state.comparison?.selectedRow.flatMap { if case .directory(_, let counts) = $0.kind { counts } else { nil } }
+        let choice: KeyChoice = row.isDirectory ? .folder(row.path) : .keys([row.path])
+        overlay = Confirmation(BringBackFrom(choice: choice, from: from, fromText: name, counts: counts))
+    }
+}

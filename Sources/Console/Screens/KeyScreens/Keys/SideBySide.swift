@@ -1,0 +1,225 @@
+import Base
+import QuarterdeckKubernetes
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// Two versions of a key, or two keys, line by line.
+struct SideBySide: Overlay {
+    let isPage = true
+    struct Side: Hashable, Sendable {
+        enum Content: Hashable, Sendable {
+            case loading(RequestID)
+            case value([UInt8])
+            case missing
+            case failed(String)
+        }
+
+        var name: String
+        /// `now`, `rev 48,102`.
+        var moment: String
+        var content: Content
+    }
+
+    private struct Cell: Hashable, Sendable {
+        /// From 1. nil: the row continues a long line.
+        var line: Int?
+        var spans: [Span] = []
+    }
+
+    private struct Row: Hashable, Sendable {
+        var left = Cell()
+        var right = Cell()
+        var isSame: Bool
+    }
+
+    var sides: [Side]
+    private var pair: PairedLines?
+    private var isCut = false
+    private var rows: [Row] = []
+    private var columns = 0
+    private var page = ListCursor(isPage: true)
+
+    /// The bytes of each value that are compared, since layout costs time for each line.
+    private static let limitBytes = 256 << 10
+
+    init(_ left: Side, _ right: Side) {
+        sides = [left, right]
+        compare()
+    }
+
+    /// Returns false for the answer to another request.
+    mutating func receive(_ request: RequestID, _ value: KeyValue?, _ failure: String?) -> Bool {
+        guard let index = sides.firstIndex(where: { $0.content == .loading(request) }) else { return false }
+        sides[index].content = failure.map { .failed($0) } ?? value.map { .value($0.value) } ?? .missing
+        compare()
+        return true
+    }
+
+    private mutating func compare() {
+        var texts: [[String]] = []
+        for side in sides {
+            switch side.content {
+            case .loading, .failed: return
+            case .missing: texts.append([])
+            case .value(let bytes):
+                if bytes.count > Self.limitBytes { isCut = true }
+                texts.append(Self.lines(bytes))
+            }
+        }
+        pair = PairedLines(texts[0], texts[1])
+        layOut()
+        // Begin at the first difference.
+        page.select((rows.firstIndex { !$0.isSame } ?? 0) - 2)
+    }
+
+    /// Objects of Kubernetes as YAML, JSON by its members, bytes as digits.
+    private static func lines(_ value: [UInt8]) -> [String] {
+        if let lines = StoredObject.lines(value) { return lines }
+        let head = value.count > limitBytes ? Array(value.prefix(limitBytes)) : value
+        return Format.isText(head) || String(validating: head, as: UTF8.self) != nil ? LineDiff.lines(head) : HexText.dump(head).split(separator: "\n").map(String.init)
+    }
+
+    mutating func fit(columns: Int, rows count: Int) {
+        page.fit(Rect(column: 0, row: 0, columns: columns, rows: max(1, count - 3)))
+        guard columns != self.columns else { return }
+        self.columns = columns
+        layOut()
+    }
+
+    private var gutter: Int { max(2, String(max(pair?.left.count ?? 0, pair?.right.count ?? 0)).utf8.count) + 2 }
+    private var textColumns: Int { max(4, (columns - 3) / 2 - gutter - 1) }
+
+    private mutating func layOut() {
+        guard let pair, columns > 0 else { return }
+        rows = []
+        for line in pair.rows {
+            let old = line.left.map { pair.left[$0] }, new = line.right.map { pair.right[$0] }
+            var common = (head: 0, tail: 0)
+            if !line.isSame, let old, let new { common = PairedLines.common(old, new) }
+            let left = ValueDocument.wrapped(Self.spans(old, line.isSame ? .text : .delete, common), textColumns)
+            let right = ValueDocument.wrapped(Self.spans(new, line.isSame ? .text : .add, common), textColumns)
+            for part in 0..<max(left.count, right.count) {
+                var row = Row(isSame: line.isSame)
+                if old != nil, part < left.count { row.left = Cell(line: part == 0 ? line.left! + 1 : nil, spans: left[part]) }
+                if new != nil, part < right.count { row.right = Cell(line: part == 0 ? line.right! + 1 : nil, spans: right[part]) }
+                rows.append(row)
+            }
+        }
+        page.resize(to: rows.count)
+    }
+
+    /// The part in which two lines differ is bold, for terminals without colours.
+    private static func spans(_ line: String?, _ slot: Slot, _ common: (head: Int, tail: Int)) -> [Span] {
+        guard let line else { return [] }
+        if slot == .text { return ValueText.spans(line.utf8) }
+        let head = line.prefix(common.head), tail = line.dropFirst(common.head).suffix(common.tail)
+        let middle = line.dropFirst(common.head).dropLast(common.tail)
+        return (head.isEmpty ? [] : ValueText.spans(head.utf8, slot))
+            + (middle.isEmpty ? [] : ValueText.spans(middle.utf8, slot).map { Span($0.text, Style(foreground: $0.style.foreground, attributes: .bold)) })
+            + (tail.isEmpty ? [] : ValueText.spans(tail.utf8, slot))
+    }
+
+    mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool {
+        switch key {
+        case KeyPress(.escape), KeyPress("q"): return false
+        case KeyPress("n"), KeyPress("N"):
+            let rows = rows
+            page.jump(forward: key == KeyPress("n")) { !rows[$0].isSame && ($0 == 0 || rows[$0 - 1].isSame) }
+        default: page.move(key)
+        }
+        return true
+    }
+
+    func draw(_ canvas: inout Canvas, _ model: Model) {
+        let body = model.bodyRect
+        var facts: [Span] = []
+        if let pair { facts = [pair.differences == 0 ? Span("no difference", .ok) : Span(Format.plural(Int64(pair.differences), "difference"), .warn)] }
+        if isCut { facts.append(Span(" in the first \(Format.bytes(Self.limitBytes))", .warn)) }
+        canvas.fill(body)
+        let footer = [Span("n", .key, .bold), Span(" next  ", .faint), Span("N", .key, .bold), Span(" before  ", .faint), Span("Esc", .key, .bold), Span(" closes", .faint)]
+        let inside = canvas.panel(body, isFocused: true, title: [Span("Side by side", .title, .bold)], right: facts, keys: footer)
+        guard inside.rows > 2 else { return }
+        let half = (inside.columns + 1) / 2
+        let starts = [inside.column - 1, inside.column + half]
+        for (side, start) in zip(sides, starts) {
+            let moment = Format.fitted(side.moment, half / 2)
+            canvas.text(Format.fittedTail(side.name, max(4, half - moment.cellWidth - 4)), start + 1, inside.row, .ink(.text, .bold))
+            canvas.textRight(moment, endingAt: start + half - 1, inside.row, .ink(.dim))
+        }
+        for row in inside.row..<inside.endRow { canvas.glyph("│", inside.column + half - 1, row, .ink(.border)) }
+        let text = Rect(column: inside.column - 1, row: inside.row + 1, columns: inside.columns + 2, rows: inside.rows - 1)
+        for (side, start) in zip(sides, starts) {
+            let note: (String, Slot)? =
+                switch side.content {
+                case .loading: ("reading…", .dim)
+                case .missing: ("not there", .dim)
+                case .failed(let reason): (reason, .bad)
+                case .value(let bytes): bytes.isEmpty ? ("(empty)", .faint) : nil
+                }
+            if let note { canvas.text(note.0, start + 1, text.row, width: half - 2, .ink(note.1)) }
+        }
+        let first = page.first(of: text.rows)
+        for (line, row) in rows.dropFirst(first).prefix(text.rows).enumerated() {
+            for (cell, start) in zip([row.left, row.right], starts) {
+                if let number = cell.line { canvas.textRight(String(number), endingAt: start + gutter - 1, text.row + line, .ink(row.isSame ? .faint : .dim)) }
+                canvas.spans(cell.spans, start + gutter, text.row + line, width: half - gutter)
+            }
+            if !row.isSame { canvas.text(row.left.spans.isEmpty ? "+" : row.right.spans.isEmpty ? "−" : "~", inside.column + half - 1, text.row + line, .ink(.warn, .bold)) }
+        }
+        canvas.scrollMark(body, offset: first, visible: text.rows, total: rows.count, focused: true)
+    }
+}
+
+extension KeysScreen {
+    /// Shows two marked keys, or a version of the selected key beside its present value.
+    mutating func showSideBySide() {
+        let marks = state.marks
+        if marks.count == 2 { return overlay = SideBySide(now(marks[0]), now(marks[1])) }
+        guard let key = state.selectedKey else { return }
+        if marks.count == 1, marks[0] != key { return overlay = SideBySide(now(marks[0]), now(key)) }
+        if state.point != .now || state.comparison != nil { return overlay = SideBySide(then(key), now(key)) }
+        let versions = state.history.key == key ? state.history.versions : []
+        let chosen = panel == .history && state.history.list.selection > 0 ? state.historyVersion : state.value.version ?? (versions.count > 1 ? versions[1] : nil)
+        guard let chosen else { return say("one version only: mark another key with space, and both are shown", .warn) }
+        overlay = SideBySide(side(key, chosen), now(key))
+    }
+
+    private func side(_ key: Key, _ version: KeyVersion) -> SideBySide.Side {
+        SideBySide.Side(name: Format.text(key), moment: "rev \(Format.count(version.revision))", content: version.version == 0 ? .missing : .value(version.value))
+    }
+
+    private mutating func now(_ key: Key) -> SideBySide.Side {
+        guard state.point == .now, let current = state.value.current, current.key == key else { return side(key, at: .now, "now") }
+        return SideBySide.Side(name: Format.text(key), moment: "now", content: .value(current.value))
+    }
+
+    /// The value at the point that the tree or the comparison shows.
+    private mutating func then(_ key: Key) -> SideBySide.Side {
+        let point = state.comparison?.from ?? state.point
+        let name = state.comparison?.fromText ?? state.past?.name ?? "then"
+        return side(key, at: point, name)
+    }
+
+    private mutating func side(_ key: Key, at point: KeyPoint, _ moment: String) -> SideBySide.Side {
+        let request = newRequest()
+        ask(.loadValue(request, key: key, at: point))
+        return SideBySide.Side(name: Format.text(key), moment: moment, content: .loading(request))
+    }
+
+    var sideBySideObstacle: String? {
+        if state.marks.count > 2 { return "\(state.marks.count) keys are marked, and two have room: * takes the marks off" }
+        return state.marks.count == 2 || state.selectedKey != nil ? nil : "select a key, or mark two with space"
+    }
+
+    mutating func fitOverlay() {
+        let body = bodyRect
+        if var pair = overlay as? SideBySide {
+            pair.fit(columns: body.columns - 2, rows: body.rows)
+            overlay = pair
+        } else if var page = overlay as? EditedKeysPage {
+            page.fit(columns: body.columns - 2, rows: body.rows)
+            overlay = page
+        }
+    }
+}

@@ -1,0 +1,101 @@
+import Base
+import QuarterdeckKubernetes
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+extension StoredObject {
+    /// nil: the value is edited as bytes.
+    static func editable(_ value: [UInt8]) -> StoredObject? { StoredObject(value).flatMap { $0.editObstacle == nil ? $0 : nil } }
+
+    /// Larger objects are compared by their size: a list has a line for each of its changes.
+    private static let comparedBytes = 64 << 10
+
+    /// The lines of an object that is not stored as JSON, for comparing versions.
+    package static func lines(_ value: [UInt8]) -> [String]? {
+        guard value.first != UInt8(ascii: "{"), value.count < comparedBytes else { return nil }
+        return StoredObject(value)?.yaml.plainLines
+    }
+
+    /// Merges two edits by the lines of their YAML. nil: not all values are editable objects.
+    static func merge(base: [UInt8], mine: [UInt8], theirs: [UInt8]) -> ThreeWayMerge? {
+        guard let mine = editable(mine), let theirs = editable(theirs), let base = editable(base) else { return nil }
+        func lines(_ object: StoredObject) -> [String] { LineDiff.rawLines(Array(object.yaml.text.utf8)) }
+        return ThreeWayMerge(base: lines(base), mine: lines(mine), theirs: lines(theirs))
+    }
+
+    package var warning: [[Span]] {
+        [
+            [Span("For emergencies: this goes past the API server.", .bad, .bold)],
+            [Span("Nothing checks the object. If the API server cannot read it,", .warn)],
+            [Span("every list of its kind fails. kubectl edit is the safe way.", .warn)],
+            [],
+        ]
+    }
+}
+
+extension QuestionText {
+    static func registryWarning(_ path: Key?) -> [[Span]] {
+        guard let path, path.bytes.starts(with: RegistryKey.prefix) else { return [] }
+        return [[Span("For emergencies: this goes past the API server.", .bad, .bold)], [Span("No finalizer runs, and the objects that it owns stay.", .warn)]]
+    }
+}
+
+extension ValueDocument {
+    /// Each row costs memory. The editor shows longer objects.
+    private static let lineLimit = 2_000
+
+    init(_ object: StoredObject, columns: Int) {
+        let yaml = object.yaml(lines: ValueDocument.lineLimit)
+        self.init(lines: yaml.lines.map { line in line.flatMap { ValueText.spans($0.text.utf8, $0.kind.slot) } }, isCut: yaml.isCut, columns: columns)
+    }
+}
+
+extension YAMLText.Kind {
+    package var slot: Slot {
+        switch self {
+        case .key: .jsonKey
+        case .string: .jsonString
+        case .number: .jsonNumber
+        case .literal: .jsonLiteral
+        case .punctuation: .jsonPunctuation
+        case .comment: .dim
+        }
+    }
+}
+
+extension KeysScreen {
+    package mutating func receive(_ decoded: DecodedValue) {
+        guard state.value.key == decoded.key else { return }
+        state.value.decoded = decoded
+        if let failure = decoded.failure { say(failure, .warn) }
+    }
+
+    /// Why the object on the screen cannot be edited. As hex it always can.
+    var objectObstacle: String? {
+        guard let current = state.value.current, state.value.mode == .yaml, let object = StoredObject(current.value), object.encoding != .json else { return nil }
+        return object.editObstacle
+    }
+}
+
+extension EditorState {
+    /// Why the text cannot be written.
+    package var fault: String {
+        guard case .object(let object) = format else { return "the hex digits are not complete" }
+        if case .brokenObject(let reason) = judged(object).kind { return "not written: \(reason)" }
+        return ""
+    }
+
+    /// The text for `$EDITOR`. nil: `fault` has the reason.
+    var externalContent: [UInt8]? {
+        if case .object = format { Array(text.text.utf8) } else { bytes }
+    }
+
+    func judged(_ object: StoredObject) -> Verdict {
+        do throws(WritingFault) {
+            return Verdict(state: text.state, kind: .object(object), size: try object.encoded(text.text).count)
+        } catch {
+            return Verdict(state: text.state, kind: .brokenObject(error.text), size: 0)
+        }
+    }
+}

@@ -1,0 +1,168 @@
+import Base
+import QuarterdeckKubernetes
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+extension KeysScreen {
+    package mutating func openEditor(_ editor: EditorState) {
+        state.editor = editor
+        isEnlarged = false
+    }
+
+    var editorRows: Int { max(1, bodyRect.rows - 3) }
+
+    mutating func settleEditor() {
+        let now = now
+        state.editor?.judge(at: now)
+        guard let editor = state.editor else { return }
+        let rows = overlay is ConflictPage ? max(1, bodyRect.rows - conflictRows - 3) : editorRows
+        let line = editor.text.cursor.line
+        if line < editor.scroll { state.editor!.scroll = line }
+        if line >= editor.scroll + rows { state.editor!.scroll = line - rows + 1 }
+    }
+
+    /// A small window has no room for the editor beside it.
+    var conflictRows: Int { isSmall ? bodyRect.rows : min(15, bodyRect.rows * 2 / 3) }
+
+    mutating func handleEditor(_ key: KeyPress) {
+        if let entry = Self.entries.entry(for: key, in: [.editor]), case .own(let own) = entry.verb, let verb = own.verb as? EditorVerb {
+            if let reason = (entry.changes ? readOnlyReason : nil) ?? obstacle(to: entry.verb) { return say(reason, .warn) }
+            return perform(verb)
+        }
+        switch key {
+        case .control("c"): overlay = Confirmation(Quit()); return
+        case .control("z"): ask(.suspend); return
+        case .control("l"): ask(.redraw); return
+        default: break
+        }
+        guard state.editor?.savingRequest == nil else { return }
+        let rows = editorRows
+        _ = state.editor!.handle(key, pageRows: rows)
+    }
+
+    mutating func pasteIntoEditor(_ text: String) {
+        guard let size = state.editor?.text.byteCount, size + text.utf8.count <= EditorState.sizeLimit else {
+            return say("\(Format.bytes(text.utf8.count)) more is too much for this editor: not pasted, ^O opens $EDITOR", .warn)
+        }
+        // Terminals send CR for line ends in pastes.
+        state.editor!.text.insert(String(String.UnicodeScalarView(text.unicodeScalars.map { $0 == "\r" ? "\n" : $0 })))
+    }
+
+    private mutating func perform(_ verb: EditorVerb) {
+        // In place, since a copy of the editor would make them copy the text.
+        switch verb {
+        case .undo: state.editor?.text.undo()
+        case .redo: state.editor?.text.redo()
+        default: performOnWhole(verb)
+        }
+    }
+
+    private mutating func performOnWhole(_ verb: EditorVerb) {
+        guard let editor = state.editor else { return }
+        switch verb {
+        case .save: save()
+        case .external: if let content = editor.externalContent { openExternal(key: editor.key, base: editor.base, content: content) } else { say(editor.fault, .warn) }
+        case .format:
+            let text = editor.text.text
+            do throws(JSON.Problem) {
+                var formatted = try JSON.formatted(Array(text.utf8))
+                // Only the blanks between members change. The line ends stay, and so does a missing one at the end.
+                if editor.text.lines.count > 1, editor.text.lines.last == [] { formatted += "\n" }
+                if editor.text.lineEnd == .crlf { formatted = formatted.replacing("\n", with: "\r\n") }
+                if formatted == text { say("laid out already", .dim) } else { state.editor!.text.replaceAll(formatted) }
+            } catch {
+                say("not JSON: \(error.message), line \(text.utf8.prefix(error.offset).count { $0 == 0x0a } + 1)", .warn)
+            }
+        case .copyPath:
+            let text = Array(editor.text.text.utf8)
+            guard ValueDocument.looksLikeJSON(text), let path = JSONPath.of(offset: editor.text.cursorOffset, in: text) else { return say("only JSON has paths", .warn) }
+            send(.copy(path))
+        case .cancel:
+            // Text that was typed and removed again is not worth a question.
+            let hasEdit = editor.isModified && editor.bytes != editor.base?.value ?? []
+            if hasEdit { overlay = Confirmation(DiscardEdit()) } else { state.editor = nil }
+        case .undo, .redo: break
+        }
+    }
+
+    private mutating func save() {
+        guard let editor = state.editor else { return }
+        guard let bytes = editor.bytes else { return say(editor.fault, .warn) }
+        if bytes == editor.base?.value { return say("nothing changed: nothing written", .dim) }
+        let question = editor.question(writing: bytes)
+        if mode == .ask || question.problem != nil || question.object != nil || isSmall {
+            state.editor!.question = question
+            overlay = Confirmation(WriteEdit())
+        } else {
+            write()
+        }
+    }
+
+    /// Writes the text, guarded by the revision that it is based on, or by another one that was shown.
+    mutating func write(expecting shown: Expectation? = nil) {
+        guard let editor = state.editor, let bytes = editor.bytes else { return }
+        let expecting: Expectation = shown ?? editor.base.map { .modRevision($0.summary.modRevision) } ?? .absent
+        let request = send(PutKey(key: editor.key, value: bytes, lease: editor.lease, expecting: expecting, isFromEditor: true))
+        state.editor?.sent(request)
+    }
+
+    mutating func openExternal(key: Key, base: KeyValue?, content: [UInt8]) {
+        let request = newRequest()
+        state.external = ExternalEdit(request: request, key: key, base: base, content: content)
+        ask(.openEditor(request, content: content, fileExtension: base.flatMap { StoredObject.editable($0.value) } != nil ? "yaml" : ValueDocument.isJSON(content) ? "json" : "txt"))
+    }
+
+    mutating func receiveEditor(_ request: RequestID, _ content: [UInt8]?, _ message: String?) {
+        guard let edit = state.external, edit.request == request else { return }
+        state.external = nil
+        guard let saved = content else { return say(message ?? "the editor was left without saving", .dim) }
+        let content = EditedFile.value(before: edit.content, after: saved)
+        if content == edit.content {
+            let rest = saved == edit.content ? "" : " but for the end of the last line, which editors add"
+            return say("unchanged\(rest): nothing written", .dim)
+        }
+        if mode == .readOnly { return say("read-only: the edit was not written", .warn) }
+        if state.editor?.key == edit.key, state.editor!.load(content) { return }
+        // The edit stays in the inline editor until it is written, so that a conflict does not lose it.
+        if let base = edit.base, StoredObject.editable(base.value) != nil {
+            state.editor = EditorState(key: edit.key, base: base)
+            _ = state.editor!.load(content)
+        } else {
+            state.editor = EditorState(key: edit.key, base: edit.base, value: content)
+        }
+        save()
+    }
+
+    mutating func resolve(_ choice: Int, _ conflict: ConflictPage) {
+        guard state.editor != nil else { return }
+        switch choice {
+        case 0:
+            guard let theirs = conflict.theirs else {
+                // The other client deleted the key, so saving creates it again.
+                state.editor!.startOver()
+                say("it was deleted: ^S creates it again", .warn)
+                return
+            }
+            state.editor!.take(conflict.merge, over: theirs)
+            say("merged: look it over, ^S writes on rev \(Format.count(theirs.summary.modRevision))", .warn)
+        case 1:
+            state.editor = nil
+            say("kept theirs, your edit is dropped", .dim)
+            schedulePreview()
+        default:
+            let theirs = conflict.theirs?.summary.modRevision, condition = theirs.map { "is still at rev \(Format.count($0))" } ?? "still does not exist"
+            let lines = [[Span("Their change is lost from the value; it stays in the key's history.", .warn)], [Span("Your text is written only if the key \(condition).", .text)]]
+            overlay = Confirmation("Overwrite theirs?", lines) { model in
+                KeysScreen.act(in: &model) { $0.write(expecting: theirs.map { .modRevision($0) } ?? .absent) }
+            }
+        }
+    }
+}
+
+struct ExternalEdit: Hashable, Sendable {
+    var request: RequestID
+    var key: Key
+    var base: KeyValue?
+    var content: [UInt8]
+}

@@ -1,0 +1,128 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// All leases by what ends next, with their keys.
+package struct LeasesScreen: Screen {
+    package var state: LeasesState
+    package let world: World
+    package let others: ScreenStates
+    package var console: Console
+
+    package init(state: LeasesState, world: World, others: ScreenStates, console: Console) {
+        self.state = state
+        self.world = world
+        self.others = others
+        self.console = console
+    }
+
+    package static let id = ViewID.leases
+    package static let panels: [Panel] = [.leaseList, .leaseKeys]
+    package static let contexts: [Context] = [.leaseList, .leaseKeys, .leases]
+    package static let initial = LeasesState()
+
+    package static let entries: [CatalogueEntry] = [
+        CatalogueEntry(.open, "lease-keys", .leaseList, KeyPress(.enter), "keys", "go to the keys of this lease", rank: 10),
+        CatalogueEntry(.open, "lease-key", .leaseKeys, KeyPress(.enter), "show key", "show this key in Keys", rank: 10),
+        LeasesVerb.row(.watch, "watch-lease-key", .leaseKeys, "w", "watch", "watch this key until it goes", rank: 21),
+        LeasesVerb.row(.order, "sort-leases", .leases, "s", "sort", "by what ends next, longest silent, or most keys", rank: 22),
+        LeasesVerb.row(.copy, "copy-lease", .leases, "y", "copy", "copy the etcdctl line that reads this lease", rank: 42),
+        LeasesVerb.row(.grant, "grant-lease", .leases, "A", "grant", "grant a lease", rank: 15),
+        LeasesVerb.row(.renew, "renew-lease", .leases, "R", "renew", "renew the lease once", rank: 16),
+        LeasesVerb.row(.keep, "keep-renewing", .leases, "T", "keep alive", "renew the lease for as long as this console runs, or no longer", rank: 17),
+        LeasesVerb.row(.revoke, "revoke-lease", .leases, "D", "revoke", "end the lease now and delete its keys", rank: 14),
+        LeasesVerb.row(.attach, "attach-key", .leases, "L", "attach key", "attach a key to this lease", rank: 19),
+        LeasesVerb.row(.undo, "undo-lease", .leases, "U", "undo", "take the last revocation or attachment made here back", rank: 20),
+    ]
+
+    package func obstacle(to verb: Verb) -> String? {
+        guard case .own(let own) = verb, let verb = own.verb as? LeasesVerb else { return nil }
+        switch verb {
+        case .grant, .order: return nil
+        case .undo: return state.undoSteps.isEmpty ? "nothing to undo: no lease revoked and no key attached here yet" : nil
+        case .watch: return state.selectedKey == nil ? "no key is selected" : nil
+        case .renew, .keep, .revoke, .attach, .copy:
+            if state.selected == nil { return "no lease is selected" }
+            if state.selectedFacts?.isGone == true, verb != .copy { return "this lease has ended" }
+            return state.leases.obstacle(at: now)
+        }
+    }
+
+    package mutating func stepBack() -> Bool {
+        guard panel != .leaseList else { return false }
+        panel = .leaseList
+        return true
+    }
+
+    package static let lists: [Panel: PanelList<LeasesScreen>] = [
+        .leaseList: PanelList(\.state.leases.cursor, hasFilter: true, hasFoot: true), .leaseKeys: PanelList(\.state.keys.cursor, head: 0, resting: .hidden),
+    ]
+
+    package mutating func filtered(_ panel: Panel) { state.rebuild() }
+    package mutating func moved(in panel: Panel) { if panel == .leaseList { state.keys = ListPanel() } }
+}
+
+enum LeasesVerb: ScreenVerb {
+    case grant, renew, keep, revoke, attach, undo
+    case order, watch, copy
+}
+
+extension Panel {
+    static let leaseList = Panel("leaseList")
+    static let leaseKeys = Panel("leaseKeys")
+}
+
+extension Context {
+    package static let leases = Context(screen: .leases)
+    static let leaseList = Context(screen: .leases, panels: [.leaseList])
+    static let leaseKeys = Context(screen: .leases, panels: [.leaseKeys])
+}
+
+/// The Leases view's panels.
+struct LeasesLayout: Hashable {
+    var list: Rect
+    var keys: Rect
+    /// The leases by the time for which they were granted. Only where the keys leave room for it.
+    var groups = Rect.empty
+
+    init(body: Rect, enlarged: Panel? = nil) {
+        if let enlarged {
+            list = enlarged == .leaseList ? body : .empty
+            keys = enlarged == .leaseKeys ? body : .empty
+            return
+        }
+        var rest = body
+        list = rest.takeLeft(max(50, body.columns * 60 / 100))
+        // On a large screen the facts about the selected lease are near its keys.
+        if rest.rows >= 24 { groups = rest.takeBottom(SizeClass(body) == .large ? rest.rows * 2 / 3 : rest.rows / 3) }
+        keys = rest
+    }
+}
+
+enum LeaseText {
+    /// The end of an id. Its beginning is the same for all that one server gave.
+    static func short(_ id: UInt64) -> String { String(EtcdctlText.lease(id).suffix(8)) }
+
+    /// At most five columns: 30s, 3600s, 27h, 365d.
+    static func seconds(_ seconds: Int64) -> String { seconds < 10_000 ? "\(seconds)s" : age(seconds) }
+
+    /// At most four columns: 27s, 12m, 3h, 365d.
+    static func age(_ seconds: Int64) -> String {
+        switch seconds {
+        case ..<60: "\(seconds)s"
+        case ..<3_600: "\(seconds / 60)m"
+        case ..<86_400: "\(seconds / 3_600)h"
+        default: "\(seconds / 86_400)d"
+        }
+    }
+
+    /// How long a lease shall last: `30`, `30s`, `5m`, `1h`, `2d`. nil: not a time.
+    static func read(_ text: String, needsUnit: Bool = false) -> Int64? {
+        let units: [Character: Int64] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
+        let unit = text.last.flatMap { units[$0] }
+        let digits = unit == nil ? text[...] : text.dropLast()
+        guard !digits.isEmpty, digits.utf8.allSatisfy({ (0x30...0x39).contains($0) }), let number = Int64(digits), unit != nil || !needsUnit else { return nil }
+        let (seconds, overflows) = number.multipliedReportingOverflow(by: unit ?? 1)
+        return overflows ? nil : seconds
+    }
+}

@@ -1,0 +1,201 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckScreenKit
+
+/// The facts about one lease. The time of its last renewal is inferred from the time that is left: etcd does not report it.
+package struct LeaseFacts: Hashable, Sendable {
+    /// nil: no answer yet.
+    package var state: LeaseState?
+    package var keys: LeaseKeys?
+    var keysAt: Moment?
+    /// The shortest time between two renewals that was seen.
+    var intervalSeconds: Int64?
+    /// When the last question was answered, or was not.
+    var heardAt: Moment
+    package var failure: String?
+
+    package var isGone: Bool { state.map { $0.leftSeconds < 0 } ?? false }
+
+    func leftSeconds(at now: Moment) -> Int64? { state.map { max(0, $0.leftSeconds - max(0, now - $0.sampledAt) / 1_000) } }
+
+    /// Since it was granted or renewed. A new leader starts the time of all leases anew, which looks the same.
+    func silentSeconds(at now: Moment) -> Int64? { renewedAt.map { max(0, now - $0) / 1_000 } }
+
+    var renewedAt: Moment? {
+        guard let state, !isGone else { return nil }
+        // Servers cut what is left to whole seconds.
+        return state.sampledAt.advanced(byMilliseconds: -1_000 * max(0, state.grantedSeconds - state.leftSeconds - 1))
+    }
+
+    /// When it will be gone unless it is renewed.
+    var endsAt: Moment? { state.map { $0.sampledAt.advanced(byMilliseconds: 1_000 * ($0.leftSeconds + 1)) } }
+
+    package mutating func hear(_ reading: LeaseReading, at now: Moment) {
+        heardAt = now
+        failure = reading.failure
+        if let state = reading.state {
+            let before = renewedAt
+            self.state = state
+            if let before, let after = renewedAt, after - before > 1_500 { intervalSeconds = min(intervalSeconds ?? .max, (after - before) / 1_000) }
+        }
+        if let keys = reading.keys {
+            self.keys = keys
+            keysAt = now
+        }
+    }
+}
+
+enum LeaseOrder: Hashable, Sendable, CaseIterable {
+    case ends, silence, keys
+
+    var title: String {
+        switch self {
+        case .ends: "ends next"
+        case .silence: "longest silent"
+        case .keys: "most keys"
+        }
+    }
+}
+
+/// How to take back what was done to leases here.
+package enum LeaseUndo: Hashable, Sendable {
+    case revoked(RevokedLease)
+    /// The key was attached at `modRevision`; before it was `previous`.
+    case attached(previous: KeyValue, modRevision: Int64)
+
+    package static let limit = 20
+}
+
+/// State of the Leases view.
+package struct LeasesState: Hashable, Sendable {
+    package var list: LeaseList?
+    var listAt: Moment?
+    /// The question that is under way.
+    var listAskedAt: Moment?
+    /// Those that pass the filter, in order.
+    package var leases = ListPanel<UInt64>()
+    package var rows: [UInt64] { leases.rows }
+    /// Of the selected lease.
+    package var keys = ListPanel<Key>()
+    package private(set) var facts: [UInt64: LeaseFacts] = [:]
+    /// How often leases that were granted for the same time are usually renewed, seconds.
+    private var usualSeconds: [Int64: Int64] = [:]
+    var order = LeaseOrder.ends
+    var batchAskedAt: Moment?
+    var nextBatch = Moment(milliseconds: 0)
+    /// Renewed by this console.
+    var renewing: [UInt64] = []
+    /// Granted here, and to be selected when it is in the list.
+    var granted: UInt64?
+    package var undoSteps: [LeaseUndo] = []
+
+    /// Leases whose facts are kept at most.
+    private static let factLimit = 4_000
+
+    package var selected: UInt64? { leases.selected }
+    var selectedFacts: LeaseFacts? { selected.flatMap { facts[$0] } }
+    var selectedKey: Key? { keys.selected }
+    /// Of the rows. Of very many it is only counted what is known.
+    var askedCount: Int {
+        rows.count <= 5_000 ? rows.count { facts[$0]?.state != nil } : facts.values.count { $0.state != nil }
+    }
+
+    // MARK: Order
+
+    /// Called after a new list, another filter or another order.
+    /// - Parameter now: set if the cluster, and not the person, has changed the rows.
+    mutating func rebuild(at now: Moment? = nil) {
+        var ids = list?.ids ?? []
+        if leases.isFiltered {
+            let wanted = LeaseFilter(leases.filter.text)
+            ids.removeAll { !wanted.matches($0, facts[$0]) }
+        }
+        leases.show(sorted(ids), at: now)
+        if let granted, leases.select(granted) { self.granted = nil }
+    }
+
+    /// The leader has them in the order of their end. What else they are sorted by is known of those that were asked; the others follow.
+    private func sorted(_ ids: [UInt64]) -> [UInt64] {
+        if order == .ends, list?.source == .leader { return ids }
+        func place(_ id: UInt64) -> Int64? {
+            guard let fact = facts[id] else { return nil }
+            return switch order {
+            case .ends: fact.endsAt?.milliseconds
+            case .silence: fact.renewedAt?.milliseconds
+            case .keys: fact.keys.map { -Int64($0.count) }
+            }
+        }
+        var known: [(rank: Int64, id: UInt64)] = []
+        var rest: [UInt64] = []
+        for id in ids { if let rank = place(id) { known.append((rank, id)) } else { rest.append(id) } }
+        return known.sorted { ($0.rank, $0.id) < ($1.rank, $1.id) }.map(\.id) + rest
+    }
+
+    // MARK: Facts
+
+    /// A lease that had ended may be granted again with its id.
+    mutating func forgetEnded(in ids: [UInt64]) {
+        let ended = Set(facts.values.filter(\.isGone).compactMap { $0.state?.id })
+        if ended.isEmpty { return }
+        for id in ids where ended.contains(id) { facts[id] = nil }
+    }
+
+    package mutating func hear(_ readings: [LeaseReading], at now: Moment) {
+        for reading in readings { facts[reading.id, default: LeaseFacts(heardAt: now)].hear(reading, at: now) }
+        if facts.count > Self.factLimit {
+            let near = Set(rows[min(rows.count, max(0, leases.top - 500))..<min(rows.count, leases.top + 500)])
+            facts = facts.filter { near.contains($0.key) }
+        }
+        learnUsualTimes(at: now)
+    }
+
+    mutating func forgetKeys(of lease: UInt64) {
+        facts[lease]?.keysAt = nil
+        facts[lease]?.heardAt = Moment(milliseconds: 0)
+    }
+
+    /// What leases of a kind have in common is how long they are granted for. In the middle of the time between two renewals half of them have been
+    /// silent for less.
+    private mutating func learnUsualTimes(at now: Moment) {
+        var silences: [Int64: [Int64]] = [:]
+        for fact in facts.values {
+            guard let state = fact.state, let silent = fact.silentSeconds(at: state.sampledAt) else { continue }
+            silences[state.grantedSeconds, default: []].append(silent)
+        }
+        usualSeconds = silences.filter { $0.value.count >= 4 }.mapValues { 2 * $0.sorted()[$0.count / 2] }
+    }
+
+    /// The expected time between two renewals of this lease, from its own past or from others of its kind. Clients renew every third of the time.
+    func expectedSeconds(_ fact: LeaseFacts) -> Int64? {
+        guard let granted = fact.state?.grantedSeconds, let usual = fact.intervalSeconds ?? usualSeconds[granted] else { return nil }
+        return max(usual, granted / 3)
+    }
+
+    /// It was not renewed for longer than it used to be, or than others of its kind are.
+    func isSilent(_ fact: LeaseFacts, at now: Moment) -> Bool {
+        guard let silent = fact.silentSeconds(at: now), let expected = expectedSeconds(fact) else { return false }
+        return silent > expected * 3 / 2 + 1
+    }
+}
+
+/// Finds leases by a part of their id, or by a part of the keys that are known of them.
+struct LeaseFilter {
+    private let digits: UInt64?
+    private let digitCount: Int
+    private let key: [UInt8]
+
+    init(_ text: String) {
+        key = Array(text.utf8)
+        digits = text.utf8.count <= 16 ? UInt64(text, radix: 16) : nil
+        digitCount = text.utf8.count
+    }
+
+    /// No text is made of the id: there may be two hundred thousand of them.
+    func matches(_ id: UInt64, _ fact: LeaseFacts?) -> Bool {
+        if let digits {
+            let mask: UInt64 = digitCount == 16 ? .max : (1 << (4 * UInt64(digitCount))) - 1
+            for place in 0...(16 - digitCount) where id >> (4 * UInt64(place)) & mask == digits { return true }
+        }
+        return fact?.keys?.first.contains { $0.bytes.containsBytes(key) } ?? false
+    }
+}

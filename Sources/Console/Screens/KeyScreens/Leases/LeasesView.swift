@@ -1,0 +1,227 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+extension LeasesScreen {
+    /// The keys that are about to be deleted since their lease was not renewed.
+    package var sentence: Sentence {
+        guard let list = state.list, list.failure == nil || !list.ids.isEmpty, problems.first?.isUrgent != true else { return clusterSentence }
+        if let (id, left) = endangered, let fact = state.facts[id] {
+            let keys = fact.keys.map { $0.count == 0 ? "No key goes with it" : "\(Format.plural(Int64($0.count), "key")) will be deleted" } ?? "Its keys will be deleted"
+            let silence = fact.silentSeconds(at: now).map { ", not renewed for \(LeaseText.age($0))" } ?? ""
+            return Sentence(.warning, "Lease …\(LeaseText.short(id)) ends in \(left)s\(silence). \(keys).", "A lease ends in \(left)s. \(keys).", "\(keys) in \(left)s")
+        }
+        if list.count == 0 { return Sentence(.neutral, "No key has a lease, so none is deleted by itself.", "No leases.") }
+        if list.count == 1, let id = list.ids.first, state.facts[id]?.isGone == true { return Sentence(.neutral, "The only lease has ended.") }
+        let count = "\(Format.plural(Int64(list.count), "lease"))."
+        guard state.order == .ends, !state.leases.isFiltered,
+            let next = state.rows.first(where: { state.facts[$0]?.isGone != true }).flatMap({ state.facts[$0]?.leftSeconds(at: now) })
+        else {
+            return Sentence(.neutral, count)
+        }
+        return Sentence(
+            .neutral, "\(count) The next one ends in \(LeaseText.seconds(next)) unless its client renews it.", "\(count) The next one ends in \(LeaseText.seconds(next)).", count)
+    }
+
+    /// The first visible lease that ends within seconds, and should have been renewed.
+    private var endangered: (id: UInt64, leftSeconds: Int64)? {
+        for id in state.rows.dropFirst(state.leases.top).prefix(state.leases.visible) {
+            guard let fact = state.facts[id], !fact.isGone, state.isSilent(fact, at: now), let left = fact.leftSeconds(at: now), left < 10 else { continue }
+            return (id, left)
+        }
+        return nil
+    }
+
+    package func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
+        let layout = LeasesLayout(body: body, enlarged: enlargedPanel)
+        return [(.leaseList, layout.list), (.leaseKeys, layout.keys)]
+    }
+
+    /// Below the keys is what will happen to them.
+    package func listPart(of panel: Panel, _ inside: Rect) -> Rect {
+        var rest = inside
+        if panel == .leaseKeys { _ = rest.takeBottom(min(keyFacts.count + 1, rest.rows - 1)) }
+        return rest
+    }
+
+    package func draw(_ canvas: inout Canvas, _ body: Rect) {
+        let layout = LeasesLayout(body: body, enlarged: enlargedPanel)
+        drawLeases(&canvas, layout.list)
+        drawKeys(&canvas, layout.keys)
+        drawGroups(&canvas, layout.groups)
+    }
+
+    // MARK: The list
+
+    private func drawLeases(_ canvas: inout Canvas, _ rect: Rect) {
+        var facts: [Span] = []
+        if let list = state.list, list.failure == nil || !list.ids.isEmpty {
+            facts = [Span(state.leases.isFiltered ? "\(Format.count(state.rows.count)) of \(Format.count(list.count))" : Format.count(list.count), .dim)]
+            if list.count > 0 { facts.append(Span(" · \(state.order.title)", .dim)) }
+        }
+        var title = [Span("Leases", .title, .bold)]
+        if case .keys? = state.list?.source { title.append(Span(" · you may read", .dim)) }
+        drawList(
+            &canvas, rect, .leaseList, title: title, right: facts, keys: listFooter, hint: remark ?? [], Table(state.rows, columns(room: rect.columns - 4), empty: emptyLines))
+    }
+
+    /// How many leases have been read, until all have.
+    private var listFooter: [Span] {
+        guard !state.rows.isEmpty else { return [] }
+        let asked = state.askedCount
+        let filter = [Span("/", .key, .bold), Span(" filter", .faint)]
+        return asked >= state.rows.count ? filter : [Span("read \(Format.count(asked)) of \(Format.count(state.rows.count)): the visible ones · ", .faint)] + filter
+    }
+
+    private var emptyLines: [[Span]] {
+        guard let list = state.list else { return [[Span(hasClusterData && cluster.connection == .connected ? "loading…" : connectionText, .dim)]] }
+        if let failure = list.failure {
+            return [[Span(failure, replay == nil ? .bad : .dim)]] + (replay == nil ? [[Span("asked again by itself; ", .dim), Span("F5", .key, .bold), Span(" now", .dim)]] : [])
+        }
+        if state.leases.isFiltered { return [[Span("no lease has this in its id, or in a key that is known", .dim)]] }
+        return [
+            [Span("A key that is put with a lease is deleted when the lease ends.", .dim)],
+            [Span("A", mode == .readOnly ? .faint : .key, .bold), Span(" grants one", .dim)],
+        ]
+    }
+
+    private func columns(room: Int) -> [Column<UInt64>] {
+        /// A cell that needs the lease's answer: `…` before it, `?` where it failed.
+        func cell(_ id: UInt64, _ slot: Slot = .dim, _ text: (LeaseFacts) -> (String, Slot)?) -> TableCell {
+            guard let fact = state.facts[id] else { return .text("…", slot) }
+            return text(fact).map { .text($0.0, $0.1) } ?? .text(fact.failure == nil ? "…" : "?", slot)
+        }
+        func urgency(_ fact: LeaseFacts) -> Slot? { state.isSilent(fact, at: now) ? fact.leftSeconds(at: now) ?? 0 < 10 ? .bad : .warn : nil }
+        let idWidth = room >= 100 ? 16 : 8
+        var columns: [Column<UInt64>] = [
+            Column("LEASE", idWidth, rank: 0) { .text(String(EtcdctlText.lease($0).leftPadded(16).suffix(idWidth)), state.facts[$0] == nil ? .dim : .text) },
+            Column("TTL", 5, .right, rank: 3) { cell($0) { $0.state.map { ($0.leftSeconds < 0 ? "—" : LeaseText.seconds($0.grantedSeconds), .dim) } } },
+            Column("LEFT", 5, .right, rank: 1) { id in
+                cell(id, .faint) { fact in fact.isGone ? ("ended", .dim) : fact.leftSeconds(at: now).map { (LeaseText.seconds($0), urgency(fact) ?? .text) } }
+            },
+            Column("", 8, rank: 6) { id in
+                guard let fact = state.facts[id], !fact.isGone, let left = fact.leftSeconds(at: now), let granted = fact.state?.grantedSeconds else { return .empty }
+                return .drawing { $0.gauge(Int(min(left, granted)), of: Int(max(1, granted)), $1.column, $1.row, width: $1.columns, .ink(urgency(fact) ?? .dim)) }
+            },
+            Column("KEYS", 5, .right, rank: 2) { cell($0, .faint) { $0.keys.map { ($0.refusal == nil ? Format.short($0.count) : "?", $0.count == 0 ? .dim : .text) } } },
+            Column("RENEWED", 10, rank: 4) { id in
+                guard let fact = state.facts[id], !fact.isGone, let silent = fact.silentSeconds(at: now) else { return .empty }
+                if state.renewing.contains(id) { return .text("from here", .accent) }
+                return urgency(fact).map { .text("silent \(LeaseText.age(silent))", $0) } ?? .text("\(LeaseText.age(silent)) ago", .dim)
+            },
+            Column("WHICH KEYS", 10, rank: 5, isFlexible: true) { id in
+                .drawing { $0.text(names(state.facts[id]?.keys, room: $1.columns), $1.column, $1.row, width: $1.columns, .ink(.dim)) }
+            },
+        ]
+        if room >= 100 {
+            let end = Column<UInt64>("ENDS AT", 8, rank: 7) { id in
+                cell(id, .faint) { fact in fact.isGone ? ("", .dim) : fact.endsAt.map { (Format.clock($0, zone: timeZoneOffsetSeconds), .dim) } }
+            }
+            columns.insert(end, at: 4)
+        }
+        return room >= 66 ? columns : Array(columns.dropLast())
+    }
+
+    private func names(_ keys: LeaseKeys?, room: Int) -> String {
+        guard let keys, let first = keys.first.first else { return keys?.refusal == nil ? "" : "may not be read" }
+        let all = keys.first.prefix(3).map { Format.text($0) }.joined(separator: "  ")
+        // The end of a key distinguishes it.
+        return all.cellWidth <= room ? all : Format.fittedTail(Format.text(first), room)
+    }
+
+    /// The most important of what there is to say.
+    private var remark: [Span]? {
+        if let failure = state.list?.failure, !state.rows.isEmpty {
+            return [Span("▲ no new list for \(Format.age(milliseconds: state.listAt.map { now - $0 } ?? 0)): \(failure)", .warn)]
+        }
+        guard let list = state.list, list.failure == nil else { return nil }
+        switch list.source {
+        case .keys(let scanned, let isComplete, let refusal):
+            return [Span("list of all: \(Self.reason(refusal))" + (isComplete ? "" : "; looked at \(Format.plural(scanned, "key"))"), .warn)]
+        case .member: return state.rows.isEmpty ? nil : [Span("not from the leader: sorted as far as known", .warn)]
+        case .leader: return nil
+        }
+    }
+
+    /// "etcdserver: permission denied" says enough without its first word.
+    private static func reason(_ text: String) -> String { text.hasPrefix("etcdserver: ") ? String(text.dropFirst(12)) : text }
+
+    // MARK: Leases of a kind
+
+    /// The leases that were granted for the same time. Most often they belong to the same program.
+    private struct Group {
+        var seconds: Int64
+        var leases = 0, keys = 0, silent = 0
+        var renewedEvery: Int64?
+    }
+
+    private func drawGroups(_ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty else { return }
+        var groups: [Int64: Group] = [:]
+        for fact in state.facts.values where !fact.isGone {
+            guard let granted = fact.state?.grantedSeconds else { continue }
+            var group = groups[granted] ?? Group(seconds: granted)
+            group.leases += 1
+            group.keys += fact.keys?.count ?? 0
+            if state.isSilent(fact, at: now) { group.silent += 1 }
+            group.renewedEvery = state.expectedSeconds(fact) ?? group.renewedEvery
+            groups[granted] = group
+        }
+        let count = state.list?.count ?? 0, known = groups.values.reduce(0) { $0 + $1.leases }
+        let columns: [Column<Group>] = [
+            Column("TTL", 6, .right, rank: 0) { .text(LeaseText.seconds($0.seconds)) }, Column("LEASES", 6, .right, rank: 1) { .text(Format.count($0.leases), .dim) },
+            Column("KEYS", 6, .right, rank: 2) { .text(Format.count($0.keys), .dim) },
+            Column("RENEWED", 9, .right, rank: 4) { .text($0.renewedEvery.map { "every \(LeaseText.age($0))" }, .dim) },
+            Column("SILENT", 6, .right, rank: 3) { .text(Format.count($0.silent), $0.silent > 0 ? .warn : .dim) },
+        ]
+        let inside = canvas.panel(
+            rect, title: [Span("By time to live", .title, .bold)], right: known < count ? [Span("the \(Format.count(known)) that were read", .dim)] : [])
+        var area = inside
+        _ = area.takeTop(1)
+        canvas.list(Table(groups.values.sorted { ($1.leases, $0.seconds) < ($0.leases, $1.seconds) }, columns), ListCursor(isPage: true), area)
+    }
+
+    // MARK: Its keys
+
+    /// Below the keys: the time that is left, and the effect of the end.
+    private var keyFacts: [[Span]] {
+        guard let id = state.selected else { return [] }
+        guard let fact = state.facts[id], let lease = fact.state else {
+            return [[Span(state.facts[id]?.failure ?? "asking…", state.facts[id]?.failure == nil ? .faint : .bad)]]
+        }
+        if fact.isGone { return [[Span("this lease has ended", .warn)], [Span("its keys are deleted", .dim)]] }
+        let left = fact.leftSeconds(at: now) ?? 0
+        let isSilent = state.isSilent(fact, at: now)
+        var lines: [[Span]] = [[Span("\(LeaseText.seconds(left)) left", isSilent ? .warn : .text, .bold), Span(" of \(LeaseText.seconds(lease.grantedSeconds))", .dim)]]
+        if state.renewing.contains(id) {
+            lines.append([Span("renewed by this console", .accent)])
+        } else if let silent = fact.silentSeconds(at: now) {
+            lines.append([Span("renewed or granted \(LeaseText.age(silent)) ago", isSilent ? .warn : .dim)])
+            if isSilent, let expected = state.expectedSeconds(fact) {
+                lines.append([Span(fact.intervalSeconds == nil ? "others like it every \(LeaseText.age(expected))" : "before that every \(LeaseText.age(expected))", .warn)])
+            }
+        }
+        if let keys = fact.keys, keys.refusal == nil {
+            lines.append([Span(keys.count == 0 ? "no key goes with it" : keys.count == 1 ? "its key is deleted then" : "its keys are deleted then", .dim)])
+        }
+        return lines
+    }
+
+    private func drawKeys(_ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty else { return }
+        let keys = state.selectedFacts?.keys
+        let title = state.selected.map { [Span("Keys of ", .title, .bold), Span("…\(LeaseText.short($0))", .text, .bold)] } ?? [Span("Keys", .title, .bold)]
+        var facts: [Span] = [], empty: [[Span]] = []
+        if let keys, keys.refusal == nil {
+            facts = [Span(keys.first.count < keys.count && keys.first.count >= 1_000 ? "first 1,000 of \(Format.count(keys.count))" : Format.count(keys.count), .dim)]
+        }
+        if let refusal = keys?.refusal { empty = [[Span("its keys may not be read:", .warn)], [Span(Self.reason(refusal), .warn)]] }
+        let column = Column<Key>("", 10, rank: 0, isFlexible: true) { .tail(Format.text($0), .ink(.text)) }
+        let inside = drawList(&canvas, rect, .leaseKeys, title: title, right: facts, Table(keys?.refusal == nil ? state.keys.rows : [], [column], empty: empty))
+        let lines = keyFacts
+        for (index, line) in lines.enumerated() where inside.endRow - lines.count + index >= inside.row {
+            canvas.spans(line, inside.column, inside.endRow - lines.count + index, width: inside.columns)
+        }
+    }
+}

@@ -1,0 +1,183 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+
+/// The requests to the cluster while this view is open: the list of ids, and the details of the leases on the screen and next to it.
+extension LeasesScreen {
+    private static let listMilliseconds: Int64 = 5_000
+    /// Leases in one question, and how far apart these are: 64 leases a second at most.
+    private static let batchLeases = 16
+    private static let batchMilliseconds: Int64 = 250
+    /// How old details may get: of the selected lease, of visible ones, of those next to them.
+    private static let selectedMilliseconds: Int64 = 2_000
+    private static let visibleMilliseconds: Int64 = 5_000
+    private static let nearMilliseconds: Int64 = 20_000
+    private static let sortedAtOnce = 1_000
+    /// An answer that does not come is not waited for any longer.
+    private static let patienceMilliseconds: Int64 = 15_000
+
+    // MARK: Asking
+
+    package mutating func advance() {
+        guard replay == nil || state.list == nil else { return }
+        if listDue <= now {
+            state.listAskedAt = now
+            ask(.leases(.list))
+        }
+        if batchDue.map({ $0 <= now }) ?? false {
+            let questions = candidates.filter { $0.due <= now }.prefix(Self.batchLeases).map { question(about: $0.id) }
+            if !questions.isEmpty {
+                state.batchAskedAt = now
+                state.nextBatch = now.advanced(byMilliseconds: Self.batchMilliseconds)
+                ask(.leases(.read(questions)))
+            }
+        }
+    }
+
+    package var due: Moment? {
+        if replay != nil, state.list != nil { return nil }
+        return batchDue.map { min($0, listDue) } ?? listDue
+    }
+
+    /// A server sorts its leases to list them, so that it is busy with it for a hundredth of the time at most.
+    private var listDue: Moment {
+        if let asked = state.listAskedAt { return asked.advanced(byMilliseconds: Self.patienceMilliseconds) }
+        guard let heard = state.listAt, let list = state.list else { return now }
+        return heard.advanced(byMilliseconds: max(Self.listMilliseconds, 100 * list.tookMilliseconds))
+    }
+
+    /// nil: nothing to ask.
+    private var batchDue: Moment? {
+        if let asked = state.batchAskedAt { return asked.advanced(byMilliseconds: Self.patienceMilliseconds) }
+        return candidates.map(\.due).min().map { max($0, state.nextBatch) }
+    }
+
+    /// The leases in sight first, then a screen further in both directions, so that paging does not wait.
+    private var candidates: [(id: UInt64, due: Moment)] {
+        let visible = state.leases.visible, selection = state.leases.selection
+        let count = state.rows.count
+        let first = min(state.leases.top, count), end = min(count, first + visible)
+        let others = Array(first..<end) + Array(end..<min(count, end + visible)) + Array(max(0, first - visible)..<first)
+        let places = [selection].filter { $0 < count } + others.filter { $0 != selection }
+        return places.map { place in
+            let id = state.rows[place]
+            let wait = place == selection ? Self.selectedMilliseconds : first..<end ~= place ? Self.visibleMilliseconds : Self.nearMilliseconds
+            guard let fact = state.facts[id] else { return (id, Moment(milliseconds: 0)) }
+            var due = fact.heardAt.advanced(byMilliseconds: fact.isGone ? Self.nearMilliseconds : wait)
+            // Whether it was renewed shows when it should end.
+            if !fact.isGone, let end = fact.endsAt { due = min(due, max(end, fact.heardAt.advanced(byMilliseconds: 1_000))) }
+            return (id, due)
+        }
+    }
+
+    /// A server lists all keys of a lease or none, so that those of large ones are asked for less often.
+    private func question(about id: UInt64) -> LeaseQuestion {
+        let names = id == state.selected ? 1_000 : 3
+        guard let fact = state.facts[id], let keys = fact.keys, let at = fact.keysAt else { return LeaseQuestion(id: id, names: names) }
+        let lacksNames = keys.first.count < min(names, keys.count)
+        let wait = keys.refusal == nil ? 10_000 + 10 * Int64(keys.count) : 60_000
+        return LeaseQuestion(id: id, names: lacksNames || now - at >= wait ? names : nil)
+    }
+
+    // MARK: Hearing
+
+    package static func hears(_ event: DataEvent) -> Bool { if case .leases = event { true } else { false } }
+
+    package mutating func hear(_ event: DataEvent) {
+        guard case .leases(let news) = event else { return }
+        switch news {
+        case .list(let list): hear(list)
+        case .readings(let readings):
+            state.batchAskedAt = nil
+            let isFirst = state.facts.isEmpty
+            state.hear(readings, at: now)
+            // A short list is in order as soon as it is known what that is.
+            if state.rows.count <= Self.sortedAtOnce, state.order != .ends || state.list?.source != .leader { state.rebuild(at: now) }
+            if isFirst { state.leases.cursor.select(0) }
+        case .granted(let lease):
+            state.hear([LeaseReading(id: lease.id, state: lease, keys: LeaseKeys(count: 0, first: []))], at: now)
+            state.granted = lease.id
+            state.listAskedAt = nil
+            state.listAt = nil
+        case .examined(let request, let reading, let obstacle):
+            state.hear([reading], at: now)
+            guard var confirmation = overlay as? Confirmation, var question = confirmation.question as? RevokeLease, question.request == request else { return }
+            (question.reading, question.obstacle) = (reading, obstacle)
+            confirmation.question = question
+            overlay = confirmation
+        case .renewing(let leases): state.renewing = leases
+        }
+    }
+
+    private mutating func hear(_ list: LeaseList) {
+        state.listAskedAt = nil
+        state.listAt = now
+        let selected = state.selected
+        // The old list stays until there is an answer.
+        if list.failure != nil, state.list?.ids.isEmpty == false {
+            state.list!.failure = list.failure
+            return
+        }
+        state.list = list
+        state.forgetEnded(in: list.ids)
+        state.rebuild(at: now)
+        if let selected, state.leases.selection > 0, !state.rows.contains(selected) { say("lease …\(LeaseText.short(selected)) has ended", .dim) }
+    }
+
+    package mutating func forget() {
+        let renewing = state.renewing
+        state = LeasesState()
+        state.renewing = renewing
+    }
+
+    package mutating func settle() { state.keys.show(state.selectedFacts?.keys?.first ?? []) }
+
+    // MARK: Acting
+
+    package mutating func perform(_ verb: Verb) {
+        switch verb {
+        case .left: panel = .leaseList
+        case .right: if state.selected != nil { panel = .leaseKeys }
+        case .open:
+            if panel == .leaseList {
+                if state.selected != nil { panel = .leaseKeys }
+            } else if let key = state.selectedKey {
+                open(KeysScreen.self) { $0.show(key) }
+            }
+        case .refresh:
+            state.listAskedAt = nil
+            state.listAt = nil
+            state.batchAskedAt = nil
+        case .own(let own): if let verb = own.verb as? LeasesVerb { perform(verb) }
+        default: break
+        }
+    }
+
+    private mutating func perform(_ verb: LeasesVerb) {
+        switch verb {
+        case .grant: overlay = Form(NewLease())
+        case .order:
+            let all = LeaseOrder.allCases
+            state.order = all[(all.firstIndex(of: state.order)! + 1) % all.count]
+            state.rebuild()
+            state.leases.cursor.select(0)
+            say("sorted by \(state.order.title)", .dim)
+        case .undo: if let step = state.undoSteps.last { askUndo(step) }
+        case .watch: if let key = state.selectedKey { open(WatchScreen.self) { $0.openWatch(.key(key), from: nil) } }
+        case .renew, .keep, .revoke, .attach, .copy:
+            guard let lease = state.selected else { return }
+            perform(verb, on: lease)
+        }
+    }
+
+    private mutating func perform(_ verb: LeasesVerb, on lease: UInt64) {
+        switch verb {
+        case .renew: propose(RenewLease(lease: lease))
+        case .keep: propose(KeepRenewing(lease: lease, isOn: !state.renewing.contains(lease)))
+        case .revoke: askRevoke(lease)
+        case .attach:
+            overlay = Form(KeyForLease(lease, others[KeysScreen.self].selectedKey))
+        case .copy: send(.copy(EtcdctlText.timeToLive(lease)))
+        case .grant, .order, .undo, .watch: break
+        }
+    }
+}

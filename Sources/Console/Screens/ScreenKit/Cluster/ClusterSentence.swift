@@ -1,0 +1,106 @@
+import QuarterdeckModel
+import QuarterdeckWidgets
+
+extension ClusterReader {
+    /// The state of the cluster in one line. With trouble it is the worst problem, and the next one is below it.
+    package var clusterSentence: Sentence {
+        if let file = cluster.file {
+            if case .lost(_, let reason) = cluster.connection { return Sentence(.bad, "The snapshot cannot be read: \(reason)") }
+            return Sentence(
+                .neutral, "These are the keys of a snapshot file. They cannot be changed.", "The keys of a snapshot", facts: [[Span(Format.fittedTail(file, 40), .dim)]])
+        }
+        let all = problems, problems = all.filter { $0.severity > .note }
+        if let worst = problems.first { return sentence(of: worst, next: problems.dropFirst()) }
+        guard case .connected = cluster.connection, hasClusterData else { return Sentence(.neutral, connectionText.capitalizedFirst) }
+        let (lead, isLed) = leadText, quorum = quorumText
+        // Members that are a little behind are marked where they are listed.
+        let note = all.first { if case .behind = $0.kind { false } else { true } }
+        let next = note.map { Sentence.Line(tone: .neutral, texts: Self.line(of: $0).texts) }
+        // A simulation has no checks, and all is known about its nodes.
+        guard isLed, cluster.checks != nil || cluster.kind == .attached else {
+            return Sentence(isLed ? .good : .neutral, "\(lead) \(quorum)", quorum, lead, next: next)
+        }
+        return checkedSentence(lead: lead, quorum: quorum, next: next)
+    }
+
+    package var health: Health { Health(cluster, verdict, at: now) }
+
+    /// Green only for the checks that were made. Every form of the line names the others.
+    private func checkedSentence(lead: String, quorum: String, next: Sentence.Line?) -> Sentence {
+        let health = health
+        guard !health.isOpen else {
+            let open = Gap.clauses(health.gaps.filter(\.isOpen)).joined(separator: "; ")
+            let detail = Sentence.Line(tone: .neutral, texts: ["Still open: \(open)."])
+            let below = cluster.checks?.at == nil ? next : detail
+            return Sentence(.neutral, "Checking. \(lead) \(quorum)", "Checking. \(lead)", "Checking.", next: below)
+        }
+        guard let gaps = health.gapTexts.first else {
+            return Sentence(.good, "Healthy. \(lead) \(quorum)", "Healthy. \(quorum)", "Healthy. \(lead)", next: next)
+        }
+        // Without any check there is no reason for green.
+        guard cluster.checks?.isCurrent(at: now) == true else {
+            let texts = health.gapTexts.map { "\(lead) \($0)" } + health.gapTexts.suffix(1)
+            return Sentence(line: Sentence.Line(tone: .neutral, texts: texts), next: next)
+        }
+        let texts = ["Healthy. \(lead) \(quorum) \(gaps)"] + health.gapTexts.map { "Healthy. \($0)" }
+        let isWhole = texts[0].cellWidth <= size.columns - 2 * Rect.marginColumns
+        let rest = isWhole ? nil : Sentence.Line(tone: .neutral, texts: ["\(lead) \(quorum)", quorum])
+        return Sentence(line: Sentence.Line(tone: .good, texts: texts), next: next ?? rest)
+    }
+
+    private func sentence(of problem: Problem, next: ArraySlice<Problem>) -> Sentence {
+        let more = next.count > 1 ? [[Span("\(next.count - 1) more in ", .dim), Span("6", .key, .bold)]] : []
+        return Sentence(line: Self.line(of: problem), facts: more, next: next.first.map(Self.line))
+    }
+
+    /// With the fix, unless the Members screen leads to it. The first sentence of the cause says what is wrong, and the others what follows from it.
+    /// Details in brackets are left out where they have no room.
+    private static func line(of problem: Problem) -> Sentence.Line {
+        let first = problem.cause.firstRange(of: ". ").map { String(problem.cause[..<$0.lowerBound]) + "." }
+        // The first bracket would leave only one of two clusters.
+        let detail = problem.kind.rule == .twoClusters ? ": " : " ("
+        let brief = (first ?? problem.cause).firstRange(of: detail)
+            .map { String((first ?? problem.cause)[..<$0.lowerBound]) + "." }
+        let withRemedy = !problem.hasWayOut ? "\(problem.cause) \(problem.remedy)" : nil
+        return Sentence.Line(tone: problem.severity == .critical ? .bad : .warning, texts: [withRemedy, problem.cause, first, brief].compactMap(\.self))
+    }
+
+    package var leadText: (text: String, isLed: Bool) {
+        switch verdict.leadership {
+        case .member(let id): ("\(name(of: id)) leads.", true)
+        case .unnamed: ("A leader is in office.", true)
+        case .none: (elections.elections.isEmpty ? "No leader yet: writes wait." : "No leader: writes wait until one is elected.", false)
+        case .unknown: ("Who leads is not known from here.", false)
+        }
+    }
+
+    package var quorumText: String {
+        let facts = quorumFacts(), noun = cluster.kind == .playground ? "node" : "member"
+        let outlook = outlook(facts).map { "; \($0)" } ?? ""
+        switch facts.voters {
+        case 0: return "No \(noun) is known yet."
+        case 1: return facts.working == 1 ? "It is the only \(noun), and must not fail." : "The only \(noun) does not work yet."
+        case 2 where facts.working == 2: return "Both \(noun)s work; none may fail."
+        case facts.working: return "All \(facts.voters) \(noun)s work\(outlook)."
+        default: return "\(facts.working) of \(facts.voters) \(noun)s work\(outlook)."
+        }
+    }
+
+    /// Which members may fail. nil: the checks do not show it.
+    private func outlook(_ facts: QuorumFacts) -> String? {
+        if let spare = facts.spare, spare > 0 {
+            let numbers = ["none", "one", "two", "three", "four"]
+            let number = numbers.indices.contains(spare) ? numbers[spare] : "\(spare)"
+            return facts.working == facts.voters ? "any \(number) may fail" : "\(number) more may fail"
+        }
+        let dispensable = verdict.quorum.dispensable
+        let names = verdict.members.filter { dispensable.contains($0.id) }.map(\.name)
+        guard cluster.checks?.isDecided != false else { return facts.working > facts.needed ? nil : "none may fail" }
+        guard !names.isEmpty else { return facts.spare == nil ? nil : "none may fail" }
+        return (facts.spare == nil ? "" : "only ") + "\(Format.list(names, "or")) may fail"
+    }
+}
+
+extension String {
+    var capitalizedFirst: String { prefix(1).uppercased() + dropFirst() }
+}

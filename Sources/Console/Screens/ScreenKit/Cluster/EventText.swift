@@ -1,0 +1,57 @@
+import QuarterdeckModel
+import QuarterdeckWidgets
+
+/// How an event of the cluster reads: a glyph, its colour and one line.
+struct EventText {
+    var glyph: Unicode.Scalar
+    var slot: Slot
+    /// From the fewest columns to all that is known.
+    var brief: String
+    var short: String
+    var long: String
+
+    init(_ event: ClusterEvent) {
+        func make(_ glyph: Unicode.Scalar, _ slot: Slot, _ short: String, _ long: String? = nil) -> (Unicode.Scalar, Slot, String, String) {
+            (glyph, slot, short, long ?? short)
+        }
+        brief = ""
+        (glyph, slot, short, long) = switch event.kind {
+        case .elected(let leader, let previous, _, let term, let gap, let tolerance): EventText.elected(leader, previous, term, gap, tolerance)
+        case .leaderLost(let previous, let term):
+            make("✕", .warn, "\(previous) no longer leads", "\(previous) no longer leads term \(term): writes wait")
+        case .campaign(let member, let term, let isPreVote):
+            isPreVote ? make("◌", .candidate, "\(member) asks for pre-votes, term \(term)") : make("╌", .candidate, "\(member) stands for term \(term)")
+        case .memberDown(let member, let reason, let byYou, let wasLeader):
+            make("✕", .bad, "\(member)\(reason.contains(" ") ? ":" : "") \(reason)\(byYou ? " by you" : "")\(wasLeader ? "; it led" : "")")
+        case .memberUp(let member, let after):
+            make("●", .ok, "\(member) is up" + (after.map { " after \(Format.span(milliseconds: $0))" } ?? ""))
+        case .memberUnreachable(let member, let reason, let wasLeader):
+            make("?", .warn, "\(member) cannot be reached from here", "\(member) cannot be reached from here\(wasLeader ? "; it led" : ""): \(reason)")
+        case .memberReachable(let member, let after): make("●", .ok, "\(member) answers again after \(Format.span(milliseconds: after))")
+        case .paused(let member): make("‖", .warn, "\(member) paused")
+        case .resumed(let member): make("●", .ok, "\(member) runs again")
+        case .isolated(let member): make("≠", .warn, "\(member) cut off from its peers")
+        case .rejoined(let member): make("●", .ok, "\(member) is back among its peers")
+        case .transferRequested(let from, let to): make("▸", .accent, "you move leadership \(from.map { "from \($0) " } ?? "")to \(to)")
+        case .alarm(let member, let kind, let isRaised):
+            isRaised ? make("▲", .bad, "\(member): alarm \(kind)") : make("✓", .ok, "\(member): alarm \(kind) is off")
+        case .compacted(let revision): make("▣", .dim, "compacted to revision \(Format.count(revision))")
+        case .leaseExpired(let lease, let keys): make("○", .dim, "lease \(Format.hex(lease)) expired, \(Format.plural(Int64(keys), "key")) gone")
+        case .workload(let isOn): make("▸", .accent, isOn ? "workload started by you" : "workload stopped by you")
+        case .faultOn(let text): make("▲", .warn, text)
+        case .faultOff(let text): make("▽", .ok, text)
+        case .note(let text, let isBad): make(isBad ? "▲" : "·", isBad ? .warn : .dim, text)
+        }
+        brief = short
+        // Where there is little room: who leads, and how long clients waited.
+        if case .elected(let leader, _, _, _, let gap?, _) = event.kind { brief = "\(leader) leads; no writes for \(Format.span(milliseconds: gap))" }
+    }
+
+    private static func elected(_ leader: String, _ previous: String?, _ term: UInt64, _ gap: Int64?, _ tolerance: Int64?) -> (Unicode.Scalar, Slot, String, String) {
+        let short = "\(leader) leads term \(term)" + (previous.flatMap { $0 == leader ? nil : ", after \($0)" } ?? ""), around = tolerance.map { " ±\(Format.span(milliseconds: $0))" } ?? ""
+        return ("♛", .leader, short, short + (gap.map { "; no writes for \(Format.span(milliseconds: $0))\(around)" } ?? ""))
+    }
+
+    /// The most that fits `width`, behind the sign.
+    func spans(width: Int) -> [Span] { [Span("\(glyph)  ", slot), Span([long, brief].first { $0.cellWidth + 3 <= width } ?? short, slot == .dim ? .dim : .text)] }
+}

@@ -1,0 +1,147 @@
+import QuarterdeckModel
+import QuarterdeckWidgets
+
+// The effect of the active faults on the cluster, computed from their list. So it is shown before the nodes notice it.
+
+package enum LinkState: Hashable {
+    /// A node to itself, or nothing is known.
+    case none
+    case down
+    case cut
+    case worse(WireFault, roundTripMicroseconds: Int?)
+    /// `roundTripMicroseconds` is known where one end leads.
+    case open(roundTripMicroseconds: Int?)
+}
+
+extension QuorumFacts {
+    package var slot: Slot { isOpen ? .warn : !holds ? .bad : working < voters ? .warn : .ok }
+}
+
+extension ClusterReader {
+    package func name(of member: UInt64) -> String { cluster.members.first { $0.id == member }?.name ?? Format.hex(member) }
+
+    package func faultLine(_ fault: Fault) -> String { FaultText.line(fault, name(of:)) }
+
+    package func faults(on member: UInt64) -> [ActiveFault] { faults.filter { $0.fault.nodes.contains(member) } }
+
+    private func isCut(_ from: UInt64, _ to: UInt64, _ list: [Fault]) -> Bool {
+        list.contains { fault in
+            switch fault {
+            case .cut(from, to): return true
+            case .isolate(let node): return node == from || node == to
+            case .partition(let groups):
+                guard let a = groups.firstIndex(where: { $0.contains(from) }), let b = groups.firstIndex(where: { $0.contains(to) }) else { return false }
+                return a != b
+            default: return false
+            }
+        }
+    }
+
+    private func isCutOff(_ member: MemberState) -> Bool { if case .isolated = member.health { true } else { false } }
+
+    /// Faults of one link, added up.
+    private func wire(_ from: UInt64, _ to: UInt64) -> WireFault? {
+        var sum: WireFault?
+        for case .wire(let a, let b, let wire) in faults.map(\.fault) where (a ?? from) == from && (b ?? to) == to {
+            var total = sum ?? WireFault()
+            total.delayMilliseconds += wire.delayMilliseconds
+            total.jitterMilliseconds += wire.jitterMilliseconds
+            total.lossPercent = max(total.lossPercent, wire.lossPercent)
+            total.duplicatePercent = max(total.duplicatePercent, wire.duplicatePercent)
+            if let rate = wire.bytesPerSecond { total.bytesPerSecond = min(rate, total.bytesPerSecond ?? rate) }
+            sum = total
+        }
+        return sum
+    }
+
+    /// The round trip that the leader measures, between it and a peer; nil where none of the two leads or it is old.
+    package func roundTrip(_ a: UInt64, _ b: UInt64) -> Int? {
+        for (leader, peer) in [(a, b), (b, a)] {
+            guard let sample = leaderSample, sample.node == leader else { continue }
+            return sample.peers.first { $0.id == peer && $0.isActive }?.roundTripMicroseconds
+        }
+        return nil
+    }
+
+    /// The newest sample of the leader. nil: it is old.
+    package var leaderSample: NodeSample? {
+        guard let leader = world.leader, let sample = samples[leader.id], sample.role == .leader, isFresh(sample) else { return nil }
+        return sample
+    }
+
+    package func isFresh(_ sample: NodeSample) -> Bool { now.milliseconds - sample.atMicroseconds / 1_000 < 3_500 }
+
+    package func link(_ from: MemberState, _ to: MemberState) -> LinkState {
+        if from.id == to.id { return .none }
+        if from.isUnreachable || to.isUnreachable { return .none }
+        if !from.isUp || !to.isUp { return .down }
+        if isCutOff(from) || isCutOff(to) || isCut(from.id, to.id, faults.map(\.fault)) { return .cut }
+        let trip = roundTrip(from.id, to.id)
+        return wire(from.id, to.id).map { .worse($0, roundTripMicroseconds: trip) } ?? .open(roundTripMicroseconds: trip)
+    }
+
+    /// - Parameter extra: faults that are not on yet. The result is the quorum that they would leave.
+    package func quorumFacts(with extra: [Fault] = []) -> QuorumFacts { verdict.quorum.after { $0.apply(extra) }.facts }
+
+    /// Added to the receipt of faults that cost the quorum. nil: it holds, or was lost before.
+    package func quorumRemark(_ extra: [Fault]) -> String? {
+        let after = quorumFacts(with: extra)
+        guard after.voters > 0, !after.holds, quorumFacts().holds else { return nil }
+        return "the quorum is lost: \(after.working) of \(after.voters) voters work together"
+    }
+
+    /// The effect of an active fault on its node, from the samples of the nodes. nil: not known.
+    package func effect(of fault: Fault) -> String? {
+        func lag(_ node: UInt64) -> String? {
+            cluster.members.first { $0.id == node }.flatMap(self.lag(of:)).map { "lag \(Format.count($0))" }
+        }
+        func trip(_ a: UInt64, _ b: UInt64) -> String? { roundTrip(a, b).map { "rtt \(Format.milliseconds($0)) ms" } }
+        switch fault {
+        case .kill(let node), .stop(let node), .tornTail(let node):
+            guard let member = cluster.members.first(where: { $0.id == node }), case .down(let since, _) = member.health else { return nil }
+            return "down \(Format.age(milliseconds: now - since))"
+        case .pause(let node), .isolate(let node): return lag(node)
+        case .cut(let from, let to): return trip(from, to)
+        case .partition: return quorumFacts().holds ? "quorum holds" : "no quorum"
+        case .wire(let from, let to, _):
+            if let from, let to { return trip(from, to) }
+            guard let node = from ?? to, let leader = leaderSample?.node else { return nil }
+            return leader == node ? nil : trip(leader, node)
+        case .disk(let node, _):
+            let fsync = cluster.members.first { $0.id == node }?.fsyncMicroseconds.map { "fsync \(Format.milliseconds($0)) ms" }
+            return fsync ?? lag(node)
+        case .clock(let node, _):
+            return cluster.members.first { $0.id == node }.map { RoleLanes.text(condition(of: $0)).label }
+        }
+    }
+
+    package static var playgroundOnly: String { "faults act only on nodes that this console started" }
+    package static var ownNodesOnly: String { "only nodes that this console started can be stopped or cut off" }
+
+    /// Whether a key that is refused for this reason can never work in this session. Hints leave such keys out.
+    package func isLasting(_ reason: String) -> Bool {
+        reason == readOnlyReason || reason == Self.playgroundOnly || reason == Self.ownNodesOnly || faultSupport.reasons.values.contains(reason)
+    }
+
+    /// Why a fault cannot be switched on now; nil: it can.
+    package func obstacle(to fault: Fault) -> String? {
+        if let readOnlyReason { return readOnlyReason }
+        if cluster.kind == .attached { return Self.playgroundOnly }
+        if let reason = faultSupport.reason(fault.kind) { return reason }
+        switch fault {
+        case .kill(let node), .stop(let node), .tornTail(let node), .pause(let node):
+            guard let member = cluster.members.first(where: { $0.id == node }) else { return "no such node" }
+            if case .down = member.health { return "\(member.name) is down: R restarts it" }
+        default: break
+        }
+        return nil
+    }
+
+    package func obstacle(to list: [Fault]) -> String? { list.lazy.compactMap { obstacle(to: $0) }.first }
+
+    /// Why this cluster offers no kind of an act.
+    package func reason(against act: FaultAct) -> String? {
+        let reasons = act.kinds.map { faultSupport.reason($0) }
+        return reasons.contains(nil) ? nil : reasons.first ?? nil
+    }
+}

@@ -1,0 +1,111 @@
+import Algorithms
+import QuarterdeckWidgets
+
+/// The role of a node over time, as it reports it, and its state as seen from outside. Times are microseconds since 1970.
+package struct NodeLane: Hashable, Sendable {
+    package struct Change: Hashable, Sendable {
+        package var at: Int64
+        package var state: RoleLanes.State
+    }
+
+    static let changeLimit = 2_048
+
+    package var member: UInt64
+    package var name: String
+    /// Oldest first.
+    package private(set) var roles: [Change] = []
+    /// Down, paused or cut off. During `.starting`, the role counts.
+    private(set) var healths: [Change] = []
+    /// The last report of the node itself, which is better than those of others.
+    var toldAt: Int64?
+
+    mutating func setRole(_ state: RoleLanes.State, at: Int64) { NodeLane.insert(Change(at: at, state: state), into: &roles) }
+
+    mutating func setHealth(_ state: RoleLanes.State, at: Int64) {
+        let before = NodeLane.state(healths, at)
+        NodeLane.insert(Change(at: at, state: state), into: &healths)
+        // Its role is unknown until its next report.
+        if state == .down, before != .down, roles.last.map({ $0.at <= at }) ?? false { setRole(.starting, at: at) }
+    }
+
+    /// Events may arrive a little out of order: a change goes where it belongs, and one that changes nothing is left out.
+    private static func insert(_ change: Change, into list: inout [Change]) {
+        var index = list.count
+        while index > 0, change.at < list[index - 1].at { index -= 1 }
+        if index > 0, list[index - 1].state == change.state { return }
+        if index > 0, list[index - 1].at == change.at {
+            list[index - 1] = change
+        } else {
+            list.insert(change, at: index)
+            index += 1
+        }
+        if index < list.count, list[index].state == change.state { list.remove(at: index) }
+        if list.count > changeLimit { list.removeFirst(changeLimit / 4) }
+    }
+
+    private static func state(_ list: [Change], _ at: Int64) -> RoleLanes.State? {
+        let low = list.partitioningIndex { $0.at > at }
+        return low == 0 ? nil : list[low - 1].state
+    }
+
+    /// nil: before its first report.
+    package func state(at: Int64) -> RoleLanes.State? {
+        if let health = NodeLane.state(healths, at), health != .starting { return health }
+        return NodeLane.state(roles, at)
+    }
+
+    /// The state at `start` (if known), then every change up to `end`, oldest first.
+    package func changes(from start: Int64, to end: Int64) -> [Change] {
+        var result: [Change] = []
+        if let first = state(at: start) { result.append(Change(at: start, state: first)) }
+        let times = [roles, healths].flatMap { $0.reversed().prefix { $0.at > start }.map(\.at) }.filter { $0 <= end }.sorted()
+        for time in times {
+            guard let state = state(at: time), state != result.last?.state else { continue }
+            result.append(Change(at: time, state: state))
+        }
+        return result
+    }
+
+    /// The last time before `at` that it went down, paused or was cut off, if it still was so then.
+    func lossBefore(_ at: Int64) -> Change? {
+        guard let last = healths.last(where: { $0.at <= at }), last.state != .starting else { return nil }
+        return last
+    }
+}
+
+extension Canvas {
+    /// A lane: one glyph for each stretch of time. A short candidacy is not hidden by what came of it, except by winning or dying.
+    package mutating func lane(_ lane: NodeLane, _ axis: TimeAxis, _ row: Int, until end: Int64) {
+        let changes = lane.changes(from: axis.start, to: min(end, axis.end))
+        var next = 0
+        var state: RoleLanes.State?
+        for column in axis.column..<axis.endColumn where axis.time(of: column) <= end {
+            let stop = axis.time(of: column + 1)
+            var entered: [RoleLanes.State] = []
+            while next < changes.count, changes[next].at < stop {
+                if changes[next].at > axis.start, state != nil { entered.append(changes[next].state) }
+                state = changes[next].state
+                next += 1
+            }
+            guard let state else { continue }
+            let shown = entered.contains(.leader) ? .leader : entered.contains(.down) ? .down : entered.contains(.candidate) ? .candidate : entered.contains(.preCandidate) ? .preCandidate : state
+            let (scalar, slot): (Unicode.Scalar, Slot) = switch shown {
+            case .leader: (entered.contains(.leader) ? "♛" : "━", .leader)
+            case .follower: ("─", .follower)
+            case .preCandidate: ("◌", .candidate)
+            case .candidate: ("╌", .candidate)
+            case .learner: ("─", .learner)
+            case .paused: ("‖", .warn)
+            case .cutOff: ("≠", .warn)
+            case .hung: ("‖", .down)
+            case .down: (entered.contains(.down) ? "✕" : "╎", .down)
+            case .noLeader: ("┄", .warn)
+            case .answers: ("·", .dim)
+            case .unreachable: ("─", .faint)
+            case .unknown: ("?", .faint)
+            case .starting: ("·", .faint)
+            }
+            glyph(scalar, column, row, .ink(slot, scalar == "♛" || scalar == "✕" ? .bold : []))
+        }
+    }
+}

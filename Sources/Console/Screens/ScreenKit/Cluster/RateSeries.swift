@@ -1,0 +1,47 @@
+import QuarterdeckModel
+
+/// Revisions per second, from the cluster's revision against the clock: real with any workload, ours or not.
+package struct RateSeries: Hashable, Sendable {
+    package static let seconds = 600
+    /// One entry a second, oldest first; nil while the revision was not known.
+    package private(set) var perSecond: [Int?] = []
+    private var lastRevision: Int64?
+    private var secondStart: Moment?
+    private var atSecondStart: Int64?
+
+    package mutating func observe(revision: Int64?) {
+        // Servers may say anything.
+        if let revision = revision?.clamped(to: 0...Int64(Bounds.index.upperBound)) { lastRevision = max(revision, lastRevision ?? revision) }
+    }
+
+    /// No member answers, so the next seconds are not measured.
+    package mutating func forgetRevision() { lastRevision = nil }
+
+    /// The most in a second between two times. The newest second counts until the next one is complete.
+    package func highest(from: Moment, to: Moment) -> Int? {
+        guard let end = secondStart, let last = perSecond.last else { return nil }
+        if from >= end { return from - end < 1_500 ? last : nil }
+        let first = perSecond.count - Int((end - from + 999) / 1_000), next = perSecond.count - Int(max(0, end - to) / 1_000)
+        guard next > 0, first < next else { return nil }
+        return perSecond[max(0, first)..<next].compactMap(\.self).max()
+    }
+
+    /// Closes the seconds that ended before `now`.
+    package mutating func advance(to now: Moment) {
+        guard let start = secondStart else {
+            secondStart = now
+            atSecondStart = lastRevision
+            return
+        }
+        // The clock was set back.
+        if now < start { secondStart = now }
+        let elapsed = Int((now - start) / 1_000)
+        guard elapsed >= 1 else { return }
+        var delta: Int?
+        if let from = atSecondStart, let to = lastRevision { delta = Int(max(0, to - from)) / elapsed }
+        for _ in 0..<min(elapsed, RateSeries.seconds) { perSecond.append(delta) }
+        if perSecond.count > RateSeries.seconds { perSecond.removeFirst(perSecond.count - RateSeries.seconds) }
+        secondStart = start.advanced(byMilliseconds: Int64(elapsed) * 1_000)
+        atSecondStart = lastRevision
+    }
+}

@@ -1,0 +1,58 @@
+import QuarterdeckModel
+import QuarterdeckWidgets
+
+package enum RoleLanes {
+    package typealias State = MemberVerdict.State
+
+    /// How a member is shown. A state that is certain has a glyph of its own.
+    package static func text(_ state: State) -> (glyph: String, label: String, slot: Slot) {
+        switch state {
+        case .leader: ("♛", "LEADER", .leader)
+        case .follower: ("●", "follower", .follower)
+        case .preCandidate: ("◌", "pre-vote", .candidate)
+        case .candidate: ("╌", "candidate", .candidate)
+        case .learner: ("○", "learner", .learner)
+        case .paused: ("‖", "paused", .warn)
+        case .cutOff: ("≠", "cut off", .warn)
+        case .hung: ("‖", "hung", .down)
+        case .down: ("✕", "down", .down)
+        case .noLeader: ("●", "no leader", .warn)
+        case .answers: ("●", "answers", .text)
+        case .unreachable: ("●", "unreached", .text)
+        case .unknown: ("?", "unreached", .warn)
+        case .starting: ("·", "starting", .dim)
+        }
+    }
+
+    package static func state(of role: MemberState.Role) -> State {
+        switch role {
+        case .leader: .leader
+        case .follower: .follower
+        case .preCandidate: .preCandidate
+        case .candidate: .candidate
+        case .learner: .learner
+        case .unknown: .starting
+        }
+    }
+}
+
+extension ClusterReader {
+    package var verdict: ClusterVerdict { world.verdict }
+
+    package func condition(of member: MemberState) -> RoleLanes.State { verdict[member.id]?.state ?? .starting }
+
+    /// The reasons why a member is away, and who reports them.
+    package func awayFacts(_ member: MemberState) -> [(String, [Span])] {
+        guard let found = verdict[member.id] else { return [] }
+        let (_, label, slot) = RoleLanes.text(found.state)
+        var rows: [(String, [Span])] = []
+        if let since = found.since, !found.works || !found.isReached {
+            let isOurs = cluster.kind == .playground && (found.state == .paused || found.state == .cutOff)
+            let age = Format.age(milliseconds: now - since)
+            rows.append(
+                (found.state == .leader ? "unreached" : label, [Span(isOurs ? "\(age) ago" : "\(age): \(found.reason ?? "no answer")", slot == .text ? .warn : slot)]))
+        }
+        if let report = found.report { rows.append(("others", [Span(report, found.works ? .text : slot)])) }
+        return rows
+    }
+}

@@ -1,0 +1,99 @@
+import QuarterdeckModel
+import QuarterdeckWidgets
+
+/// Time on the columns of the screen. All that a panel shows over time uses the same axis, so that a cause and its effect are in one column.
+///
+/// Times are microseconds since 1970. The axis moves by whole columns, so that lanes and curves do not flicker.
+package struct TimeAxis: Hashable, Sendable {
+    package let column: Int
+    package let columns: Int
+    package let microsecondsPerColumn: Int64
+    /// The time at the left edge of the first column.
+    package let start: Int64
+
+    package init(column: Int, columns: Int, start: Int64, microsecondsPerColumn: Int64) {
+        (self.column, self.columns, self.microsecondsPerColumn, self.start) = (column, max(0, columns), max(1, microsecondsPerColumn), start)
+    }
+
+    package init(column: Int, columns: Int, lastSeconds seconds: Int, until now: Moment) {
+        let perColumn = Int64(seconds) * 1_000_000 / Int64(max(1, columns))
+        self.init(column: column, columns: columns, start: (now.microseconds / perColumn + 1 - Int64(columns)) * perColumn, microsecondsPerColumn: perColumn)
+    }
+
+    package var end: Int64 { start + Int64(columns) * microsecondsPerColumn }
+    package var endColumn: Int { column + columns }
+    package func time(of column: Int) -> Int64 { start + Int64(column - self.column) * microsecondsPerColumn }
+
+    /// nil: before or after the axis.
+    package func column(of time: Int64) -> Int? { time >= start && time < end ? column + Int((time - start) / microsecondsPerColumn) : nil }
+
+    /// The columns between two times, as far as they are on the axis. At least one, if any of it is.
+    package func columns(from first: Int64, to last: Int64) -> Range<Int>? {
+        guard last >= start, first < end, last >= first else { return nil }
+        let from = column(of: max(first, start)) ?? column, to = last >= end ? endColumn : column(of: last) ?? column
+        return from..<max(from + 1, to)
+    }
+}
+
+extension Canvas {
+    /// A curve of dots, filled from its bottom. Its highest dot leaves a gap below the row above.
+    /// - Parameters:
+    ///   - value: the highest between two times. nil: not measured.
+    ///   - slot: the colour of a column, by its time.
+    package mutating func curve(_ axis: TimeAxis, _ rect: Rect, maximum: Int, until now: Int64, slot: (Int64) -> Slot = { _ in .series1 }, value: (Int64, Int64) -> Int?) {
+        let half = axis.microsecondsPerColumn / 2, height = rect.rows * 4 - 1
+        guard height > 0 else { return }
+        /// 1 is for what was measured and is 0.
+        func level(_ time: Int64) -> Int {
+            guard time < now, let value = value(time, time + half) else { return 0 }
+            return value <= 0 ? 1 : max(2, min(height, Int((Double(value) * Double(height) / Double(max(1, maximum))).rounded(.up))))
+        }
+        for x in axis.column..<axis.endColumn {
+            let time = axis.time(of: x), left = level(time), right = level(time + half)
+            guard left + right > 0 else { continue }
+            let ink = max(left, right) == 1 ? .border : slot(time)
+            for row in 0..<rect.rows {
+                let base = (rect.rows - 1 - row) * 4, bits = Canvas.leftDots(left - base) | Canvas.rightDots(right - base)
+                let isInside = base + 4 < max(left, right) && ink == .series1
+                if bits > 0 { glyph(Unicode.Scalar(0x2800 + bits)!, x, rect.row + row, .ink(isInside ? .border : ink)) }
+            }
+        }
+    }
+
+    /// Who led, as one line: a name where its time begins.
+    package mutating func leaders(_ lanes: [NodeLane], _ axis: TimeAxis, _ row: Int, until end: Int64) {
+        var leader: UInt64?, x = axis.column
+        while x < axis.endColumn, axis.time(of: x) <= end {
+            let time = min(axis.time(of: x + 1) - 1, end), lane = lanes.first { $0.state(at: time) == .leader }
+            guard let lane else {
+                // Times with an unknown leader stay blank.
+                let states = Set(lanes.compactMap { $0.state(at: time) })
+                if states.contains(.noLeader) || !states.isEmpty && states.isDisjoint(with: [.answers, .unreachable, .unknown]) { glyph("┄", x, row, .ink(.warn)) }
+                (leader, x) = (nil, x + 1)
+                continue
+            }
+            guard lane.member != leader else {
+                glyph("━", x, row, .ink(.leader))
+                x += 1
+                continue
+            }
+            leader = lane.member
+            let name = [Span("♛ ", .leader), Span(lane.name, .leader, .bold), Span(" ")]
+            // A short time in office has no room for a name.
+            let isLong = name.cellWidth <= axis.endColumn - x && (0..<name.cellWidth).allSatisfy { lane.state(at: min(axis.time(of: x + $0), end)) == .leader || $0 == 0 }
+            if !isLong { glyph("♛", x, row, .ink(.leader)) }
+            x += isLong ? spans(name, x, row) : 1
+        }
+    }
+
+    /// Labels below or above an axis, the most important first. One that would touch another is left out.
+    package mutating func labels(_ axis: TimeAxis, _ row: Int, _ labels: [(column: Int, text: [Span])]) {
+        var taken: [Range<Int>] = []
+        for label in labels {
+            let width = label.text.cellWidth, column = min(label.column, axis.endColumn - width), place = column..<column + width
+            guard column >= axis.column, !taken.contains(where: { $0.lowerBound - 2 < place.upperBound && place.lowerBound < $0.upperBound + 2 }) else { continue }
+            taken.append(place)
+            spans(label.text, column, row)
+        }
+    }
+}

@@ -1,0 +1,155 @@
+import QuarterdeckModel
+import QuarterdeckWidgets
+
+/// A list of a screen: where the screen keeps its cursor, and what surrounds its rows.
+package struct PanelList<Owner>: Sendable {
+    private let path: any WritableKeyPath<Owner, ListCursor> & Sendable
+    package var cursor: WritableKeyPath<Owner, ListCursor> { path }
+    /// Rows above the first row: the titles of the columns.
+    package var head = 1
+    /// `/` filters the list.
+    var hasFilter = false
+    /// The last row of the panel is always there, for the filter and for remarks.
+    var hasFoot = false
+    /// `hidden` is for lists whose selected row has no effect on other panels.
+    var resting = ListLook.Resting.shaded
+
+    package init(_ path: any WritableKeyPath<Owner, ListCursor> & Sendable, head: Int = 1, hasFilter: Bool = false, hasFoot: Bool = false, resting: ListLook.Resting = .shaded) {
+        (self.path, self.head, self.hasFilter, self.hasFoot, self.resting) = (path, head, hasFilter, hasFoot, resting)
+    }
+}
+
+/// Movement, mouse, filter and drawing of every list on every screen. A screen names its lists in `lists`, and the places of their panels in `places`.
+extension Screen {
+    private static var filterPanel: Panel? { panels.first { lists[$0]?.hasFilter == true } }
+
+    package func list(_ panel: Panel) -> ListCursor? { Self.lists[panel].map { self[keyPath: $0.cursor] } }
+
+    package mutating func fitLists() {
+        guard !Self.lists.isEmpty else { return }
+        for place in places(bodyRect) where !place.rect.isEmpty {
+            if let list = Self.lists[place.panel] { self[keyPath: list.cursor].fit(layout(of: place.panel, list, place.rect).rows) }
+        }
+    }
+
+    /// The inside of a panel without the row of its filter, and the places of the list, its rows and the filter.
+    private func layout(of panel: Panel, _ list: PanelList<Self>, _ rect: Rect) -> (inside: Rect, list: Rect, rows: Rect, filter: Rect) {
+        var inside = rect.content
+        let filter = list.hasFoot || self[keyPath: list.cursor].showsFilter ? inside.takeBottom(1) : .empty
+        let part = listPart(of: panel, inside)
+        var rows = part
+        _ = rows.takeTop(list.head)
+        return (inside, part, rows, filter)
+    }
+
+    /// Returns false if the verb is not one for a list.
+    mutating func performInList(_ verb: Verb) -> Bool {
+        if verb == .filter, let target = Self.lists[panel]?.hasFilter == true ? panel : Self.filterPanel, let list = Self.lists[target] {
+            panel = target
+            self[keyPath: list.cursor].startFilter()
+            filtered(target)
+            return true
+        }
+        guard let list = Self.lists[panel], self[keyPath: list.cursor].move(verb) else { return false }
+        moved(in: panel)
+        return true
+    }
+
+    /// Why a list does not obey a verb; nil: it does, or the verb is not one for a list.
+    func listObstacle(to verb: Verb) -> String? { verb == .filter && Self.filterPanel == nil ? "nothing to filter here" : nil }
+
+    /// Returns false if the key is not one for a filter.
+    mutating func typeFilter(_ key: KeyPress) -> Bool { changeFilter(\.isFiltering) { $0.type(key) } }
+
+    mutating func pasteIntoFilter(_ text: String) -> Bool {
+        changeFilter(\.isFiltering) {
+            $0.paste(text)
+            return true
+        }
+    }
+
+    /// Returns false if no list is filtered.
+    package mutating func clearFilter() -> Bool {
+        changeFilter(\.showsFilter) {
+            $0.clearFilter()
+            return true
+        }
+    }
+
+    private mutating func changeFilter(_ isWanted: (ListCursor) -> Bool, _ change: (inout ListCursor) -> Bool) -> Bool {
+        guard let target = Self.panels.first(where: { list($0).map(isWanted) ?? false }), let list = Self.lists[target], change(&self[keyPath: list.cursor]) else { return false }
+        filtered(target)
+        return true
+    }
+
+    /// The wheel moves in the list below it. A click selects a row, and a click on the selected row opens it.
+    /// Returns false if no list has a row there.
+    mutating func pointAtList(_ position: Position, step: Int) -> Bool {
+        guard let place = places(bodyRect).first(where: { $0.rect.contains(position) }) else { return false }
+        let hadKeyboard = panel == place.panel
+        if Self.panels.contains(place.panel) { panel = place.panel }
+        guard let list = Self.lists[place.panel] else { return false }
+        if step != 0 {
+            self[keyPath: list.cursor].move(by: step)
+        } else {
+            let cursor = self[keyPath: list.cursor]
+            guard !cursor.isPage, let row = cursor.row(at: position) else { return false }
+            if hadKeyboard, !cursor.isUnmarked, row == cursor.selection {
+                perform(.open)
+                return true
+            }
+            self[keyPath: list.cursor].select(row)
+        }
+        moved(in: place.panel)
+        return true
+    }
+
+    /// Draws a panel with its list: its title, the titles of the columns, the visible rows, the filter and the scroll mark.
+    /// - Parameters:
+    ///   - right: facts at the end of the title's line.
+    ///   - keys: keys that act in the panel, behind the facts.
+    ///   - hint: shown in the row of the filter, behind its text.
+    /// - Returns: the place of the content, without the row of the filter.
+    @discardableResult
+    package func drawList<Rows>(
+        _ canvas: inout Canvas, _ rect: Rect, _ panel: Panel, title: [Span], right: [Span] = [], keys: [Span] = [], hint: [Span] = [], _ table: Table<Rows>
+    ) -> Rect {
+        guard !rect.isEmpty, let list = Self.lists[panel] else { return .empty }
+        let cursor = self[keyPath: list.cursor], isFocused = self.panel == panel, layout = layout(of: panel, list, rect)
+        canvas.panel(rect, isFocused: isFocused, title: title, right: right, keys: keys)
+        if !layout.filter.isEmpty { drawFilter(&canvas, cursor, layout.filter, hint) }
+        if table.rows.isEmpty, !table.empty.isEmpty {
+            drawLines(table.empty, &canvas, layout.list)
+        } else if !layout.rows.isEmpty {
+            canvas.list(table, cursor, layout.rows, isFocused: isFocused, resting: list.resting)
+            let track = Rect(column: rect.column, row: layout.list.row - 1, columns: rect.columns, rows: layout.list.rows + 2)
+            canvas.scrollMark(track, offset: cursor.first(of: layout.rows.rows), visible: layout.rows.rows, total: table.rows.count, focused: isFocused)
+        }
+        return layout.inside
+    }
+
+    private func drawFilter(_ canvas: inout Canvas, _ cursor: ListCursor, _ row: Rect, _ hint: [Span]) {
+        guard cursor.showsFilter else {
+            canvas.spans(hint, row.column, row.row, width: row.columns)
+            return
+        }
+        canvas.text("/", row.column, row.row, .ink(.key, .bold))
+        if cursor.isFiltering, overlay == nil {
+            canvas.field(cursor.filter, row.column + 1, row.row, width: row.columns - 2)
+        } else {
+            canvas.spans([Span(cursor.filter.text, .match)] + (hint.isEmpty ? [] : [Span("  ")] + hint), row.column + 1, row.row, width: row.columns - 1)
+        }
+    }
+
+    /// The events of the cluster, newest on top.
+    package func drawEvents(_ canvas: inout Canvas, _ rect: Rect, _ panel: Panel, title: String = "Events", right: [Span] = []) {
+        let newer = console.events.top
+        let columns: [Column<ClusterEvent>] = [
+            Column("", 10, rank: 1) { .text(Format.stamp($0.at, zone: timeZoneOffsetSeconds), .faint) },
+            Column("", 10, rank: 0, isFlexible: true) { event in .fitted { EventText(event).spans(width: $0) } },
+        ]
+        drawList(
+            &canvas, rect, panel, title: [Span(title, .title, .bold)], right: right + [newer > 0 ? Span("▼ \(newer) newer", .warn) : Span(liveText, .dim)],
+            Table(events.reversed(), columns, empty: [[Span(hasClusterData ? "Nothing has happened yet." : "", .faint)]]))
+    }
+}

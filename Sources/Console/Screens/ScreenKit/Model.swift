@@ -1,0 +1,89 @@
+import QuarterdeckModel
+import QuarterdeckWidgets
+
+/// The whole state of the console. Changed only by `update`, drawn only by `view`.
+public struct Model: Sendable {
+    package var world: World
+    package var console = Console()
+    package var screens = ScreenStates()
+
+    public package(set) var theme: Theme
+    /// Names the palette offers; set by the app from the files it found.
+    public var themeNames: [String] = [Theme.quarterdeckDark.name]
+    package var isFocused = true
+    package var paletteHistory: [String] = []
+    /// The target of a jump in a replay, until the recording is there. The next jump starts from it.
+    package var replayTarget: Moment?
+    /// The person has asked to leave.
+    public package(set) var isQuitting = false
+
+    package let frame: any Frame
+
+    package init(world: World, theme: Theme, frame: any Frame) {
+        self.world = world
+        self.theme = theme
+        self.frame = frame
+        console.members.show(world.cluster.members.map(\.id))
+    }
+
+    /// Seconds to add to UTC for the clock on the screen.
+    public var timeZoneOffsetSeconds: Int {
+        get { world.timeZoneOffsetSeconds }
+        set { world.timeZoneOffsetSeconds = newValue }
+    }
+    public var glyphs: GlyphSet { world.glyphs }
+    public var size: Size { world.size }
+    public var now: Moment { world.now }
+    public var cluster: ClusterState { world.cluster }
+    public var isReadOnly: Bool { world.isReadOnly }
+
+    /// When the screen will change, or a command become due, without any further event; nil: nothing is waiting. The runtime sends
+    /// `.tick` then. The clock of the header counts, so this is at most a second away; unfocused terminals tick as rarely.
+    public var nextDeadline: Moment? {
+        var due = now.advanced(byMilliseconds: 1_000 - ((now.milliseconds % 1_000) + 1_000) % 1_000)
+        if let wanted = shownScreen.due(in: self) { due = min(due, wanted) }
+        return max(due, now.advanced(byMilliseconds: 1))
+    }
+}
+
+extension Model: ConsoleUser {
+    package var shownScreen: any Screen.Type { frame.screen(console.screen) }
+
+    /// Shows another screen. Returns false if it cannot be shown, and nothing may be done in it.
+    @discardableResult
+    package mutating func enter(_ view: ViewID) -> Bool {
+        guard view != console.screen else { return true }
+        let next = frame.screen(view)
+        if let reason = obstacle(toSeeing: view) {
+            say(reason, .warn)
+            return false
+        }
+        shownScreen.leave(in: &self)
+        console.lastScreen = console.screen
+        console.screen = view
+        isEnlarged = false
+        panel = isSmall ? next.mainPanel : next.panels[0]
+        next.enter(in: &self)
+        return true
+    }
+
+    package mutating func quit() {
+        isQuitting = true
+        ask(.quit)
+    }
+
+    /// Carries out the steps that screens have requested outside of themselves.
+    mutating func followUp() {
+        while let step = console.takeStep() { step(&self) }
+    }
+}
+
+/// What screens need from the frame around them. `QuarterdeckUI` has the frame, and it imports the screens.
+package protocol Frame: Sendable {
+    func screen(_ id: ViewID) -> any Screen.Type
+    /// Carries out an action as its key would.
+    func perform(_ entry: CatalogueEntry, in model: inout Model)
+    /// Why an action cannot be done now. nil: it can.
+    func obstacle(to entry: CatalogueEntry, in model: Model) -> String?
+    func help(over model: Model, behind overlay: any Overlay) -> any Overlay
+}

@@ -1,0 +1,120 @@
+import QuarterdeckModel
+import QuarterdeckWidgets
+
+/// A question before an act that is hard to undo. Each question is a type with its text and its act.
+package protocol Question: Sendable {
+    func text(_ model: Model) -> QuestionText
+    func confirmed(in model: inout Model)
+    /// Other keys than `y` that mean yes.
+    func isYes(_ code: KeyPress.Code) -> Bool
+    /// Why it cannot be answered yet; nil: it can.
+    var waitsFor: String? { get }
+}
+
+extension Question {
+    package func isYes(_ code: KeyPress.Code) -> Bool { false }
+    package var waitsFor: String? { nil }
+}
+
+package struct QuestionText: Sendable {
+    package var title: String
+    package var note: [Span]
+    package var lines: [[Span]]
+
+    package init(_ title: String, note: [Span] = [], _ lines: [[Span]]) {
+        self.title = title
+        self.note = note
+        self.lines = lines
+    }
+}
+
+/// Asks for a key, or for a typed word if much will be lost.
+package struct Confirmation: Overlay {
+    package var question: any Question
+    /// A word to type; nil: `y` is enough.
+    package var proof: String?
+    package var field = TextField(holdsKey: true)
+    /// The overlay to which "no" returns, with the typed text. A form also returns after "yes", until the answer is there.
+    package var form: (any Overlay)?
+
+    package init(_ question: some Question, proof: String? = nil, form: (any Overlay)? = nil) {
+        self.question = question
+        self.proof = proof
+        self.form = form
+    }
+
+    package mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool {
+        if key.code == .escape { return refuse(&model) }
+        guard let proof else {
+            if [.character("n"), .character("N"), .character("q")].contains(key.code) { return refuse(&model) }
+            guard [.character("y"), .character("Y")].contains(key.code) || question.isYes(key.code) else { return true }
+            accept(&model)
+            return false
+        }
+        guard key.code == .enter else {
+            _ = field.handle(key)
+            return true
+        }
+        if let reason = field.text == proof ? question.waitsFor : "type \(proof) to continue, Esc keeps everything" {
+            model.say(reason, .warn)
+            return true
+        }
+        accept(&model)
+        return false
+    }
+
+    private func accept(_ model: inout Model) {
+        let before = model.console.requests
+        question.confirmed(in: &model)
+        guard model.overlay == nil, var form = form as? Form else { return }
+        if form.wait(for: model.console.requests.subtracting(before), at: model.now) { model.overlay = form }
+    }
+
+    private func refuse(_ model: inout Model) -> Bool {
+        model.overlay = form
+        return false
+    }
+
+    package mutating func paste(_ text: String) { if proof != nil { field.insert(text) } }
+
+    package mutating func hear(_ result: CommandResult) -> Bool {
+        if var below = form { form = below.hear(result) ? below : nil }
+        return true
+    }
+
+    package func draw(_ canvas: inout Canvas, _ model: Model) {
+        let text = question.text(model)
+        let columns = min(model.size.columns - 8, 74), width = model.overlayColumns(columns) - 4
+        let lines = text.lines.flatMap { $0.wrapped(width) }
+        let inside = model.overlayBox(&canvas, columns: columns, rows: lines.count + 6, title: text.title, right: text.note)
+        guard inside.rows > 2 else { return }
+        // Blank rows go first where there are few.
+        let foot = inside.endRow - (model.isSmall && proof == nil ? 1 : 2)
+        let top = inside.row + (lines.count < foot - inside.row ? 1 : 0), room = foot - top - (model.isSmall ? 0 : 1)
+        for (index, line) in lines.prefix(max(0, room)).enumerated() { canvas.put(line, inside.column + 2, top + index, width: width) }
+        if lines.count > room { canvas.textRight("▼ \(lines.count - room) more ", endingAt: inside.endColumn - 1, proof == nil ? foot : foot + 1, Style.ink(.warn).on(.overlay)) }
+        guard let proof else {
+            return canvas.put([Span("y", .key, .bold), Span(" yes", .text), Span("    n", .key, .bold), Span(" no", .text)], inside.column + 2, foot, width: inside.columns - 4)
+        }
+        let lead = [Span("type ", .text), Span(proof, .warn, .bold), Span(" and ↵: ", .text)]
+        canvas.put(lead, inside.column + 2, foot, width: inside.columns - 4)
+        canvas.field(
+            field, inside.column + 2 + min(lead.cellWidth, inside.columns - 12), foot, width: max(4, inside.columns - 6 - lead.cellWidth), Style.ink(.text, .bold).on(.overlay))
+        canvas.put([Span("Esc", .key, .bold), Span(" keeps everything", .dim)], inside.column + 2, foot + 1, width: inside.columns - 4)
+    }
+}
+
+extension Confirmation {
+    /// A question with a fixed text.
+    private struct Fixed: Question {
+        let text: QuestionText
+        let act: @Sendable (inout Model) -> Void
+
+        func text(_ model: Model) -> QuestionText { text }
+        func confirmed(in model: inout Model) { act(&model) }
+    }
+
+    package init(_ title: String, note: [Span] = [], _ lines: [[Span]], form: (any Overlay)? = nil, act: @escaping @Sendable (inout Model) -> Void) {
+        self.init(Fixed(text: QuestionText(title, note: note, lines), act: act), form: form)
+    }
+}

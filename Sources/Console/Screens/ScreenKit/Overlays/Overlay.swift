@@ -1,0 +1,45 @@
+import QuarterdeckModel
+import QuarterdeckWidgets
+
+/// Drawn over the screen, with the keyboard. There is at most one.
+package protocol Overlay: Sendable {
+    /// The page asks nothing and takes no text, so that the keys of the views leave it.
+    var isPage: Bool { get }
+    /// Returns false to close it. An overlay that it opens takes its place.
+    mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool
+    mutating func paste(_ text: String)
+    /// The answer to any request. Returns false to close.
+    mutating func hear(_ result: CommandResult) -> Bool
+    func draw(_ canvas: inout Canvas, _ model: Model)
+}
+
+extension Overlay {
+    package var isPage: Bool { false }
+    package mutating func paste(_ text: String) {}
+    package mutating func hear(_ result: CommandResult) -> Bool { true }
+}
+
+extension ClusterReader {
+    /// The inner width of an `overlayBox` of so many columns.
+    package func overlayColumns(_ wanted: Int) -> Int { isSmall ? size.columns : min(size.columns - 4, wanted) - 2 }
+
+    /// A box in the middle of the screen.
+    /// - Parameter dims: everything behind it is dimmed. The terminal must then be sent the whole screen, twice.
+    package func overlayBox(_ canvas: inout Canvas, columns: Int, rows: Int, title: String, right: [Span] = [], dims: Bool = true) -> Rect {
+        // In a small window only the header stays visible, since it names the cluster. The borders are outside of the screen.
+        var rect = Rect(column: -1, row: 1, columns: size.columns + 2, rows: size.rows)
+        if !isSmall {
+            if dims { canvas.quiet(Rect(column: 0, row: 1, columns: size.columns, rows: size.rows - 1)) }
+            let width = min(size.columns - 4, columns), height = min(size.rows - 4, rows)
+            rect = Rect(column: (size.columns - width) / 2, row: max(2, (size.rows - height) / 2), columns: width, rows: height)
+        }
+        return canvas.box(rect, title: [Span(title, .title, .bold)], right: right, fill: .overlay)
+    }
+}
+
+extension Canvas {
+    /// Spans on the background of an overlay.
+    package mutating func put(_ spans: [Span], _ column: Int, _ row: Int, width: Int) {
+        self.spans(spans.map { Span($0.text, $0.style.on(.overlay)) }, column, row, width: width)
+    }
+}

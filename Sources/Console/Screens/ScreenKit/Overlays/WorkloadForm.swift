@@ -1,0 +1,46 @@
+import QuarterdeckModel
+
+package struct WorkloadForm: FormContent {
+    package let title = "Workload"
+    package let action: String
+    package var puts, gets, clients, valueBytes, keyCount, distribution, consistency, target, pace: FormField
+
+    package var fields: [FieldPath] { [\.puts, \.gets, \.clients, \.valueBytes, \.keyCount, \.distribution, \.consistency, \.target, \.pace] }
+
+    package init(_ settings: WorkloadSettings, isOn: Bool) {
+        action = isOn ? "changes the running workload" : "starts the workload"
+        func number(_ label: String, _ start: Int, _ range: ClosedRange<Int>, hint: String = "") -> FormField { .figure(label, String(start), .number(range), hint: hint) }
+        puts = number("puts a second", settings.putsPerSecond, WorkloadSettings.rateRange)
+        gets = number("gets a second", settings.readsPerSecond, WorkloadSettings.rateRange)
+        clients = number("clients", settings.clients, WorkloadSettings.clientRange, hint: "requests at the same time")
+        valueBytes = number("value bytes", settings.valueBytes, WorkloadSettings.valueRange)
+        keyCount = number("keys", settings.keyCount, WorkloadSettings.keyRange, hint: "keys below /quarterdeck/workload/")
+        distribution = .choice(
+            "key choice", settings.distribution, [.init("uniform", "all keys equally often"), .init("zipf", "few keys very often"), .init("sequential", "all keys in order")])
+        consistency = .choice(
+            "gets are", settings.consistency,
+            [.init("linearizable", "always the newest value, confirmed by the leader"), .init("serializable", "from the member that is asked, perhaps an old value")])
+        target = .choice("ask", settings.target, [.init("all members", "each member in turn"), .init("leader", "only the leader")])
+        pace = .choice(
+            "pace", settings.pace,
+            [.init("open", "starts at the set rate: a stall adds to the latency of all it delays"), .init("closed", "each client waits for its answer before the next request")])
+    }
+
+    package func submit(in model: inout Model) throws(Refusal) {
+        let settings = WorkloadSettings(
+            putsPerSecond: try puts.number(), readsPerSecond: try gets.number(), clients: try clients.number(), valueBytes: try valueBytes.number(), keyCount: try keyCount.number(),
+            distribution: distribution.chosen(), consistency: consistency.chosen(), target: target.chosen(), pace: pace.chosen())
+        if let problem = settings.problem { throw Refusal(problem) }
+        let isSame = settings == model.workload.settings
+        model.world.workload.settings = settings
+        if let reason = model.readOnlyReason ?? model.nodeObstacle(to: .workload, nil) {
+            model.say("kept for later: \(reason)", .warn)
+        } else if !model.workload.isOn {
+            model.performOnNode(.workload)
+        } else if isSame {
+            model.say("nothing changed", .dim)
+        } else {
+            model.send(SwitchWorkload(settings: settings))
+        }
+    }
+}

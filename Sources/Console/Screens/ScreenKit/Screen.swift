@@ -1,0 +1,160 @@
+import QuarterdeckModel
+import QuarterdeckWidgets
+
+/// A screen at work. Between two actions only its `State` remains. It changes that, reads the world, and asks the console around it for all else.
+///
+/// A new screen is a folder beside the others and an entry in its module's list, such as `keyScreens`.
+package protocol Screen: ConsoleUser, Sendable {
+    associatedtype State: Sendable
+
+    static var id: ViewID { get }
+    /// The parts that can have the keyboard, in the order of Tab. The first has it when the screen is entered.
+    static var panels: [Panel] { get }
+    /// Its most important list, which it begins with where there is room for one panel.
+    static var mainPanel: Panel { get }
+    /// Where its keys mean something. Earlier contexts take precedence.
+    static var contexts: [Context] { get }
+    /// Its keys, with what they do and how they are called.
+    static var entries: [CatalogueEntry] { get }
+    /// Its lists, by their panels. Movement, the mouse and the filter work without any code of the screen (`ScreenLists.swift`).
+    static var lists: [Panel: PanelList<Self>] { get }
+    static var initial: State { get }
+    /// True for events that are the screen's own. It gets them also while another screen is shown.
+    static func hears(_ event: DataEvent) -> Bool
+    /// Wants `advance` also while another screen is shown.
+    static var runsUnseen: Bool { get }
+
+    init(state: State, world: World, others: ScreenStates, console: Console)
+    var state: State { get set }
+    /// To look at what other screens show.
+    var others: ScreenStates { get }
+
+    /// Called after the person moved in the list of a panel.
+    mutating func moved(in panel: Panel)
+    /// Called after each key of the filter of a panel's list. Lists that `settle` makes anew need nothing here.
+    mutating func filtered(_ panel: Panel)
+    mutating func perform(_ verb: Verb)
+    /// Why an action cannot be done now; nil: it can.
+    func obstacle(to verb: Verb) -> String?
+    /// The contexts that the next key is looked up in. Earlier ones take precedence.
+    var activeContexts: [Context] { get }
+    /// A key while something other than a filter is typed into; false: it is one for the list.
+    mutating func type(_ key: KeyPress) -> Bool
+    /// False: nothing takes text now.
+    mutating func paste(_ text: String) -> Bool
+    /// The mouse, outside of the rows of lists.
+    /// - Parameter step: 0 for a click, else rows that the wheel turned.
+    mutating func point(at position: Position, step: Int, in body: Rect)
+    /// One step back inside the screen; false when there is none.
+    mutating func stepBack() -> Bool
+
+    mutating func enter()
+    mutating func leave()
+    mutating func hear(_ event: DataEvent)
+    /// A recording begins again: the screen drops the data that it received from it.
+    mutating func forget()
+    /// What time alone brings about.
+    mutating func advance()
+    /// After every change: selections inside their lists, what is visible being loaded.
+    mutating func settle()
+    /// When time will bring something about; nil: nothing waits.
+    var due: Moment? { get }
+
+    /// Where its panels are. Those that have no room are empty or missing.
+    func places(_ body: Rect) -> [(panel: Panel, rect: Rect)]
+    /// The part of a panel that its list gets, with titles and filter. The screen draws the rest.
+    func listPart(of panel: Panel, _ inside: Rect) -> Rect
+    func draw(_ canvas: inout Canvas, _ body: Rect)
+    /// The line above the panels. It is about the cluster or its clients.
+    var sentence: Sentence { get }
+    /// The hint for a key that does something else at the moment than the catalogue says.
+    func hint(of verb: Verb) -> String?
+}
+
+extension Screen {
+    package static var mainPanel: Panel { panels[0] }
+    package static var lists: [Panel: PanelList<Self>] { [:] }
+    package static func hears(_ event: DataEvent) -> Bool { false }
+    package static var runsUnseen: Bool { false }
+    package var activeContexts: [Context] { Self.contexts.filter { $0.panels.isEmpty || $0.panels.contains(panel) } + [.everywhere] }
+    package func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] { [(Self.panels[0], body)] }
+    package func listPart(of panel: Panel, _ inside: Rect) -> Rect { inside }
+    package mutating func moved(in panel: Panel) {}
+    package mutating func filtered(_ panel: Panel) {}
+    package mutating func type(_ key: KeyPress) -> Bool { false }
+    package mutating func paste(_ text: String) -> Bool { false }
+    package mutating func point(at position: Position, step: Int, in body: Rect) {}
+    package mutating func stepBack() -> Bool { false }
+    package mutating func enter() {}
+    package mutating func leave() {}
+    package mutating func hear(_ event: DataEvent) {}
+    package mutating func forget() {}
+    package mutating func advance() {}
+    package mutating func settle() {}
+    package var due: Moment? { nil }
+    package var sentence: Sentence { clusterSentence }
+    package func hint(of verb: Verb) -> String? { nil }
+
+    /// Another screen with its present state, to draw a part of it.
+    package func other<S: Screen>(_ screen: S.Type) -> S { S(state: others[screen], world: world, others: others, console: console) }
+
+    /// Lets the screen act, then does what it asked for elsewhere.
+    @discardableResult
+    package static func act<Result>(in model: inout Model, _ body: (inout Self) -> Result) -> Result {
+        // Taken out, so that the state is changed in place.
+        var screen = Self(state: model.screens.take(Self.self), world: model.world, others: model.screens, console: model.console)
+        let result = body(&screen)
+        model.screens[Self.self] = screen.state
+        model.console = screen.console
+        model.followUp()
+        return result
+    }
+
+    package static func seen(in model: Model) -> Self { Self(state: model.screens[Self.self], world: model.world, others: model.screens, console: model.console) }
+
+    // Without their type, for the list of screens.
+    package static func perform(_ verb: Verb, in model: inout Model) { act(in: &model) { if !$0.performInList(verb) { $0.perform(verb) } } }
+    package static func type(_ key: KeyPress, in model: inout Model) -> Bool { act(in: &model) { $0.typeFilter(key) || $0.type(key) } }
+    package static func paste(_ text: String, in model: inout Model) -> Bool { act(in: &model) { $0.pasteIntoFilter(text) || $0.paste(text) } }
+    package static func point(at position: Position, step: Int, in model: inout Model) {
+        act(in: &model) { if !$0.pointAtList(position, step: step) { $0.point(at: position, step: step, in: $0.bodyRect) } }
+    }
+    package static func stepBack(in model: inout Model) -> Bool { act(in: &model) { $0.clearFilter() || $0.stepBack() } }
+    package static func enter(in model: inout Model) { act(in: &model) { $0.enter() } }
+    package static func leave(in model: inout Model) { act(in: &model) { $0.leave() } }
+    package static func hear(_ event: DataEvent, in model: inout Model) { act(in: &model) { $0.hear(event) } }
+    package static func forget(in model: inout Model) { act(in: &model) { $0.forget() } }
+    package static func advance(in model: inout Model) { act(in: &model) { $0.advance() } }
+    package static func settle(in model: inout Model) {
+        act(in: &model) { screen in
+            screen.settle()
+            screen.fitLists()
+        }
+    }
+    package static func due(in model: Model) -> Moment? { seen(in: model).due }
+    package static func obstacle(to verb: Verb, in model: Model) -> String? { obstacles(in: model)(verb) }
+    /// Answers for many verbs with one copy of the screen.
+    package static func obstacles(in model: Model) -> (Verb) -> String? {
+        let screen = seen(in: model)
+        return { screen.listObstacle(to: $0) ?? screen.obstacle(to: $0) }
+    }
+    package static func activeContexts(in model: Model) -> [Context] { seen(in: model).activeContexts }
+    package static func sentence(in model: Model) -> Sentence { seen(in: model).sentence }
+    package static func hints(in model: Model) -> (Verb) -> String? { seen(in: model).hint(of:) }
+    package static func draw(_ model: Model, _ canvas: inout Canvas, _ body: Rect) { seen(in: model).draw(&canvas, body) }
+}
+
+/// The state of a screen that keeps nothing of its own.
+struct Nothing: Sendable {}
+
+/// The states of the screens, each under its type.
+package struct ScreenStates: Sendable {
+    private var states: [ViewID: any Sendable] = [:]
+
+    package subscript<S: Screen>(_ screen: S.Type) -> S.State {
+        get { states[S.id] as? S.State ?? S.initial }
+        set { states[S.id] = newValue }
+    }
+
+    package mutating func take<S: Screen>(_ screen: S.Type) -> S.State { states.removeValue(forKey: S.id) as? S.State ?? S.initial }
+}

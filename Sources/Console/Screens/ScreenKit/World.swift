@@ -1,0 +1,145 @@
+import QuarterdeckModel
+import QuarterdeckWidgets
+
+/// The facts about the terminal, the time and the cluster. `update` changes them, and screens read them.
+package struct World: Sendable {
+    /// The part of the terminal that the views have. The panel of a lesson is to the right of it.
+    package var size: Size
+    package var lessonColumns = 0
+    package var now: Moment { didSet { if now != oldValue { judge() } } }
+    package var timeZoneOffsetSeconds = 0
+    package var glyphs: GlyphSet
+    /// `--read-only`: no command that changes the cluster is ever emitted.
+    package let isReadOnly: Bool
+
+    package var cluster: ClusterState {
+        didSet {
+            leader = cluster.leader
+            judge()
+        }
+    }
+    /// `cluster.leader` and the verdict on the cluster. A frame reads them dozens of times.
+    package private(set) var leader: MemberState?
+    package private(set) var verdict: ClusterVerdict
+    package var hasClusterData = false
+    package var clusterHeardAt: Moment?
+    /// Newest last; at most `eventLimit`.
+    package var events: [ClusterEvent] = []
+    package var rates = RateSeries()
+    package var workload = WorkloadSeries()
+    /// Leases that are shown on a screen, in the order of their answers.
+    package var leases: [LeaseState] = []
+    /// The newest of each node.
+    package var samples: [UInt64: NodeSample] = [:]
+    /// Oldest first.
+    package var faults: [ActiveFault] = [] { didSet { judge() } }
+    package var faultSupport = FaultSupport()
+    package var isCanaryOn = false
+    package var canaryCheck: CanaryCheck?
+    package var scenarios: [ScenarioSummary] = []
+    /// The one that runs, or the last that ran.
+    package var scenario: ScenarioProgress?
+    /// When its last news came: how it ended is shown for a while.
+    package var scenarioHeardAt: Moment?
+    /// The page of the open lesson or scenario.
+    package var lesson: LessonPage?
+    package var lessons: [LessonSummary] = []
+    package var recordingPath: String?
+    /// The most urgent first.
+    package var alerts: [Alert] = []
+    package var replay: ReplayState?
+    /// nil: no recording of this cluster is known.
+    package var recorded: RecordedPast?
+    /// The replay was opened from the session with the cluster, which continues behind it.
+    package var hasPresent = false
+
+    package var elections = ElectionHistory()
+    package var latency = LatencyHistory()
+
+    package static let eventLimit = 500
+
+    package init(size: Size, now: Moment, glyphs: GlyphSet, isReadOnly: Bool, cluster: ClusterState) {
+        self.size = size
+        self.now = now
+        self.glyphs = glyphs
+        self.isReadOnly = isReadOnly
+        self.cluster = cluster
+        (leader, verdict) = (cluster.leader, cluster.verdict(at: now))
+        if isReadOnly { self.cluster.mode = .readOnly }
+        elections.observe(self.cluster, at: now)
+    }
+
+    private mutating func judge() { verdict = cluster.verdict(at: now, faults: faults.map(\.fault)) }
+}
+
+/// Reads the state of the cluster, and cannot change it.
+package protocol ClusterReader {
+    var world: World { get }
+}
+
+extension ClusterReader {
+    package var size: Size { world.size }
+    package var now: Moment { world.now }
+    package var timeZoneOffsetSeconds: Int { world.timeZoneOffsetSeconds }
+    package var glyphs: GlyphSet { world.glyphs }
+    package var isReadOnly: Bool { world.isReadOnly }
+    package var cluster: ClusterState { world.cluster }
+    package var hasClusterData: Bool { world.hasClusterData }
+    package var clusterHeardAt: Moment? { world.clusterHeardAt }
+    package var events: [ClusterEvent] { world.events }
+    package var rates: RateSeries { world.rates }
+    package var workload: WorkloadSeries { world.workload }
+    package var leases: [LeaseState] { world.leases }
+    package var samples: [UInt64: NodeSample] { world.samples }
+    package var faults: [ActiveFault] { world.faults }
+    package var faultSupport: FaultSupport { world.faultSupport }
+    package var isCanaryOn: Bool { world.isCanaryOn }
+    package var scenarios: [ScenarioSummary] { world.scenarios }
+    package var scenario: ScenarioProgress? { world.scenario }
+    package var scenarioHeardAt: Moment? { world.scenarioHeardAt }
+    package var recordingPath: String? { world.recordingPath }
+    package var alerts: [Alert] { world.alerts }
+    package var replay: ReplayState? { world.replay }
+    package var recorded: RecordedPast? { world.recorded }
+    package var elections: ElectionHistory { world.elections }
+    package var latency: LatencyHistory { world.latency }
+
+    /// `--read-only` and a recording win over the mode of the cluster.
+    package var mode: WriteMode { isReadOnly || replay != nil ? .readOnly : cluster.mode }
+
+    package var bodyRect: Rect { ScreenLayout(size).body }
+
+    /// For file names: `184207`.
+    package var clockDigits: String { Format.clock(now, zone: timeZoneOffsetSeconds).split(separator: ":").joined() }
+
+    /// Why nothing can be changed; nil: it can.
+    package var readOnlyReason: String? {
+        guard mode == .readOnly else { return nil }
+        if replay != nil { return "this is a recording: nothing can be changed in it" }
+        return isReadOnly ? "read-only: capitals are off (started with --read-only)" : "this cluster is read-only"
+    }
+
+    /// A member leads, so that linearizable reads and writes are possible.
+    package var hasLeader: Bool { cluster.connection == .connected && world.leader != nil }
+
+    /// The servers answer, and no member leads.
+    package var lacksLeader: Bool { cluster.connection == .connected && hasClusterData && world.leader == nil && cluster.file == nil }
+
+    /// Puts are refused, and by some releases of etcd every transaction.
+    package var lacksSpace: Bool { cluster.alarms.contains { $0.kind == "NOSPACE" } }
+
+    /// Why a view cannot be shown; nil: it can.
+    package func obstacle(toSeeing view: ViewID) -> String? {
+        let needsCluster = ![.keys, .registry, .log, .clusters].contains(view)
+        return needsCluster && cluster.file != nil ? "a snapshot has keys only: \(view.title) is about a cluster" : nil
+    }
+}
+
+extension ClusterReader {
+    package var isSmall: Bool { ScreenLayout.isSmall(size) }
+    package var isTooSmall: Bool { size.columns < ScreenLayout.minimum.columns || size.rows < ScreenLayout.minimum.rows }
+}
+
+extension World: ClusterReader {
+    package var world: World { self }
+}

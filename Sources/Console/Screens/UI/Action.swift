@@ -1,0 +1,17 @@
+import QuarterdeckModel
+import QuarterdeckWidgets
+
+public enum Action: Sendable {
+    case key(KeyPress)
+    case mouse(MouseEvent)
+    /// Bracketed paste: inserted into the text field that has the focus, never run as keys.
+    case paste(String)
+    case resized(Size)
+    /// The terminal window got or lost the focus.
+    case focused(Bool)
+    /// Time passed: at least once a second for the clock, and when `Model.nextDeadline` is due.
+    case tick
+    case data(DataEvent)
+    /// The colours that `ConsoleCommand.useTheme` asked for.
+    case theme(Theme)
+}

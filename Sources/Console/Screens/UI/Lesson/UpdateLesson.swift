@@ -1,0 +1,123 @@
+import QuarterdeckKeyScreens
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+extension Context {
+    /// While a lesson or scenario has a page on the screen.
+    static let lesson = Context(mode: "lesson")
+    /// In a playground without one.
+    static let course = Context(mode: "course")
+}
+
+extension Catalogue {
+    static let lessonEntries: [CatalogueEntry] = [
+        (LessonVerb.next, "next-page", Context.lesson, "n" as Character, "next step of the lesson or scenario; during a task: do it for me"),
+        (.back, "step-back", .lesson, "g", "go back: undo this step of the lesson, and begin the one before"),
+        (.again, "repeat-step", .lesson, "r", "undo this step of the lesson, and begin it again"),
+        (.text, "lesson-text", .lesson, "t", "show the text of the step, or more of it"),
+        (.learn, "learn", .course, "n", "a course on etcd and Raft, on a cluster of its own"),
+    ].map { verb, name, context, key, help in
+        CatalogueEntry(verb: .lesson(verb), name: name, context: context, keys: [.control(key)], hint: nil, help: help, rank: 1, changes: false, section: .chrome)
+    }
+}
+
+extension Model {
+    static let choiceKeys: [Character] = ["a", "b", "c", "d", "e", "f", "g"]
+
+    /// A lesson's keys work in every view, also in the editor. Returns false if the key is for the view.
+    mutating func handleInLesson(_ key: KeyPress) -> Bool {
+        guard let page = world.lesson else { return false }
+        let isEditing = contexts.contains(.editor)
+        // ^R is the editor's redo.
+        if let entry = Catalogue.entry(for: key, in: [.lesson]), !isEditing || entry.verb != .lesson(.again) {
+            perform(entry)
+            return true
+        }
+        if page.status == .question, !isEditing, let index = Model.choiceKeys.firstIndex(where: { KeyPress($0) == key }), index < page.question?.choices.count ?? 0 {
+            ask(.lesson(.answer(index)))
+            return true
+        }
+        guard world.lessonColumns == 0, !console.sheet.isFolded, key != KeyPress("?") else { return false }
+        console.sheet = LessonSheet(isFolded: true)
+        return key.code == .escape
+    }
+
+    func obstacle(to verb: LessonVerb) -> String? {
+        guard verb != .learn else {
+            if cluster.kind != .playground || replay != nil { return Self.courseElsewhere }
+            return world.lesson != nil ? "a lesson or scenario is open" : readOnlyReason
+        }
+        guard let page = world.lesson else { return "no lesson or scenario is open" }
+        switch verb {
+        case .back where !page.isLesson, .again where !page.isLesson: return "a scenario runs on your own cluster, so its steps cannot be undone"
+        case .back: return page.number == 1 ? "this is the first step: ^r begins it again" : nil
+        case .next: return [.held, .task, .question].contains(page.status) ? nil : "this step is not finished yet"
+        default: return nil
+        }
+    }
+
+    private static let courseElsewhere = "the course needs a cluster of its own: run quarterdeck learn"
+
+    mutating func perform(_ verb: LessonVerb) {
+        switch verb {
+        case .next:
+            console.sheet = LessonSheet()
+            ask(.lesson(.next))
+        case .back, .again:
+            say("undoing the step", .dim)
+            ask(.lesson(verb == .back ? .back : .again))
+        case .text: showMoreOfLesson()
+        case .learn:
+            let lines = [[Span("Nine lessons of five to ten minutes, each on a new cluster.", .text)], [Span(Quit.playgroundEnd(cluster, with: "This playground ends."), .text)]]
+            overlay = Confirmation("Start the course?", lines) { $0.ask(.lesson(.open(nil))) }
+        }
+    }
+
+    var lessonItems: [PaletteItem] {
+        world.lessons.map { lesson in
+            PaletteItem(title: "lesson \(lesson.name)", detail: "\(lesson.title) · \(lesson.progress)", completion: "lesson \(lesson.name)", changes: true) {
+                $0.ask(.lesson(.open(lesson.name)))
+            }
+        }
+    }
+
+    mutating func receive(_ page: LessonPage?) {
+        let old = world.lesson, isNew = page?.number != old?.number
+        world.show(page)
+        if isNew || page?.question != old?.question || page?.problem != old?.problem { console.sheet = LessonSheet() }
+        // The session behind a recording gets the page, too.
+        guard !world.hasPresent else { return page?.replay == nil ? ask(.leavePast) : () }
+        if let view = page?.view, isNew || view != old?.view { show(view) }
+        // The lesson and the learner change users and leases from outside, and these two views poll only every few seconds.
+        if let page, isNew || page.status != old?.status, [.held, .task, .question].contains(page.status) {
+            AccessScreen.act(in: &self) { $0.perform(.refresh) }
+            LeasesScreen.act(in: &self) { $0.perform(.refresh) }
+        }
+        if let replay = page?.replay, replay != old?.replay { ask(.openRecording(path: replay.path, at: replay.at.advanced(byMilliseconds: -1))) }
+    }
+
+    private mutating func show(_ view: LessonPage.View) {
+        guard let id = ViewID.allCases.first(where: { $0.title.lowercased() == view.name }), enter(id), let key = view.key else { return }
+        if id == .keys { KeysScreen.act(in: &self) { $0.show(key) } } else { WatchScreen.act(in: &self) { $0.openWatch(.prefix(key), from: nil) } }
+    }
+}
+
+extension World {
+    /// A narrower panel has too few words in a row.
+    private static let lessonWidths = 36...56
+
+    var terminalSize: Size { Size(columns: size.columns + lessonColumns, rows: size.rows) }
+
+    mutating func show(_ page: LessonPage?) {
+        lesson = page
+        resize(to: terminalSize)
+    }
+
+    /// A lesson gets a panel at the right if the views keep their full layout beside it.
+    mutating func resize(to terminal: Size) {
+        let width = min(terminal.columns / 3, terminal.columns - ScreenLayout.full.columns, World.lessonWidths.upperBound)
+        lessonColumns = lesson != nil && World.lessonWidths.contains(width) && !ScreenLayout.isSmall(terminal) ? width : 0
+        size = Size(columns: terminal.columns - lessonColumns, rows: terminal.rows)
+    }
+}

@@ -1,0 +1,270 @@
+import QuarterdeckKeyScreens
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// Draws the whole screen. Pure: the same model gives the same grid.
+public func view(_ model: Model) -> CellGrid { drawing(of: model).shown(in: model.glyphs) }
+
+/// The screen before it is translated to the signs that the terminal has.
+func drawing(of model: Model) -> CellGrid {
+    var canvas = Canvas(size: model.world.terminalSize)
+    if model.isTooSmall {
+        model.drawTooSmall(&canvas)
+    } else {
+        var layout = ScreenLayout(model.size)
+        layout.header.columns += model.world.lessonColumns
+        layout.hints.columns += model.world.lessonColumns
+        canvas.within(layout.window) { canvas in model.shownScreen.draw(model, &canvas, layout.body) }
+        if let cursor = canvas.grid.cursor, !layout.window.contains(cursor) { canvas.grid.cursor = nil }
+        model.drawHeader(&canvas, layout.header)
+        if !layout.tabs.isEmpty { model.drawTabs(&canvas, layout.tabs) }
+        canvas.sentence(model.shownScreen.sentence(in: model), layout.sentence)
+        if layout.news.isEmpty { model.drawNews(&canvas, layout.window) } else { model.drawLastAction(&canvas, layout.news) }
+        model.drawHints(&canvas, layout.hints)
+        model.drawLesson(&canvas)
+        model.overlay?.draw(&canvas, model)
+    }
+    return canvas.grid
+}
+
+extension Model {
+    private var headerSlot: Slot {
+        switch mode {
+        case .readOnly: .headerReadOnly
+        case .ask: .headerAsk
+        case .readWrite: cluster.kind == .playground ? .header : .headerAttached
+        }
+    }
+
+    private var modeText: String {
+        switch mode {
+        case .readWrite: "RW"
+        case .ask: "ASK"
+        case .readOnly: replay != nil ? "REPLAY" : "RO"
+        }
+    }
+
+    func drawHeader(_ canvas: inout Canvas, _ rect: Rect) {
+        let background = headerSlot
+        canvas.fill(rect, " ", Style(foreground: .slot(.headerText), background: .slot(background)))
+        func ink(_ slot: Slot, _ attributes: Attributes = []) -> Style { Style(foreground: .slot(slot), background: .slot(background), attributes: attributes) }
+        let isWide = rect.columns >= 110, isNarrow = rect.columns < ScreenLayout.full.columns
+        let kind = replay != nil ? "recording" : cluster.file != nil ? "snapshot" : cluster.kind == .playground ? "playground" : "attached"
+        let modeStyle = ink(mode == .readWrite ? .ok : .warn, .bold)
+        let mark = cluster.colour?.slot ?? .accent
+        var left: [Span]
+        if isWide {
+            left = [Span("◆ ", ink(mark)), Span("quarterdeck", ink(.headerText, .bold)), Span("   ", ink(.faint))]
+            // A playground that was not given a name is called one: say it once.
+            if cluster.name != kind { left += [Span(Format.fitted(cluster.name, 24), cluster.colour == nil ? ink(.headerText) : ink(mark, .bold)), Span(" ▸ ", ink(.faint))] }
+            left += [Span(kind, ink(.headerText)), Span(cluster.engine.map { " · \($0)" } ?? "", ink(.dim)), Span(" ▸ ", ink(.faint)),
+                    Span(cluster.members.isEmpty ? "…" : Format.plural(Int64(cluster.members.count), "node"), ink(.headerText)), Span("   ", ink(.faint)), Span(modeText, modeStyle)]
+            if rect.columns >= 150, let version = cluster.serverVersion, version != cluster.engine { left.append(Span("   \(version)", ink(.dim))) }
+        } else if isNarrow {
+            // The colour shows the kind.
+            left = [Span("◆ ", ink(.accent)), Span(Format.fitted(cluster.name, 12), ink(.headerText, .bold)), Span(" ", ink(.faint)), Span(modeText, modeStyle)]
+        } else {
+            left = [Span("◆ ", ink(mark)), Span(Format.fitted(cluster.name, 16), ink(cluster.colour == nil ? .headerText : mark, .bold)),
+                    Span(" · " + [cluster.name == kind ? nil : kind, cluster.engine].compactMap(\.self).map { $0 + " · " }.joined(), ink(.dim)), Span(modeText, modeStyle)]
+        }
+        if !faults.isEmpty { left += [Span(isWide ? "   " : " ", ink(.faint)), Span(isNarrow ? "▲\(faults.count)" : "CHAOS \(faults.count) on", ink(.warn, .bold))] }
+        left += renewingSpans.map { Span($0.text, $0.style.on(background)) }
+        let end = canvas.spans(left, rect.column, rect.row, width: rect.columns)
+
+        // Right: items with a priority; the least important are shed first.
+        let gap = isWide ? 3 : 2
+        var items: [(rank: Int, spans: [Span])] = []
+        switch cluster.connection {
+        case .connecting: items.append((1, [Span("connecting…", ink(.warn))]))
+        case .lost where cluster.file != nil: items.append((1, [Span("✕ not readable", ink(.bad, .bold))]))
+        case .lost(let since, _): items.append((1, [Span("✕ no answer \(Format.age(milliseconds: now - since))", ink(.bad, .bold))]))
+        case .refused: items.append((1, [Span("✕ login refused", ink(.bad, .bold))]))
+        case .connected where cluster.file != nil: break
+        case .connected:
+            switch verdict.leadership {
+            case .member(let id): items.append((1, [Span("♛ ", ink(.leader)), Span(Format.fitted(name(of: id), 16), ink(.headerText, .bold))]))
+            case .unnamed: items.append((1, [Span("♛ ", ink(.leader)), Span("not named", ink(.dim))]))
+            case .none: items.append((1, [Span("no leader", ink(.bad, .bold))]))
+            case .unknown: items.append((1, [Span("leader not known", ink(.warn))]))
+            }
+        }
+        let term = cluster.members.compactMap(\.term).max()
+        if let term { items.append((4, [Span(isNarrow ? "t" : "term ", ink(.dim)), Span(String(term), ink(.headerText))])) }
+        if let revision = cluster.revision { items.append((isNarrow ? 7 : 2, [Span("rev ", ink(.dim)), Span(Format.count(revision), ink(.headerText))])) }
+        if rect.columns >= 160, let commit = cluster.members.compactMap(\.commit).max() {
+            items.append((8, [Span("commit ", ink(.dim)), Span(Format.count(commit), ink(.headerText))]))
+        }
+        if !cluster.members.isEmpty {
+            // Members that work, as far as this machine can reach them.
+            let up = verdict.members.count { $0.works && $0.isReached }
+            var pips = verdict.members.prefix(9).map { member -> Span in
+                let (glyph, _, slot) = RoleLanes.text(member.state)
+                return switch member.state {
+                case .leader, .follower, .answers, .unreachable: Span(member.isReached ? "●" : "?", ink(.ok))
+                case .preCandidate, .candidate: Span("◌", ink(slot))
+                default: Span(glyph, ink(slot))
+                }
+            }
+            // The state of the other members is not known from here, which does not mean that it is bad.
+            let isSeen = !verdict.members.contains { $0.state == .unknown || $0.works && !$0.isReached }
+            pips.append(Span(" \(up)/\(cluster.members.count)" + (isSeen ? "" : " seen"), ink(up == cluster.members.count ? .headerText : .warn)))
+            items.append((3, pips))
+        }
+        if let put = workload.isOn ? workload.last?.put : nil { items.append((6, [Span(isWide ? "put p99 " : "p99 ", ink(.dim)), Span(Format.milliseconds(put.p99Microseconds).leftPadded(4) + "ms", ink(.headerText))])) }
+        if rect.columns >= 160, let keys = KeysScreen.seen(in: self).keyCount { items.append((9, [Span("keys ", ink(.dim)), Span(Format.count(keys), ink(.headerText))])) }
+        if recordingPath != nil { items.append((2, [Span("● REC", ink(.bad, .bold))])) }
+        if !cluster.alarms.isEmpty { items.append((2, [Span("▲ \(cluster.alarms[0].kind)", ink(.bad, .bold))])) }
+        items.append((5, [Span(Format.clock(now, zone: timeZoneOffsetSeconds), ink(.dim))]))
+        func width(_ items: [(rank: Int, spans: [Span])]) -> Int { items.reduce(0) { $0 + $1.spans.cellWidth } + gap * max(0, items.count - 1) }
+        while items.count > 1, width(items) > rect.columns - end - 2 - Rect.marginColumns, let worst = items.indices.max(by: { items[$0].rank < items[$1].rank }) { items.remove(at: worst) }
+        // The text ends where the lines of the panels end.
+        var x = rect.endColumn - width(items) - (isWide ? Rect.marginColumns : isNarrow ? 0 : 1)
+        guard x > end else { return }
+        for item in items {
+            x += canvas.spans(item.spans, x, rect.row)
+            x += gap
+        }
+    }
+
+    /// Every tab with its place: drawing and mouse use the same.
+    func tabPlaces(_ rect: Rect) -> [(view: ViewID, text: String, rect: Rect)] {
+        let isWide = rect.columns >= 110
+        // The bracket of the first one is in the margin.
+        var x = rect.column + (isWide ? 1 : 0)
+        return ViewID.allCases.filter { $0.hasTab || $0 == screen && isWide }.map { view in
+            let text = "\(view.keyLabel) \(isWide ? view.title : view.shortTitle)"
+            let width = text.cellWidth + 2
+            // Narrow screens have one blank between tabs; the open one's brackets take a cell more.
+            defer { x += width - (isWide || view == screen ? 0 : 1) }
+            return (view, text, Rect(column: x, row: rect.row, columns: width, rows: 1))
+        }
+    }
+
+    func drawTabs(_ canvas: inout Canvas, _ rect: Rect) {
+        for tab in tabPlaces(rect) {
+            if tab.view == screen {
+                canvas.text("[", tab.rect.column, rect.row, .ink(.accent))
+                canvas.text(tab.text, tab.rect.column + 1, rect.row, .ink(.text, .bold))
+                canvas.text("]", tab.rect.endColumn - 1, rect.row, .ink(.accent))
+            } else {
+                let isOff = obstacle(toSeeing: tab.view) != nil
+                canvas.text(tab.view.keyLabel, tab.rect.column + 1, rect.row, .ink(isOff ? .faint : .key))
+                canvas.text(String(tab.text.dropFirst()), tab.rect.column + 2, rect.row, .ink(isOff ? .faint : .dim))
+            }
+        }
+    }
+
+    /// The result of the last key. A recording and a running scenario use this row, too.
+    func drawLastAction(_ canvas: inout Canvas, _ rect: Rect) {
+        var x = rect.column + Rect.marginColumns, end = rect.endColumn - Rect.marginColumns
+        if let replay {
+            canvas.fill(rect)
+            // A message has the whole row for its seconds.
+            let isSaying = console.toast.map { now - $0.at < $0.milliseconds } ?? false
+            drawReplay(&canvas, rect, replay, isBrief: isSaying)
+            x = isSaying ? rect.column + 12 : replayBar(rect).endColumn + 20
+        } else if let narration {
+            canvas.fill(rect)
+            // A running scenario shows its progress in every view. Receipts of its acts are in the events.
+            x += canvas.spans(narration, x, rect.row, width: end - x) + 2
+        }
+        guard let (text, slot) = news, end - x >= 24 else { return }
+        if x == rect.column + Rect.marginColumns {
+            canvas.fill(rect)
+            if slot == .bad || slot == .warn { canvas.text(slot == .bad ? "✕" : "!", rect.column, rect.row, .ink(slot, .bold)) }
+        }
+        canvas.spans(Self.receipt(text, slot), x, rect.row, width: end - x)
+    }
+
+    /// The result has the colour, and its details are quiet: `n3 killed; R starts it again`.
+    private static func receipt(_ text: String, _ slot: Slot) -> [Span] {
+        guard slot == .ok, let end = text.firstRange(of: "; ") ?? text.firstRange(of: " · ") else { return [Span(text, slot)] }
+        return [Span(String(text[..<end.lowerBound]), slot), Span(String(text[end.lowerBound...]), .dim)]
+    }
+
+    /// The last message, or the request whose answer is awaited.
+    var news: (text: String, slot: Slot)? {
+        if let toast = console.toast, now - toast.at < toast.milliseconds { return (toast.text, toast.slot) }
+        // A request without an answer is more important than one that has only begun.
+        guard let pending = console.pending.last(where: \.isUnanswered) ?? console.pending.last, now - pending.since >= 150 else { return nil }
+        return pending.text(at: now)
+    }
+
+    func drawHints(_ canvas: inout Canvas, _ rect: Rect) {
+        let freshness = freshnessSpans
+        let room = rect.columns - freshness.cellWidth - 2 - 2 * Rect.marginColumns
+        struct Hint { var spans: [Span]; var rank: Int; var group: Int; var width: Int }
+        var hints: [Hint] = []
+        var seen: Set<Verb> = [], taken: Set<KeyPress> = [], screens = ScreenObstacles()
+        let ownHint = shownScreen.hints(in: self)
+        for entry in Catalogue.entries(in: contexts) {
+            // A key has the meaning of this screen: in a recording, the blank belongs to the recording.
+            guard let key = entry.keys.first, taken.insert(key).inserted, let full = entry.hint, seen.insert(entry.verb).inserted else { continue }
+            let reason = obstacle(to: entry, &screens), isOff = reason != nil
+            if entry.verb == .filter && isOff || reason.map(isLasting) ?? false { continue }
+            let label = key.label(glyphs)
+            let hint = replayHint(of: entry.verb) ?? ownHint(entry.verb) ?? (rect.columns >= 110 ? full : Catalogue.short(full))
+            let group = entry.context == .everywhere ? (entry.verb == .filter || entry.verb == .enlarge ? 0 : 2) : (entry.changes && entry.context != .editor ? 1 : 0)
+            hints.append(Hint(spans: [Span(label, .ink(isOff ? .faint : .key, isOff ? [] : .bold)), Span(" " + hint, isOff ? .faint : .dim)],
+                              rank: entry.rank, group: group, width: label.cellWidth + 1 + hint.cellWidth))
+        }
+        if isSmall, contexts.contains(.everywhere) {
+            // Keys for the tabs and panels that are not visible.
+            let ways: [(String, String, Int)] = (ScreenLayout(size).tabs.isEmpty ? [("1…0", "view", 6)] : []) + (shownScreen.panels.count > 1 ? [("Tab", "next", 3)] : [])
+            for (key, text, rank) in ways { hints.append(Hint(spans: [Span(key, .key, .bold), Span(" " + text, .dim)], rank: rank, group: 2, width: key.cellWidth + 1 + text.cellWidth)) }
+        }
+        if mode == .readOnly, replay == nil, cluster.file == nil, contexts.contains(.everywhere) {
+            let text = "read-only: capitals are off"
+            hints.append(Hint(spans: [Span(text, .dim)], rank: 90, group: 3, width: text.cellWidth))
+        }
+        /// Changes and remarks have a line before them.
+        func hasLine(_ group: Int, after last: Int?) -> Bool { last != nil && last != group && (group == 1 || group == 3) }
+        func total(_ list: [Hint]) -> Int {
+            let groups = Set(list.map(\.group)).sorted()
+            return list.reduce(-2) { $0 + $1.width + 2 } + groups.indices.count { hasLine(groups[$0], after: $0 > 0 ? groups[$0 - 1] : nil) } * 2
+        }
+        while total(hints) > room, let worst = hints.indices.max(by: { hints[$0].rank < hints[$1].rank }) { hints.remove(at: worst) }
+        var x = rect.column + Rect.marginColumns, last: Int?
+        for group in 0...3 {
+            for hint in hints where hint.group == group {
+                if hasLine(group, after: last) { x += canvas.text("│ ", x, rect.row, .ink(.border)) }
+                x += canvas.spans(hint.spans, x, rect.row) + 2
+                last = group
+            }
+        }
+        canvas.spans(freshness, rect.endColumn - Rect.marginColumns - freshness.cellWidth, rect.row)
+    }
+
+    private var freshnessSpans: [Span] {
+        if let replay { return [Span(replay.isPlaying ? "▶ " : "‖ ", replay.isPlaying ? .ok : .warn), Span("replay", .dim)] }
+        switch cluster.connection {
+        // A file does not age.
+        case _ where cluster.file != nil: return [Span("snapshot", .dim)]
+        case .connecting: return [Span("◷ connecting", .warn)]
+        case .lost: return [Span("✕ no answer", .bad)]
+        case .refused: return [Span("✕ login refused", .bad)]
+        case .connected:
+            guard let heard = clusterHeardAt else { return [Span("◷ connecting", .warn)] }
+            let age = now - heard
+            if age > 3 * max(1_000, cluster.periodMilliseconds) { return [Span("◷ \(Format.age(milliseconds: age)) old", .warn)] }
+            if let streamTrouble { return [Span("▲ \(streamTrouble)", .warn)] }
+            return size.columns < ScreenLayout.full.columns ? [Span("◷", .ok)] : [Span("◷ ", .ok), Span("live", .dim)]
+        }
+    }
+
+    /// The stream of changes that has stopped, in two words for the footer. nil: all of them are live.
+    private var streamTrouble: String? {
+        let keys = screens[KeysScreen.self], watch = screens[WatchScreen.self]
+        if keys.tree.isOld, screen == .keys { return "may be old" }
+        if case .stopped? = keys.following { return "keys have stopped" }
+        let stopped = watch.sessions.count { session in
+            switch session.state {
+            case .opening, .live: false
+            case .resuming, .stopped, .failed: true
+            }
+        }
+        if stopped > 0 { return stopped == 1 ? "a watch has stopped" : "\(stopped) watches have stopped" }
+        return lacksLeader && (screen == .keys || screen == .watch) ? "no leader" : nil
+    }
+}

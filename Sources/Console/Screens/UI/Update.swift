@@ -1,0 +1,219 @@
+import QuarterdeckKeyScreens
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The only way a model changes. Returns what the runtime must do.
+///
+/// Cost: O(1) for input, O(batch · log) for data; never proportional to the number of keys.
+public func update(_ model: inout Model, _ action: Action, at now: Moment) -> [Command] {
+    model.move(to: now)
+    switch action {
+    case .key(let key): model.press(key)
+    case .mouse(let event): model.handle(event)
+    case .paste(let text): model.paste(text)
+    case .resized(let size): model.world.resize(to: size)
+    case .focused(let isFocused): model.isFocused = isFocused
+    case .tick: break
+    case .data(let event): model.receive(event)
+    case .theme(let theme):
+        model.theme = theme
+        model.say("theme \(theme.name)", .dim)
+    }
+    model.advance()
+    model.settle()
+    var commands = model.console.takeCommands()
+    if model.mode == .readOnly {
+        // Obstacles have refused such commands before, so this drops one only if an obstacle was forgotten.
+        let all = commands.count
+        commands.removeAll(where: \.changesCluster)
+        if commands.count < all { model.say("read-only: nothing was written", .warn) }
+    }
+    return commands
+}
+
+extension Model {
+    /// Small steps back are ignored: events may have earlier times. If the clock was set back, the model follows, and nothing waits for
+    /// the old time to come again.
+    mutating func move(to time: Moment) {
+        // The recording has the clock.
+        if replay != nil { return }
+        if now - time > 2_000 {
+            KeysScreen.act(in: &self) { $0.clockWasSet(to: time) }
+            if let toast = console.toast, time < toast.at { console.toast?.at = time }
+            world.now = time
+        } else if now < time {
+            world.now = time
+        }
+        world.elections.clock = now.microseconds
+    }
+
+    /// Changes that depend on time alone.
+    mutating func advance() {
+        if !hasRareStates { world.rates.advance(to: now) }
+        for screen in Screens.all where screen.id == console.screen || screen.runsUnseen { screen.advance(in: &self) }
+        if let toast = console.toast, now - toast.at >= toast.milliseconds { console.toast = nil }
+        if let form = overlay as? Form, form.isOver(at: now) { overlay = nil }
+    }
+
+    /// Called after every change. Keeps selections inside their lists, and lets the screen load its data.
+    mutating func settle() {
+        console.members.show(cluster.members.map(\.id), at: now)
+        console.events.resize(to: events.count)
+        shownScreen.settle(in: &self)
+    }
+
+    mutating func handle(_ key: KeyPress) {
+        if isTooSmall {
+            // Nothing is visible to act on: only leaving makes sense.
+            if (overlay as? Confirmation)?.question is Quit { return handleOverlay(key) }
+            if key == KeyPress("q") || key == .control("c") { overlay = Confirmation(Quit(), form: overlay) }
+            return
+        }
+        // The clock of a recording may stand still, so the message ends with the next key.
+        if let replay, !replay.isPlaying { console.toast = nil }
+        if overlay != nil { return handleOverlay(key) }
+        if handleInLesson(key) || shownScreen.type(key, in: &self) { return }
+        guard let entry = Catalogue.entry(for: key, in: contexts) else {
+            if case .character(let character) = key.code, key.modifiers.isEmpty { say("\(character) does nothing here · ? shows all keys", .dim) }
+            return
+        }
+        perform(entry)
+    }
+
+    var contexts: [Context] {
+        let own = shownScreen.activeContexts(in: self), offersCourse = cluster.kind == .playground && replay == nil && own != [.editor]
+        return (replay != nil ? [.replay] : recorded != nil ? [.recorded] : []) + own + (world.lesson != nil ? [.lesson] : offersCourse ? [.course] : [])
+    }
+
+    /// Carries out an action of a key, the palette or the mouse, or shows why it cannot.
+    mutating func perform(_ entry: CatalogueEntry) {
+        if let reason = obstacle(to: entry) { return say(reason, .warn) }
+        switch entry.verb {
+        case .view(let view): enter(view)
+        case .lastView: enter(console.lastScreen)
+        case .nextPanel: changePanel(1)
+        case .previousPanel: changePanel(-1)
+        case .enlarge: isEnlarged = true
+        case .shrink: isEnlarged = false
+        case .palette: overlay = Palette()
+        case .help: overlay = HelpPage(over: self)
+        case .refresh:
+            ask(.refresh)
+            shownScreen.perform(.refresh, in: &self)
+            say("asking again", .dim)
+        case .redraw: ask(.redraw)
+        case .suspend: ask(.suspend)
+        case .saveScreen: send(Errand("screen", receipt: "screen saved", console: { .saveScreen($0) }))
+        case .quit: overlay = Confirmation(Quit())
+        case .replay(let verb): perform(verb)
+        case .lesson(let verb): perform(verb)
+        case .goBack: if !stepBack() { overlay = Confirmation(Quit()) }
+        case .back: _ = stepBack()
+        default: shownScreen.perform(entry.verb, in: &self)
+        }
+    }
+
+    /// Why an action cannot be done now. nil: it can.
+    func obstacle(to entry: CatalogueEntry) -> String? {
+        var screens = ScreenObstacles()
+        return obstacle(to: entry, &screens)
+    }
+
+    /// The screens that were asked so far. Making one copies the world, which costs more than its answer.
+    typealias ScreenObstacles = [ViewID: (Verb) -> String?]
+
+    func obstacle(to entry: CatalogueEntry, _ screens: inout ScreenObstacles) -> String? {
+        if entry.changes, let readOnlyReason { return readOnlyReason }
+        switch entry.verb {
+        case .view(let view): return obstacle(toSeeing: view)
+        case .enlarge where isSmall, .shrink where isSmall: return "this window has room for one panel: Tab shows the next"
+        case .replay(let verb): return obstacle(to: verb)
+        case .lesson(let verb): return obstacle(to: verb)
+        default:
+            let id = entry.context.screen ?? console.screen
+            if let known = screens[id] { return known(entry.verb) }
+            let obstacles = Screens.screen(id).obstacles(in: self)
+            screens[id] = obstacles
+            return obstacles(entry.verb)
+        }
+    }
+
+    /// One step back. Returns false at the very start.
+    private mutating func stepBack() -> Bool {
+        if isEnlarged {
+            isEnlarged = false
+            return true
+        }
+        if shownScreen.stepBack(in: &self) { return true }
+        if world.hasPresent, console.screen == .overview {
+            ask(.leavePast)
+            return true
+        }
+        let home: ViewID = cluster.file == nil ? .overview : .keys
+        guard console.screen != home else { return false }
+        enter(home)
+        return true
+    }
+
+    private mutating func changePanel(_ step: Int) {
+        let all = shownScreen.panels
+        let index = all.firstIndex(of: panel) ?? 0
+        panel = all[(index + step + all.count) % all.count]
+    }
+
+    mutating func handleOverlay(_ key: KeyPress) {
+        guard var top = overlay else { return }
+        switch key {
+        case .control("c"):
+            if let confirmation = top as? Confirmation, confirmation.question is Quit { return quit() }
+            overlay = Confirmation(Quit(), form: top)
+            return
+        case .control("z"): return ask(.suspend)
+        case .control("l"): return ask(.redraw)
+        default: break
+        }
+        overlay = nil
+        if top.isPage, let entry = Catalogue.entry(for: key, in: [.everywhere]), case .view = entry.verb { return perform(entry) }
+        let stays = top.handle(key, in: &self)
+        if stays, overlay == nil { overlay = top }
+    }
+
+    mutating func handle(_ event: MouseEvent) {
+        let layout = ScreenLayout(size)
+        if isTooSmall { return }
+        if overlay != nil {
+            switch event.kind {
+            case .wheelUp: handleOverlay(KeyPress(.up))
+            case .wheelDown: handleOverlay(KeyPress(.down))
+            default: break
+            }
+            return
+        }
+        let step: Int
+        switch event.kind {
+        case .rightPress:
+            // The word under the pointer is explained.
+            if let page = HelpPage(at: event.position, of: self) { overlay = page } else { say("no word here that is explained · ? has them all", .dim) }
+            return
+        case .wheelUp: step = -3
+        case .wheelDown: step = 3
+        case .leftPress: step = 0
+        default: return
+        }
+        if step == 0, layout.tabs.contains(event.position) {
+            if let tab = tabPlaces(layout.tabs).first(where: { $0.rect.contains(event.position) }), !contexts.contains(.editor), let entry = Catalogue.entry(for: tab.view) { perform(entry) }
+            return
+        }
+        if replay != nil, step == 0, layout.news.contains(event.position) { return seekOnBar(event.position, layout.news) }
+        if layout.window.contains(event.position), !lessonPlace.contains(event.position) { shownScreen.point(at: event.position, step: step, in: &self) }
+    }
+
+    mutating func paste(_ text: String) {
+        if console.overlay != nil {
+            console.overlay?.paste(text)
+        } else if !shownScreen.paste(text, in: &self) {
+            say("pasted text goes into editors and fields only: nothing was run", .dim)
+        }
+    }
+}

@@ -1,0 +1,117 @@
+import QuarterdeckKeyScreens
+import QuarterdeckModel
+import QuarterdeckScreenKit
+
+extension Model {
+    mutating func receive(_ event: DataEvent) {
+        switch event {
+        case .cluster(let state):
+            let hadLeader = hasLeader
+            receive(state)
+            if !hadLeader, hasLeader { KeysScreen.act(in: &self) { $0.leaderIsBack() } }
+        case .events(let fresh):
+            receive(fresh)
+            world.elections.heard(fresh, cluster: cluster)
+        case .workload(let sample):
+            world.workload.append(sample)
+            world.workload.isOn = !sample.isFinal
+            world.latency.heard(sample)
+            world.elections.heard(sample)
+        case .raft(let fresh): world.elections.heard(fresh, cluster: cluster)
+        case .samples(let fresh):
+            for sample in fresh { world.samples[sample.node] = sample }
+            world.elections.heard(fresh)
+            world.latency.heard(fresh, cluster: cluster)
+        case .metrics(let fresh): world.latency.heard(fresh)
+        case .canary(let writes): world.elections.heard(writes)
+        case .isCanaryOn(let isOn): world.isCanaryOn = isOn
+        case .canaryCheck(let check):
+            world.canaryCheck = check
+            world.elections.heard(check, at: now)
+        case .faults(let active):
+            world.elections.heard(active, before: faults, at: now)
+            world.latency.heard(active, at: now)
+            world.faults = active
+        case .faultSupport(let support): world.faultSupport = support
+        case .scenarios(let list): world.scenarios = list
+        case .scenario(let progress):
+            world.scenario = progress
+            world.scenarioHeardAt = now
+        case .lesson(let page): receive(page)
+        case .lessons(let list): world.lessons = list
+        case .recording(let path): world.recordingPath = path
+        case .alerts(let news): world.alerts = news.active
+        case .replay(let state): world.replay = state
+        case .playback(let playback): receive(playback)
+        case .recorded(let past): world.recorded = past
+        case .recentPast(let events): receive(history: events)
+        case .lease(let lease):
+            if let index = leases.firstIndex(where: { $0.id == lease.id }) { world.leases[index] = lease } else { world.leases.append(lease) }
+            if leases.count > 64 { world.leases.removeFirst() }
+        case .finished(let result): receive(result)
+        case .unanswered(let id, let reason): receive(unanswered: id, reason)
+        case .notice(let text, let isBad): say(text, isBad ? .bad : .dim)
+        default:
+            if case .changes(_, let revision) = event {
+                world.cluster.revision = max(cluster.revision ?? revision, revision)
+                world.rates.observe(revision: cluster.revision)
+            }
+            for screen in Screens.all where screen.hears(event) { screen.hear(event, in: &self) }
+        }
+    }
+
+    /// A recorder keeps a state every few seconds. The writes between two of them are spread over that time.
+    var hasRareStates: Bool { cluster.periodMilliseconds > 1_000 }
+
+    /// Puts the time before the console's start into the graphs and the events.
+    private mutating func receive(history: [RecordedEvent]) {
+        guard let first = history.first else { return }
+        var past = Model(size: size, now: first.at, cluster: ClusterState(name: cluster.name, kind: cluster.kind))
+        for recorded in history {
+            past.world.now = max(past.now, min(now, recorded.at))
+            past.world.elections.clock = past.now.microseconds
+            past.receive(recorded.event)
+        }
+        // The time between the recording's end and now was not measured.
+        if now - past.now > ClusterVerdict.statusLifeMilliseconds { past.world.rates.forgetRevision() } else { past.world.rates.observe(revision: cluster.revision) }
+        past.world.rates.advance(to: now)
+        past.world.now = now
+        past.receive(.events(events))
+        past.world.elections.observe(cluster, at: now)
+        (world.rates, world.latency, world.elections, world.events) = (past.rates, past.latency, past.elections, past.events)
+    }
+
+    private mutating func receive(_ state: ClusterState) {
+        let revision = max(cluster.revision ?? 0, state.revision ?? 0)
+        world.cluster = state
+        if isReadOnly { world.cluster.mode = .readOnly }
+        // The stream of changes may be ahead of the status that is polled.
+        if revision > 0 { world.cluster.revision = revision }
+        console.members.show(cluster.members.map(\.id), at: now)
+        if state.connection == .connected { world.clusterHeardAt = now }
+        world.hasClusterData = hasClusterData || !state.members.isEmpty
+        world.elections.observe(cluster, at: now)
+        if state.connection == .connected { world.rates.observe(revision: cluster.revision) } else { world.rates.forgetRevision() }
+        if hasRareStates { world.rates.advance(to: now) }
+    }
+
+    private mutating func receive(_ fresh: [ClusterEvent]) {
+        for var event in fresh {
+            if isScripted, case .memberDown(let member, let reason, true, let wasLeader) = event.kind {
+                event.kind = .memberDown(member: member, reason: reason, byYou: false, wasLeader: wasLeader)
+            }
+            if let index = events.lastIndex(where: { $0.id == event.id }) {
+                world.events[index] = event
+                continue
+            }
+            // Almost always the newest. Events from several nodes may arrive a little out of order.
+            var index = events.count
+            while index > 0, event.at < events[index - 1].at { index -= 1 }
+            world.events.insert(event, at: index)
+            // The events in sight keep their place.
+            if console.events.top > 0 { console.events.resize(to: events.count, selecting: console.events.top + 1) }
+            if case .workload(let isOn) = event.kind { world.workload.isOn = isOn }
+        }
+        if events.count > World.eventLimit { world.events.removeFirst(events.count - World.eventLimit) }
+    }
+}

@@ -1,0 +1,171 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+extension Catalogue {
+    static let replayEntries: [CatalogueEntry] = {
+        var list: [CatalogueEntry] = []
+        func add(_ verb: ReplayVerb, _ name: String, _ keys: [KeyPress], hint: String?, _ help: String, rank: Int) {
+            list.append(CatalogueEntry(verb: .replay(verb), name: name, context: .replay, keys: keys, hint: hint, help: help, rank: rank, changes: false, section: .look))
+        }
+        add(.playPause, "replay-pause", [KeyPress(" ")], hint: "play/pause", "let the recording run, or hold it", rank: 1)
+        add(.back, "replay-back", [KeyPress(.left)], hint: "→ scrub", "five seconds back in the recording", rank: 2)
+        add(.forward, "replay-forward", [KeyPress(.right)], hint: nil, "five seconds on in the recording", rank: 2)
+        add(.backMinute, "replay-back-minute", [KeyPress("[")], hint: nil, "a minute back in the recording", rank: 8)
+        add(.forwardMinute, "replay-forward-minute", [KeyPress("]")], hint: nil, "a minute on in the recording", rank: 8)
+        add(.previousEvent, "replay-event-before", [KeyPress(";")], hint: "' step", "pause at the event before: a vote, a timer, a fault", rank: 9)
+        add(.nextEvent, "replay-event-after", [KeyPress("'")], hint: nil, "pause at the next event", rank: 9)
+        add(.slower, "replay-slower", [KeyPress(",")], hint: ". speed", "play the recording slower", rank: 3)
+        add(.faster, "replay-faster", [KeyPress(".")], hint: nil, "play the recording faster", rank: 3)
+        add(.previousElection, "replay-election-before", [KeyPress("{")], hint: "} election", "to the election or incident before, in the whole recording", rank: 4)
+        add(.nextElection, "replay-election-after", [KeyPress("}")], hint: nil, "to the next election or incident in the recording", rank: 4)
+        add(.time, "go-to-time", [KeyPress("~")], hint: "time", "to a time: 03:12, 20 minutes ago", rank: 6)
+        add(.present, "go-to-now", [KeyPress("$")], hint: "now", "back to the cluster as it is now, or to the end of the recording", rank: 7)
+        for (verb, name, key, hint, help) in [
+            (ReplayVerb.previousElection, "replay-election-before", "{" as Character, "last incident", "show the last recorded incident in all views"),
+            (.time, "go-to-time", "~", "time", "show a recorded time in all views: 03:12, 20 minutes ago"),
+        ] {
+            list.append(CatalogueEntry(verb: .replay(verb), name: name, context: .recorded, keys: [KeyPress(key)], hint: hint, help: help, rank: 45, changes: false, section: .look))
+        }
+        return list
+    }()
+}
+
+extension Model {
+    private static let speeds = [0.1, 0.25, 0.5, 1, 2, 5, 10, 30, 100]
+
+    /// The moments that `{` and `}` jump to: the incidents of a recorder, or the elections of a console's recording.
+    private var marks: [Moment] { recorded?.folder != nil ? recorded?.incidents.map(\.at) ?? [] : replay?.elections ?? [] }
+
+    func obstacle(to verb: ReplayVerb) -> String? {
+        let noun = recorded?.folder == nil ? "election" : "incident"
+        guard let replay else {
+            guard verb == .time || verb == .previousElection, recorded != nil else { return "only while a recording is replayed" }
+            return verb == .previousElection && marks.isEmpty ? "no incident was recorded" : nil
+        }
+        switch verb {
+        case .previousElection: return marks.contains { $0 < now } ? nil : "no \(noun) before this"
+        case .nextElection:
+            if marks.contains(where: { $0.advanced(byMilliseconds: -Model.leadMilliseconds) > now }) { return nil }
+            if replay.loadedPercent < 100 { return "the recording is still being read: no \(noun) after this so far" }
+            return marks.contains { $0 > now } ? "the last \(noun) comes in a moment" : "no \(noun) after this"
+        default: return nil
+        }
+    }
+
+    func replayHint(of verb: Verb) -> String? { verb == .replay(.previousElection) && replay != nil && recorded?.folder != nil ? "} incident" : nil }
+
+    /// The console on the recording of its cluster, in the same view.
+    public func inPast(of cluster: ClusterState, at now: Moment) -> Model {
+        var past = moved(to: cluster, at: now)
+        (past.world.recorded, past.world.hasPresent) = (recorded, true)
+        past.world.show(world.lesson)
+        // A recording has no keys, leases or users.
+        if [.elections, .latency, .members, .log].contains(screen) { past.enter(screen) }
+        _ = past.console.takeCommands()
+        return past
+    }
+
+    mutating func perform(_ verb: ReplayVerb) {
+        let here = replayTarget ?? now
+        switch verb {
+        case .time: overlay = Form(TimeForm())
+        case .present: if world.hasPresent { ask(.leavePast) } else if let replay { show(replay.end) }
+        case .previousElection:
+            // The one that has just begun on the screen does not count.
+            if let mark = marks.last(where: { here - $0 > 500 }) { show(mark: mark) }
+        case .nextElection: if let mark = marks.first(where: { $0.advanced(byMilliseconds: -Model.leadMilliseconds) > here }) { show(mark: mark) }
+        default: if let replay { move(verb, in: replay, from: here) }
+        }
+    }
+
+    private mutating func move(_ verb: ReplayVerb, in replay: ReplayState, from here: Moment) {
+        switch verb {
+        case .playPause:
+            // At its end it begins again.
+            if !replay.isPlaying, here >= replay.end { show(replay.start) }
+            ask(.replay(replay.isPlaying ? .pause : .play))
+        case .back: show(here.advanced(byMilliseconds: -5_000))
+        case .forward: show(here.advanced(byMilliseconds: 5_000))
+        case .backMinute: show(here.advanced(byMilliseconds: -60_000))
+        case .forwardMinute: show(here.advanced(byMilliseconds: 60_000))
+        case .previousEvent, .nextEvent: ask(.replay(.step(isForward: verb == .nextEvent)))
+        case .slower: if let speed = Model.speeds.last(where: { $0 < replay.speed }) { ask(.replay(.speed(speed))) }
+        case .faster: if let speed = Model.speeds.first(where: { $0 > replay.speed }) { ask(.replay(.speed(speed))) }
+        case .previousElection, .nextElection, .time, .present: break
+        }
+    }
+
+    /// Handles a part of a recording, each event at its own time.
+    mutating func receive(_ playback: Playback) {
+        if let header = playback.restart { forgetData(header) }
+        for recorded in playback.events {
+            if recorded.at > now {
+                world.now = recorded.at
+                world.elections.clock = now.microseconds
+                advance()
+            }
+            receive(recorded.event)
+            advance()
+        }
+        if let until = playback.until, until > now {
+            world.now = until
+            world.elections.clock = now.microseconds
+        }
+        if let target = replayTarget, now >= target || playback.restart != nil { replayTarget = nil }
+    }
+
+    /// Drops all data of the cluster. The person stays on the same screen.
+    private mutating func forgetData(_ header: RecordingHeader) {
+        var fresh = World(size: size, now: header.start, glyphs: glyphs, isReadOnly: isReadOnly, cluster: header.cluster)
+        fresh.timeZoneOffsetSeconds = timeZoneOffsetSeconds
+        (fresh.scenarios, fresh.recordingPath, fresh.replay) = (world.scenarios, recordingPath, replay)
+        (fresh.recorded, fresh.hasPresent) = (recorded, world.hasPresent)
+        (fresh.lesson, fresh.lessonColumns) = (world.lesson, world.lessonColumns)
+        world = fresh
+        console.events.resize(to: 0)
+        for screen in Screens.all { screen.forget(in: &self) }
+    }
+
+    /// Where the bar of the replay is, inside its row.
+    func replayBar(_ rect: Rect) -> Rect { Rect(column: rect.column + 12, row: rect.row, columns: max(10, min(rect.columns - 24, rect.columns / 2)), rows: 1) }
+
+    /// The recording as a line: how far it is, and its elections.
+    func drawReplay(_ canvas: inout Canvas, _ rect: Rect, _ replay: ReplayState, isBrief: Bool) {
+        let length = max(1, replay.end - replay.start)
+        let bar = replayBar(rect)
+        // The header has the time of day.
+        let isLong = recorded?.folder != nil, position = isLong ? String(Format.day(now, zone: timeZoneOffsetSeconds).dropFirst(5)) : Format.minutes(now - replay.start)
+        canvas.spans([Span(replay.isPlaying ? "▶ " : "‖ ", replay.isPlaying ? .ok : .warn, .bold), Span(position, .text)], rect.column + Rect.marginColumns, rect.row)
+        guard !isBrief else { return }
+        let place = Int(min(length, max(0, now - replay.start)) * Int64(bar.columns - 1) / length)
+        for column in 0..<bar.columns { canvas.glyph(column <= place ? "━" : "─", bar.column + column, bar.row, .ink(column <= place ? .accent : .faint)) }
+        for mark in marks {
+            let column = Int(min(length, max(0, mark - replay.start)) * Int64(bar.columns - 1) / length)
+            canvas.glyph(isLong ? "!" : "♛", bar.column + column, bar.row, .ink(isLong ? .warn : column <= place ? .leader : .dim))
+        }
+        canvas.glyph("●", bar.column + place, bar.row, .ink(.accent, .bold))
+        canvas.spans([Span(isLong ? Format.age(milliseconds: length) : Format.minutes(length), .dim), Span("  \(Model.speedText(replay.speed))", replay.speed == 1 ? .dim : .warn)] + (replay.loadedPercent < 100 ? [Span(isLong ? "  reading" : "  reading \(replay.loadedPercent)%", .warn)] : []), bar.endColumn + 1, rect.row)
+    }
+
+    static func speedText(_ speed: Double) -> String {
+        speed == speed.rounded() ? "\(Int(speed))×" : "\(speed)×"
+    }
+
+    mutating func seekOnBar(_ position: Position, _ rect: Rect) {
+        guard let replay else { return }
+        let bar = replayBar(rect)
+        guard bar.contains(position) else { return }
+        let length = replay.end - replay.start
+        ask(.replay(.seek(replay.start.advanced(byMilliseconds: length * Int64(position.column - bar.column) / Int64(max(1, bar.columns - 1))))))
+    }
+}
+
+extension Format {
+    /// `02:13`, `1:02:13`.
+    static func minutes(_ milliseconds: Int64) -> String {
+        let seconds = Int(max(0, milliseconds) / 1_000)
+        let tail = pad(seconds % 3_600 / 60, 2) + ":" + pad(seconds % 60, 2)
+        return seconds < 3_600 ? tail : "\(seconds / 3_600):" + tail
+    }
+}

@@ -1,0 +1,34 @@
+/// Charts made of characters. Values come oldest first; the newest is drawn at the right edge.
+extension Canvas {
+    /// Dots of the left column of a braille cell filled from the bottom up to `level` of 4.
+    package static func leftDots(_ level: Int) -> UInt32 { [0, 0x40, 0x44, 0x46, 0x47][min(4, max(0, level))] }
+    package static func rightDots(_ level: Int) -> UInt32 { [0, 0x80, 0xa0, 0xb0, 0xb8][min(4, max(0, level))] }
+
+    /// One row of eighth blocks, one value a cell; nil is a blank. The highest one leaves a gap below the row above.
+    package mutating func sparkline(_ values: [Int?], _ column: Int, _ row: Int, width: Int, maximum: Int, color: (Int) -> Color) {
+        guard width > 0 else { return }
+        let shown = values.suffix(width)
+        var x = column + width - shown.count
+        for value in shown {
+            if let value {
+                let level = maximum <= 0 ? 0 : min(6, max(0, value * 7 / (maximum + 1)))
+                glyph(Unicode.Scalar(0x2581 + UInt32(level))!, x, row, Style(foreground: color(value)))
+            }
+            x += 1
+        }
+    }
+
+    /// A horizontal bar, as a stroke in halves of a cell: strokes in neighbouring rows do not touch.
+    package mutating func bar(_ value: Int, of maximum: Int, _ column: Int, _ row: Int, width: Int, _ style: Style) {
+        guard width > 0, maximum > 0, value > 0 else { return }
+        let halves = max(1, Int(min(Double(width * 2), Double(value) * Double(width * 2) / Double(maximum))))
+        for index in 0..<halves / 2 { glyph("━", column + index, row, style) }
+        if halves % 2 > 0 { glyph("╸", column + halves / 2, row, style) }
+    }
+
+    /// A bar on a thin line, which shows how long it may become.
+    package mutating func gauge(_ value: Int, of maximum: Int, _ column: Int, _ row: Int, width: Int, _ style: Style) {
+        line(column, row, width: width)
+        bar(value, of: maximum, column, row, width: width, style)
+    }
+}

@@ -1,0 +1,70 @@
+import QuarterdeckModel
+
+/// The first lines of every screen: how the cluster is, or its clients.
+package struct Sentence: Hashable, Sendable {
+    package enum Tone: Hashable, Sendable { case good, neutral, warning, bad }
+
+    package struct Line: Hashable, Sendable {
+        package var tone: Tone
+        /// The same from the longest to the shortest text. The first one that fits is shown.
+        package var texts: [String]
+
+        package init(tone: Tone, texts: [String]) {
+            self.tone = tone
+            self.texts = texts
+        }
+    }
+
+    package var line: Line
+    /// At the end of the line, where it has room: the same from the longest to the shortest.
+    package var facts: [[Span]] = []
+    /// The next problem, or more about the same. It is quiet unless it has a tone.
+    package var next: Line?
+
+    package init(line: Line, facts: [[Span]] = [], next: Line? = nil) {
+        self.line = line
+        self.facts = facts
+        self.next = next
+    }
+
+    package var tone: Tone { line.tone }
+}
+
+extension Sentence {
+    package init(_ tone: Tone, _ texts: String..., facts: [[Span]] = [], next: Line? = nil) { (line, self.facts, self.next) = (Line(tone: tone, texts: texts), facts, next) }
+}
+
+extension Sentence.Tone {
+    fileprivate var look: (mark: Span, slot: Slot) {
+        switch self {
+        case .good: (Span("✓", .ok, .bold), .title)
+        case .neutral: (Span(" "), .title)
+        case .warning: (Span("!", .warn, .bold), .warn)
+        case .bad: (Span("✕", .bad, .bold), .bad)
+        }
+    }
+}
+
+extension Canvas {
+    /// - Parameter rect: one row, or two. A text that is too long for the first one is continued in the second.
+    package mutating func sentence(_ sentence: Sentence, _ rect: Rect) {
+        guard !rect.isEmpty else { return }
+        let place = rect.inset(columns: Rect.marginColumns, rows: 0), line = sentence.line, style = Style.ink(line.tone.look.slot, .bold)
+        let fitting = line.texts.first { $0.cellWidth <= place.columns }
+        // Two rows have room for the remedy, which is often at the end.
+        let long = line.texts.first { Format.wrapped($0, place.columns).count <= rect.rows } ?? line.texts.last ?? ""
+        spans([line.tone.look.mark], rect.column, rect.row)
+        var rest = fitting == nil && rect.rows > 1 ? Format.wrapped(long, place.columns) : []
+        let text = fitting ?? (rest.isEmpty ? Format.fitted(long, place.columns) : rest.removeFirst())
+        let used = self.text(text, place.column, rect.row, style)
+        if let facts = sentence.facts.first(where: { used + 3 + $0.cellWidth <= place.columns }) { spans(facts, place.endColumn - facts.cellWidth, rect.row) }
+        guard rect.rows > 1 else { return }
+        if !rest.isEmpty {
+            self.text(rest.joined(separator: " "), place.column, rect.row + 1, width: place.columns, style)
+        } else if let next = sentence.next {
+            let look = next.tone.look, text = next.texts.first { $0.cellWidth <= place.columns } ?? next.texts.last ?? ""
+            spans([look.mark], rect.column, rect.row + 1)
+            self.text(text, place.column, rect.row + 1, width: place.columns, .ink(next.tone == .neutral ? .dim : look.slot))
+        }
+    }
+}
