@@ -259,11 +259,20 @@ let tools = [
         ], path: "Tests/Tools"),
     support("TestSupport", ["NIOCore", "NIOPosix"]),
     support("TestCertificates", ["COpenSSL", "Crypto"]),
+    support(
+        "TestServers",
+        ["Base", "Client", "Crypto", "GRPC", "TLS", "Wire", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix"]),
     support("RawHTTP2"),
     support("RawClient", ["Base", "GRPC", "RawHTTP2", "Wire", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix"]),
 ]
 
 let suites = [
+    tests(
+        "AppTests",
+        [
+            "App", "Base", "Client", "Connections", "Model", "Playground", "Serve", "Server", "Session", "System",
+            "Terminal", "UI", "Widgets", "ArgumentParser",
+        ]),
     tests("ApplyTests", ["Apply", "Base", "Client", "Model", "System", "TestSupport"]),
     tests("AuthTests", ["Auth", "Base"]),
     tests(
@@ -278,10 +287,15 @@ let suites = [
     tests(
         "ClientTests",
         [
-            "Base", "Client", "Connections", "Crypto", "GRPC", "Model", "Session", "TLS", "TestSupport", "Wire",
-            "CoreMetrics", "InMemoryTracing", "MetricsTestKit", "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1",
-            "NIOPosix", "ServiceLifecycle", "Tracing",
+            "Base", "Client", "GRPC", "TestServers", "TestSupport", "Wire", "CoreMetrics", "InMemoryTracing",
+            "MetricsTestKit", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "ServiceLifecycle", "Tracing",
         ], settings: serviceSupport),
+    tests(
+        "ConnectionsTests",
+        [
+            "Base", "Client", "Connections", "Model", "Server", "Session", "TestServers", "TestSupport", "Wire",
+            "NIOCore", "NIOHTTP1", "NIOPosix",
+        ]),
     tests("ExporterTests", ["Base", "Client", "Exporter"]),
     tests(
         "FuzzTests",
@@ -304,9 +318,16 @@ let suites = [
     tests("KubernetesTests", ["Base", "Kubernetes", "Model"], exclude: ["Fixtures"]),
     tests("LMDBBackendTests", ["Base", "LMDBBackend", "Store"]),
     tests("LogTests", ["Base", "Log", "PosixDisk", "Raft"]),
+    tests(
+        "PlaygroundTests",
+        [
+            "Base", "ClusterScreens", "Connections", "Model", "Playground", "Server", "Session", "System", "Terminal",
+            "TestSupport", "UI", "Logging",
+        ]),
     tests("ProcfileTests", ["Base", "Procfile", "System", "TestSupport"]),
     tests("RaftTests", ["Base", "Raft"]),
     tests("ReplicaTests", ["Auth", "Base", "Log", "Raft", "Replica", "Store"]),
+    tests("ServeTests", ["Base", "Serve", "Server", "System"]),
     tests(
         "ServerTests",
         [
@@ -315,16 +336,17 @@ let suites = [
             "TLS", "TestCertificates", "TestSupport", "Wire", "Logging", "NIOConcurrencyHelpers", "NIOCore",
             "NIOEmbedded", "NIOPosix", "NIOTLS",
         ]),
+    tests(
+        "SessionTests",
+        [
+            "Base", "Client", "Connections", "Model", "Playground", "ScreenKit", "Serve", "Server", "Session", "System",
+            "TestServers", "TestSupport", "UI", "Widgets", "Wire",
+        ]),
     tests("SimulationTests", ["Auth", "Base", "Log", "Raft", "Replica", "Simulation", "Store"]),
     tests("StoreTests", ["Base", "Store"]),
+    tests("SystemTests", ["Platform", "System"]),
     tests("TLSTests", ["Crypto", "TLS", "TestCertificates", "NIOCore", "NIOEmbedded", "NIOTLS"]),
-    tests(
-        "TerminalTests",
-        [
-            "App", "Base", "CNcurses", "Client", "ClusterScreens", "Connections", "Model", "Platform", "Playground",
-            "ScreenKit", "Serve", "Server", "Session", "System", "Terminal", "TestSupport", "UI", "Widgets",
-            "ArgumentParser", "Logging",
-        ]),
+    tests("TerminalTests", ["CNcurses", "Model", "Terminal", "UI", "Widgets"]),
     tests("TransferTests", ["Base", "Model", "System", "Transfer"]),
     tests("TunnelTests", ["Client", "Processes", "System", "TestCertificates", "TestSupport", "Tunnels"]),
     tests(

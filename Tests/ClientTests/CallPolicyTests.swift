@@ -7,6 +7,8 @@ import QuarterdeckTestSupport
 import QuarterdeckWire
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// Attempts, failover, time limits, tokens: against servers whose answers are written down.
 @Suite(.serialized) struct CallPolicyTests {
     private func server(_ script: @escaping (ScriptedServer) -> Void) async throws -> ScriptedServer {

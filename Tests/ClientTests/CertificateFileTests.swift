@@ -2,6 +2,8 @@ import Client
 import Foundation
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// Certificates in files as people save them.
 @Suite struct CertificateFileTests {
     @Test(.enabled(if: TestCertificates.canMake), arguments: ["\n", "\r\n", "\r"]) func linesMayEndInAnyWay(_ end: String) throws {

@@ -3,6 +3,8 @@ import Client
 import QuarterdeckTestSupport
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// What the client library and any etcd-compatible cluster do together. Each case takes endpoints and nothing else, and
 /// works below a prefix of its own, so that the same cases run against a real etcd and against our nodes.
 struct ContractCase: Sendable, CustomTestStringConvertible {

@@ -5,6 +5,7 @@ import NIOPosix
 import QuarterdeckWire
 import Testing
 @testable import Client
+@testable import QuarterdeckTestServers
 
 /// The hand-written coding of the hot messages against the generated one.
 @Suite struct CodingTests {

@@ -6,6 +6,8 @@ import QuarterdeckTestSupport
 import QuarterdeckWire
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// What an observed election makes of accidents and of refusals.
 @Suite(.serialized) struct ElectionStreamTests {
     private static func leader(_ value: String, _ revision: Int64) -> PBLeaderResponse {

@@ -5,6 +5,8 @@ import QuarterdeckTestSupport
 import QuarterdeckWire
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// The keys of a range and their changes, against a server whose answers are written down.
 @Suite(.serialized) struct FollowTests {
     private func range(_ kvs: [PBEvent], at revision: Int64) -> PBRangeResponse {

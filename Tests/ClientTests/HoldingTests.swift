@@ -2,6 +2,7 @@ import Base
 import QuarterdeckWire
 import Testing
 @testable import Client
+@testable import QuarterdeckTestServers
 
 @Suite struct HoldingTests {
     /// The way to the servers is gone right after the grant: no renewal ever says how long the lease lasts.

@@ -8,6 +8,8 @@ import QuarterdeckTestSupport
 import QuarterdeckWire
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// Two members. The one that is asked first goes bad, in a way that each test defines.
 private final class TwoMembers: Sendable {
     let servers = [ScriptedServer(), ScriptedServer()]

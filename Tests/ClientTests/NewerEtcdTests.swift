@@ -1,6 +1,8 @@
 import Client
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// The contract against a stand-in for etcd 3.6 and 3.7.
 @Suite(.serialized) struct NewerEtcdTests {
     @Test func allCases() async throws {

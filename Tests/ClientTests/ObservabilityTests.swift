@@ -10,6 +10,8 @@ import ServiceLifecycle
 import Testing
 import Tracing
 
+@testable import QuarterdeckTestServers
+
 /// What servers have beside the client: metrics, traces and an orderly end.
 @Suite(.serialized) struct ObservabilityTests {
     @Test func callsRetriesWatchesAndReconnectionsAreCounted() async throws {

@@ -1,5 +1,7 @@
 import Foundation
 
+@testable import QuarterdeckTestServers
+
 /// Processes on free ports, in a directory of their own.
 final class OwnNodes {
     let endpoints: [String]

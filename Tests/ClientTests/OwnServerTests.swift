@@ -3,6 +3,8 @@ import Client
 import Foundation
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// The contract against three of our own nodes, each `quarterdeck serve` in a process.
 @Suite(.serialized) struct OwnServerTests {
     @Test func allCases() async throws {

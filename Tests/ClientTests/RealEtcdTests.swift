@@ -5,6 +5,8 @@ import NIOConcurrencyHelpers
 import QuarterdeckTestSupport
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// The contract against real etcds. QUARTERDECK_TEST_ENDPOINTS (joined by commas) runs it against those servers instead.
 @Suite(.serialized, .enabled(if: !RealEtcd.Release.wanted.isEmpty || RealEtcd.given != nil)) struct RealEtcdTests {
     private func withCluster(_ release: RealEtcd.Release, _ body: ([String]) async throws -> Void) async throws {

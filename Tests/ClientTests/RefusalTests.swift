@@ -5,6 +5,8 @@ import QuarterdeckGRPC
 import QuarterdeckWire
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// Refusals that are not the last word: tokens that are gone, users that changed, learners.
 @Suite(.serialized) struct RefusalTests {
     /// A server that gives out `token.1`, `token.2` and so on.

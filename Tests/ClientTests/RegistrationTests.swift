@@ -5,6 +5,8 @@ import QuarterdeckTestSupport
 import QuarterdeckWire
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// An entry in a directory of services, against a server whose answers are written down.
 @Suite(.serialized) struct RegistrationTests {
     private struct Directory: Sendable {

@@ -4,6 +4,8 @@ import QuarterdeckTestSupport
 import QuarterdeckWire
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// Whoever has a stream needs nothing else: it keeps its client, and when it is over or gone, so is the client.
 @Suite(.serialized) struct StreamLifeTests {
     /// Answers every kind of stream once and leaves it open.

@@ -7,6 +7,8 @@ import QuarterdeckTestSupport
 import QuarterdeckWire
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// Calls that stay open, on servers and proxies that allow few streams a connection.
 @Suite(.serialized) struct StreamRoomTests {
     private func server(streams: UInt32, _ script: (ScriptedServer) -> Void = { _ in }) async throws -> ScriptedServer {

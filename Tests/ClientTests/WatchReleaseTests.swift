@@ -4,6 +4,7 @@ import QuarterdeckGRPC
 import QuarterdeckWire
 import Testing
 @testable import Client
+@testable import QuarterdeckTestServers
 
 /// A watch tells each event once on every release, though they mean different things by the revisions that they send along.
 @Suite(.serialized) struct WatchReleaseTests {

@@ -6,6 +6,8 @@ import QuarterdeckTestSupport
 import QuarterdeckWire
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// The watch's promise (each event once, in order, across failures) against a server whose answers are written down.
 @Suite(.serialized) struct WatchTests {
     private func run(_ script: @escaping (ScriptedServer) -> Void, _ body: @Sendable @escaping (EtcdClient, ScriptedServer) async throws -> Void) async throws {

@@ -4,6 +4,8 @@ import NIOConcurrencyHelpers
 import QuarterdeckWire
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// Results of calls when a server refuses or gives no answer.
 @Suite(.serialized) struct WriteOutcomeTests {
     private func run(_ script: (ScriptedServer) -> Void, _ body: @Sendable @escaping (EtcdClient) async throws -> Void) async throws {

@@ -3,6 +3,7 @@ import Client
 import Foundation
 import QuarterdeckTestSupport
 import Testing
+@testable import QuarterdeckClusterScreens
 @testable import QuarterdeckConnections
 @testable import QuarterdeckModel
 @testable import QuarterdeckScreenKit

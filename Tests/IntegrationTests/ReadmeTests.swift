@@ -74,7 +74,7 @@ extension Integration.ReadmeTests {
         "[Service]": .isNotTried("systemd"),
         "ReadWritePaths=/srv/quarterdeck-log": .isNotTried("systemd"),
         "man quarterdeck": .isCovered(by: packageTest, text: "man1/quarterdeck.1"),
-        "quarterdeck manual | man -l -": .isCovered(by: "Tests/TerminalTests/SynopsisTests.swift", text: "Manual.page()"),
+        "quarterdeck manual | man -l -": .isCovered(by: "Tests/AppTests/SynopsisTests.swift", text: "Manual.page()"),
         "eval \"$(quarterdeck --generate-completion-script bash)\"": .isCovered(by: completion, text: "quarterdeck --generate-completion-script bash"),
         "quarterdeck --generate-completion-script fish | source": .isCovered(by: completion, text: "quarterdeck --generate-completion-script fish | source"),
     ]

@@ -1,4 +1,5 @@
 import Testing
+@testable import QuarterdeckFailoverScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets

@@ -1,5 +1,6 @@
 import QuarterdeckAuth
 import Testing
+@testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI

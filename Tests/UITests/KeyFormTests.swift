@@ -1,5 +1,6 @@
 import Base
 import Testing
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
@@ -74,7 +75,7 @@ import Testing
     @Test(arguments: keys) func theProofOfADeletionCanBeTyped(key: Key) throws {
         var session = Self.at(key, mode: .ask)
         session.press(KeyPress("D"))
-        guard let question = session.model.overlay as? QuarterdeckUI.Confirmation, let proof = question.proof else { Issue.record("no question"); return }
+        guard let question = session.model.overlay as? QuarterdeckScreenKit.Confirmation, let proof = question.proof else { Issue.record("no question"); return }
         #expect(proof.count <= 40 && session.screen.contains(proof))
         for character in proof { session.press(KeyPress(character)) }
         session.press(.enter)

@@ -1,5 +1,6 @@
 import Base
 import Testing
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets

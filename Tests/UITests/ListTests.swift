@@ -317,7 +317,7 @@ import Testing
         session.wait(12_000)
         #expect(users().selected == user && users().rows.contains("aaa"))
         session.press(KeyPress("D"))
-        #expect(((session.model.overlay as? QuarterdeckUI.Confirmation)?.question as? ChangeAccess)?.steps == [.deleteUser(user)])
+        #expect(((session.model.overlay as? QuarterdeckScreenKit.Confirmation)?.question as? ChangeAccess)?.steps == [.deleteUser(user)])
     }
 
     /// Another write makes a newer version while one looks at the history.

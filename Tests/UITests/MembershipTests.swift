@@ -1,5 +1,6 @@
 import Foundation
 import Testing
+@testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets

@@ -2,6 +2,7 @@ import Base
 import Testing
 @testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets
 

@@ -1,6 +1,7 @@
 import Base
 import Testing
 @testable import QuarterdeckClusterScreens
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI

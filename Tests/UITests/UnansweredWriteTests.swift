@@ -1,4 +1,5 @@
 import Testing
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets

@@ -7,6 +7,8 @@ import QuarterdeckSession
 import QuarterdeckTestSupport
 import Testing
 
+@testable import QuarterdeckTestServers
+
 @Suite(.serialized, .enabled(if: RealEtcd.binary != nil)) struct SessionEndTests {
     /// Every task of a session holds the session or its mailbox. If both are freed, none of them runs any more.
     @Test func nothingOfASessionRunsAfterItHasStopped() async throws {

@@ -7,6 +7,7 @@ import Testing
 @testable import QuarterdeckConnections
 @testable import QuarterdeckModel
 @testable import QuarterdeckSession
+@testable import QuarterdeckTestServers
 
 /// What the console knows of clusters of others, through its own monitor. Without a screen.
 private final class Watched {

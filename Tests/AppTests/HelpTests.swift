@@ -3,9 +3,9 @@ import Base
 import Foundation
 import Testing
 
+@testable import QuarterdeckApp
 @testable import QuarterdeckPlayground
 @testable import QuarterdeckSystem
-@testable import QuarterdeckApp
 
 /// The help of every command, and the answers to command lines with a mistake.
 @Suite struct HelpTests {

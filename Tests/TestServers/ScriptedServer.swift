@@ -3,8 +3,8 @@ import Client
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
-import QuarterdeckTLS
 import QuarterdeckGRPC
+import QuarterdeckTLS
 import QuarterdeckWire
 
 /// A gRPC server whose behaviour a test writes down. Handlers run on the server's loop.

@@ -7,6 +7,8 @@ import QuarterdeckConnections
 import QuarterdeckTestSupport
 import Testing
 
+@testable import QuarterdeckTestServers
+
 /// Names with two addresses, one of which refuses.
 @Suite(.serialized) struct AddressTests {
     /// Where a server listens, and which address is tried first.

@@ -5,6 +5,8 @@ import QuarterdeckModel
 import QuarterdeckTestSupport
 import Testing
 
+@testable import QuarterdeckTestServers
+
 @Suite struct CertificateDatesTests {
     @Test(.enabled(if: TestCertificates.canMake)) func aCertificateThatCannotBeReadKeepsItsDates() async throws {
         let certificates = try TestCertificates()
