@@ -109,17 +109,8 @@ package enum Format {
 
     /// `2025-11-23T18:42:07.114Z`, for files.
     package static func iso(_ moment: Moment) -> String {
-        // Days since 1970 to a civil date, by eras of 400 years that start in March.
-        let days = (moment.milliseconds - floorMod(moment.milliseconds, 86_400_000)) / 86_400_000 + 719_468
-        let era = (days - floorMod(days, 146_097)) / 146_097
-        let dayOfEra = floorMod(days, 146_097)
-        let yearOfEra = (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let month = (5 * dayOfYear + 2) / 153
-        let day = dayOfYear - (153 * month + 2) / 5 + 1
-        let calendarMonth = month < 10 ? month + 3 : month - 9
-        let year = yearOfEra + era * 400 + (calendarMonth <= 2 ? 1 : 0)
-        return "\(pad(Int(year), 4))-\(pad(Int(calendarMonth), 2))-\(pad(Int(day), 2))T\(longStamp(moment, zone: 0))Z"
+        let seconds = (moment.milliseconds - floorMod(moment.milliseconds, 1_000)) / 1_000
+        return "\(CivilDate(unixSeconds: seconds).text)T\(longStamp(moment, zone: 0))Z"
     }
 
     private static func daySeconds(_ moment: Moment, _ zone: Int) -> Int {

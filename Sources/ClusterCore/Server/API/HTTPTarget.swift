@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckGatewayJSON
 
 /// Path and query of a request line.
@@ -100,15 +101,9 @@ enum HTTPDate {
 
     static func text(unixSeconds: Int64) -> String {
         let (day, second) = unixSeconds.quotientAndRemainder(dividingBy: 86_400)
-        // Days of the era that begins on 1 March of year 0; a year of it ends with February, whatever its length.
-        let all = day + 719_468
-        let (era, ofEra) = all.quotientAndRemainder(dividingBy: 146_097)
-        let year = (ofEra - ofEra / 1_460 + ofEra / 36_524 - ofEra / 146_096) / 365
-        let ofYear = ofEra - (365 * year + year / 4 - year / 100)
-        let march = (5 * ofYear + 2) / 153
-        let month = march < 10 ? march + 3 : march - 9
+        let date = CivilDate(unixSeconds: unixSeconds)
         func two(_ number: Int64) -> String { number < 10 ? "0\(number)" : "\(number)" }
-        return "\(days[Int(day % 7)]), \(two(ofYear - (153 * march + 2) / 5 + 1)) \(months[Int(month - 1)]) \(year + era * 400 + (month <= 2 ? 1 : 0)) "
+        return "\(days[Int(day % 7)]), \(two(date.day)) \(months[Int(date.month - 1)]) \(date.year) "
             + "\(two(second / 3_600)):\(two(second / 60 % 60)):\(two(second % 60)) GMT"
     }
 }

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 
 /// The time in a response of an HTTP server, in whole seconds, with the time of the request here.
@@ -18,13 +19,10 @@ struct ServerTime: Hashable, Sendable {
         let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
         guard words.count == 6, words[5] == "GMT", let day = Int64(words[1]), let month = months.firstIndex(of: String(words[2])), let year = Int64(words[3]) else { return nil }
         let clock = words[4].split(separator: ":").compactMap { Int64($0) }
-        guard clock.count == 3, (1...31).contains(day), (1970...2100).contains(year), (0...23).contains(clock[0]), (0...59).contains(clock[1]), (0...60).contains(clock[2])
+        guard clock.count == 3, (1970...2100).contains(year), (0...23).contains(clock[0]), (0...59).contains(clock[1]), (0...60).contains(clock[2])
         else { return nil }
-        // Count days in years that begin in March, so that the leap day is the last.
-        let shifted = month < 2 ? year - 1 : year
-        let dayOfYear = (153 * Int64((month + 10) % 12) + 2) / 5 + day - 1
-        let days = shifted * 365 + shifted / 4 - shifted / 100 + shifted / 400 + dayOfYear - 719_468
-        self.init(seconds: days * 86_400 + clock[0] * 3_600 + clock[1] * 60 + clock[2], asked: asked, answered: answered)
+        guard let midnight = CivilDate(year: year, month: Int64(month + 1), day: day)?.unixSeconds else { return nil }
+        self.init(seconds: midnight + clock[0] * 3_600 + clock[1] * 60 + clock[2], asked: asked, answered: answered)
     }
 }
 

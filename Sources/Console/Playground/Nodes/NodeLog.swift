@@ -140,7 +140,7 @@ package struct NodeLogReader: Sendable {
             return value
         }
         guard let year = number(0..<4), let month = number(5..<7), let day = number(8..<10), let hour = number(11..<13), let minute = number(14..<16),
-              let second = number(17..<19), (1...12).contains(month) else { return nil }
+              let second = number(17..<19), let date = CivilDate(year: year, month: month, day: day) else { return nil }
         var at = 19, milliseconds: Int64 = 0
         if at < bytes.count, bytes[at] == UInt8(ascii: ".") {
             var digits = 0
@@ -160,12 +160,8 @@ package struct NodeLogReader: Sendable {
             let minutesAt = at + 3 < bytes.count && bytes[at + 3] == UInt8(ascii: ":") ? at + 4 : at + 3
             offsetMinutes = (hours * 60 + (number(minutesAt..<minutesAt + 2) ?? 0)) * (bytes[at] == UInt8(ascii: "-") ? -1 : 1)
         }
-        // Days since 1970 of the proleptic Gregorian calendar, years beginning in March.
-        let marchYear = month > 2 ? year : year - 1
-        let era = marchYear / 400, yearOfEra = marchYear % 400
-        let dayOfYear = (153 * ((month + 9) % 12) + 2) / 5 + day - 1
-        let days = era * 146_097 + yearOfEra * 365 + yearOfEra / 4 - yearOfEra / 100 + dayOfYear - 719_468
-        return Moment(milliseconds: ((days * 24 + hour) * 60 + minute - offsetMinutes) * 60_000 + second * 1_000 + milliseconds)
+        let seconds = date.unixSeconds + (hour * 60 + minute - offsetMinutes) * 60 + second
+        return Moment(milliseconds: seconds * 1_000 + milliseconds)
     }
 }
 

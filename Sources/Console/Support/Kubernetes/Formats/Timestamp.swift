@@ -1,3 +1,5 @@
+import Base
+
 /// Times as Kubernetes writes them: RFC 3339, in UTC.
 struct Timestamp: Hashable {
     var seconds: Int64
@@ -5,24 +7,14 @@ struct Timestamp: Hashable {
 
     /// `2026-07-24T04:09:49Z`; with six digits of a second's fraction for those that have microseconds.
     func text(withMicroseconds: Bool) -> String {
-        let day = seconds >= 0 ? seconds / 86_400 : (seconds - 86_399) / 86_400
-        let time = seconds - day * 86_400
-        // Counted from 1 March of year 0, so that the leap day is the last of its year.
-        let shifted = day + 719_468
-        let era = (shifted >= 0 ? shifted : shifted - 146_096) / 146_097
-        let dayOfEra = shifted - era * 146_097
-        let yearOfEra = (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let place = (5 * dayOfYear + 2) / 153
-        let month = place < 10 ? place + 3 : place - 9
-        let year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
+        let date = CivilDate(unixSeconds: seconds)
+        let time = seconds - date.unixSeconds
         func digits(_ value: Int64, _ count: Int) -> String {
             let text = String(value)
             return String(repeating: "0", count: max(0, count - text.utf8.count)) + text
         }
-        let date = "\(digits(year, 4))-\(digits(month, 2))-\(digits(dayOfYear - (153 * place + 2) / 5 + 1, 2))"
         let clock = "\(digits(time / 3_600, 2)):\(digits(time / 60 % 60, 2)):\(digits(time % 60, 2))"
-        return date + "T" + clock + (withMicroseconds ? "." + digits(nanoseconds / 1_000, 6) : "") + "Z"
+        return date.text + "T" + clock + (withMicroseconds ? "." + digits(nanoseconds / 1_000, 6) : "") + "Z"
     }
 
     init(seconds: Int64, nanoseconds: Int64 = 0) {
@@ -42,9 +34,8 @@ struct Timestamp: Hashable {
         }
         guard let year = number(0..<4), let month = number(5..<7), let day = number(8..<10), let hour = number(11..<13), let minute = number(14..<16), let second = number(17..<19)
         else { return nil }
-        let isLeap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)
-        let lengths: [Int64] = [31, isLeap ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
-        guard (1...12).contains(month), (1...lengths[Int(month) - 1]).contains(day), hour < 24, minute < 60, second < 60 else { return nil }
+        guard let date = CivilDate(year: year, month: month, day: day), hour < 24, minute < 60, second < 60
+        else { return nil }
         var index = 19
         if bytes[index] == UInt8(ascii: ".") {
             let end = bytes[20...].firstIndex { !(0x30...0x39).contains($0) } ?? bytes.endIndex
@@ -62,12 +53,7 @@ struct Timestamp: Hashable {
             offset = (hours * 3_600 + minutes * 60) * (bytes[index] == UInt8(ascii: "-") ? -1 : 1)
         default: return nil
         }
-        let shiftedYear = month <= 2 ? year - 1 : year
-        let era = (shiftedYear >= 0 ? shiftedYear : shiftedYear - 399) / 400
-        let yearOfEra = shiftedYear - era * 400
-        let dayOfYear = (153 * (month > 2 ? month - 3 : month + 9) + 2) / 5 + day - 1
-        let days = era * 146_097 + yearOfEra * 365 + yearOfEra / 4 - yearOfEra / 100 + dayOfYear - 719_468
-        seconds = days * 86_400 + hour * 3_600 + minute * 60 + second - offset
+        seconds = date.unixSeconds + hour * 3_600 + minute * 60 + second - offset
     }
 }
 
