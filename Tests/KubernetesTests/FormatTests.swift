@@ -1,3 +1,4 @@
+import Base
 import Testing
 
 @testable import QuarterdeckKubernetes
@@ -28,10 +29,10 @@ import Testing
     /// RFC 4648, section 10.
     @Test(arguments: [("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="), ("fooba", "Zm9vYmE="), ("foobar", "Zm9vYmFy")])
     func base64IsThatOfTheStandard(_ text: String, _ encoded: String) {
-        #expect(Base64.write(Array(text.utf8)) == encoded && Base64.read(encoded) == Array(text.utf8))
+        #expect(Base64.text(Array(text.utf8)) == encoded && Base64.pasted(encoded) == Array(text.utf8))
     }
 
-    @Test(arguments: ["Z", "Zg", "Zg=", "Zh==", "Zm9=v", "Zm9v!"]) func whatIsNoBase64IsRefused(_ text: String) { #expect(Base64.read(text) == nil) }
+    @Test(arguments: ["Z", "Zg", "Zg=", "Zh==", "Zm9=v", "Zm9v!"]) func whatIsNoBase64IsRefused(_ text: String) { #expect(Base64.pasted(text) == nil) }
 
     /// RFC 8949, appendix A, with byte strings as texts.
     @Test(

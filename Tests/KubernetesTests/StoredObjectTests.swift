@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 import Testing
 
@@ -18,7 +19,7 @@ import Testing
         try Fixture.text("kubernetes-\(release).tsv").split(separator: "\n").map { line in
             let parts = line.split(separator: "\t").map { String($0) }
             let json = JSONText.read(Array(parts[2].utf8))
-            return Stored(key: parts[0], value: try #require(Base64.read(parts[1])), shown: json == .object([]) ? nil : json)
+            return Stored(key: parts[0], value: try #require(Base64.pasted(parts[1])), shown: json == .object([]) ? nil : json)
         }
     }
 

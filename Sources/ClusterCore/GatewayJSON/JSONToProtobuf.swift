@@ -85,7 +85,7 @@ package struct JSONToProtobuf {
             counted(kind == .string ? tape.string(node) : [], field, isExplicit)
         case .bytes:
             switch kind {
-            case .string: counted(try Base64.decode(tape.string(node)), field, isExplicit)
+            case .string: counted(try JSONFault.base64(tape.string(node)), field, isExplicit)
             case .null: counted([], field, isExplicit)
             case .array: counted(try byteList(node), field, isExplicit)
             default: throw mismatch("[]uint8")
@@ -196,79 +196,12 @@ package struct JSONToProtobuf {
     }
 }
 
-/// Standard base64 with padding. (RFC 4648 §4)
-enum Base64 {
-    private static let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
-    private static let values: [UInt8] = {
-        var values = [UInt8](repeating: 0xff, count: 256)
-        for (value, letter) in alphabet.enumerated() { values[Int(letter)] = UInt8(value) }
-        return values
-    }()
-
-    static func append(_ bytes: UnsafeRawBufferPointer, to text: inout [UInt8]) {
-        text.reserveCapacity(text.count + (bytes.count + 2) / 3 * 4)
-        alphabet.withUnsafeBufferPointer { alphabet in
-            var at = 0
-            while at + 3 <= bytes.count {
-                let group = UInt32(bytes[at]) << 16 | UInt32(bytes[at + 1]) << 8 | UInt32(bytes[at + 2])
-                for shift: UInt32 in [18, 12, 6, 0] { text.append(alphabet[Int(group >> shift & 63)]) }
-                at += 3
-            }
-            guard at < bytes.count else { return }
-            let group = UInt32(bytes[at]) << 16 | (at + 1 < bytes.count ? UInt32(bytes[at + 1]) << 8 : 0)
-            text.append(alphabet[Int(group >> 18)])
-            text.append(alphabet[Int(group >> 12 & 63)])
-            text.append(at + 1 < bytes.count ? alphabet[Int(group >> 6 & 63)] : UInt8(ascii: "="))
-            text.append(UInt8(ascii: "="))
+extension JSONFault {
+    fileprivate static func base64(_ text: [UInt8]) throws(JSONFault) -> [UInt8] {
+        do {
+            return try Base64.decode(text)
+        } catch {
+            throw JSONFault("illegal base64 data at input byte \(error.offset)")
         }
-    }
-
-    /// Line ends are skipped, padding is wanted, and a fault is where Go finds it.
-    static func decode(_ text: [UInt8]) throws(JSONFault) -> [UInt8] {
-        func fault(_ at: Int) -> JSONFault { JSONFault("illegal base64 data at input byte \(at)") }
-        func isLineEnd(_ at: Int) -> Bool { text[at] == 0x0a || text[at] == 0x0d }
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(text.count / 4 * 3)
-        var group: UInt32 = 0
-        var filled = 0
-        var at = 0
-        while at < text.count {
-            let value = values[Int(text[at])]
-            if value != 0xff {
-                group = group << 6 | UInt32(value)
-                filled += 1
-                if filled == 4 {
-                    bytes.append(UInt8(truncatingIfNeeded: group >> 16))
-                    bytes.append(UInt8(truncatingIfNeeded: group >> 8))
-                    bytes.append(UInt8(truncatingIfNeeded: group))
-                    (group, filled) = (0, 0)
-                }
-                at += 1
-                continue
-            }
-            if isLineEnd(at) {
-                at += 1
-                continue
-            }
-            guard text[at] == UInt8(ascii: "="), filled >= 2 else { throw fault(at) }
-            at += 1
-            if filled == 2 {
-                while at < text.count, isLineEnd(at) { at += 1 }
-                guard at < text.count else { throw fault(text.count) }
-                guard text[at] == UInt8(ascii: "=") else { throw fault(at - 1) }
-                at += 1
-            }
-            while at < text.count, isLineEnd(at) { at += 1 }
-            guard at == text.count else { throw fault(at) }
-            if filled == 2 {
-                bytes.append(UInt8(truncatingIfNeeded: group >> 4))
-            } else {
-                bytes.append(UInt8(truncatingIfNeeded: group >> 10))
-                bytes.append(UInt8(truncatingIfNeeded: group >> 2))
-            }
-            return bytes
-        }
-        guard filled == 0 else { throw fault(text.count - filled) }
-        return bytes
     }
 }

@@ -1,3 +1,5 @@
+import Base
+
 /// An item of CBOR as newer API servers store custom resources: texts are byte strings, and what JSON would have as base64 has tag 22.
 struct CBOR: Hashable, Sendable {
     indirect enum Parts: Hashable, Sendable {
@@ -63,7 +65,7 @@ struct CBOR: Hashable, Sendable {
                 tree = .number("-" + String(head.value + 1))
             case 2, 3:
                 guard let content = self.content(head.value) else { return nil }
-                tree = .text(String(validating: content, as: UTF8.self) ?? Base64.write(content))
+                tree = .text(String(validating: content, as: UTF8.self) ?? Base64.text(content))
             case 4:
                 // An item has a byte at least.
                 guard head.value <= UInt64(bytes.endIndex - index) else { return nil }
@@ -89,7 +91,7 @@ struct CBOR: Hashable, Sendable {
                 guard let item = self.item(depth: depth + 1) else { return nil }
                 index = inside
                 if head.value == 22, let head = self.head(), head.kind == 2, let content = self.content(head.value) {
-                    tree = .text(Base64.write(content))
+                    tree = .text(Base64.text(content))
                 } else {
                     tree = item.tree
                 }

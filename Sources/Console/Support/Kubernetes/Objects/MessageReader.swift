@@ -1,3 +1,5 @@
+import Base
+
 /// Makes a tree of a protobuf message: with names where the table has them, by number where it has not.
 struct MessageReader {
     let table: APITable
@@ -109,7 +111,7 @@ struct MessageReader {
     private mutating func value(_ type: APITable.FieldType, _ content: Wire.Field.Content, depth: Int) -> Tree? {
         switch (type, content) {
         case (.text, .bytes(let bytes)): .text(String(decoding: bytes, as: UTF8.self))
-        case (.bytes, .bytes(let bytes)): .text(Base64.write(bytes))
+        case (.bytes, .bytes(let bytes)): .text(Base64.text(bytes))
         case (.boolean, .varint(let value)): .boolean(value != 0)
         case (.int32, .varint(let value)): .number(String(Int32(truncatingIfNeeded: value)))
         case (.int64, .varint(let value)): .number(String(Int64(bitPattern: value)))
@@ -164,7 +166,7 @@ struct MessageReader {
             // The first field of a message begins with a line feed.
             if isText, let text, bytes.first ?? 0x20 >= 0x20 { return .text(text) }
             if depth < 50, let fields = Wire.fields(bytes) { return .object(unnamed(fields, depth: depth + 1)) }
-            return isText ? .text(text ?? "") : .text("base64 " + Base64.write(bytes))
+            return isText ? .text(text ?? "") : .text("base64 " + Base64.text(bytes))
         }
     }
 }

@@ -198,7 +198,7 @@ struct MessageWriter {
         switch type {
         case .text: Wire.append(number, try text(node, name).utf8, to: &bytes)
         case .bytes:
-            guard let content = Base64.read(try text(node, name)) else { throw fault("base64 belongs here") }
+            guard let content = Base64.pasted(try text(node, name)) else { throw fault("base64 belongs here") }
             Wire.append(number, content, to: &bytes)
         case .boolean:
             guard case .plain(let text) = node.content, case .boolean(let isTrue) = PlainScalar(text) else { throw fault("true or false belongs here") }
