@@ -211,7 +211,7 @@ let console = [
     module(
         "Console/Tools/Apply",
         ["Backup", "Base", "Client", "Connections", "Model", "Platform", "Processes", "Server", "System", "Tunnels"]),
-    module("Console/Tools/Ctl", ["Base", "Client", "Connections", "Platform", "Serve", "Server", "System"]),
+    module("Console/Tools/Ctl", ["Base", "Client", "Connections", "Model", "Platform", "Serve", "Server", "System"]),
     module("Console/Tools/Exporter", ["Backup", "Base", "Client", "Connections", "Model", "System"]),
     module(
         "Console/Screens/UI",

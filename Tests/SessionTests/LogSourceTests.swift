@@ -45,7 +45,9 @@ import Testing
         return reader.line(text, names: [0x8e9e_05c5_2164_694d: "n2"], now: Self.now)
     }
 
-    private static func json(_ text: String) -> String { "\"" + text.replacingOccurrences(of: "\\", with: "\\\\").replacingOccurrences(of: "\"", with: "\\\"") + "\"" }
+    private static func json(_ text: String) -> String {
+        "\"" + text.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"").replacing("\n", with: "\\n") + "\""
+    }
 
     @Test(arguments: [
         own,

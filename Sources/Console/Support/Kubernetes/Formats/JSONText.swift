@@ -52,45 +52,8 @@ enum JSONText {
             return .list(values)
         }
 
-        /// nil: no UTF-8, or half of a surrogate pair.
-        private func text(_ token: JSON.Token) -> String? {
-            let raw = bytes[token.range.lowerBound + 1..<token.range.upperBound - 1]
-            guard raw.contains(UInt8(ascii: "\\")) else { return String(validating: raw, as: UTF8.self) }
-            var result: [UInt8] = []
-            var index = raw.startIndex
-            while index < raw.endIndex {
-                guard raw[index] == UInt8(ascii: "\\") else {
-                    result.append(raw[index])
-                    index += 1
-                    continue
-                }
-                let escape = raw[index + 1]
-                index += 2
-                switch escape {
-                case UInt8(ascii: "n"): result.append(0x0a)
-                case UInt8(ascii: "r"): result.append(0x0d)
-                case UInt8(ascii: "t"): result.append(0x09)
-                case UInt8(ascii: "b"): result.append(0x08)
-                case UInt8(ascii: "f"): result.append(0x0c)
-                case UInt8(ascii: "u"):
-                    var code = JSONText.hex(raw[index..<index + 4])
-                    index += 4
-                    if (0xd800..<0xdc00).contains(code), index + 6 <= raw.endIndex, raw[index] == UInt8(ascii: "\\"), raw[index + 1] == UInt8(ascii: "u") {
-                        let low = JSONText.hex(raw[index + 2..<index + 6])
-                        guard (0xdc00..<0xe000).contains(low) else { return nil }
-                        code = 0x10000 + (code - 0xd800) << 10 + (low - 0xdc00)
-                        index += 6
-                    }
-                    guard let scalar = Unicode.Scalar(code) else { return nil }
-                    result += String(scalar).utf8
-                default: result.append(escape)
-                }
-            }
-            return String(validating: result, as: UTF8.self)
-        }
+        private func text(_ token: JSON.Token) -> String? { JSON.string(token, in: bytes) }
     }
-
-    private static func hex(_ digits: ArraySlice<UInt8>) -> UInt32 { UInt32(String(decoding: digits, as: UTF8.self), radix: 16) ?? 0 }
 
     // MARK: Writing
 
