@@ -167,27 +167,32 @@ let console = [
     cModule("Console/Support/CResolver", links: ["resolv"]),
     module("Console/Model", ["Auth", "Base", "Algorithms"]),
     module("Console/Support/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
-    module("Console/Support/System", ["CIncluded", "CProcesses", "CYAML", "Platform"]),
+    module("Console/Support/YAML", ["CYAML"]),
     module("Console/Incidents", ["Base", "Model"]),
+    module(
+        "Console/Support/Kubernetes", ["Base", "CIncluded", "Model"],
+        exclude: ["DESIGN.md", "fields.txt", "make-fields"]),
+    module("Console/Support/System", ["CIncluded", "CProcesses", "Platform", "YAML"]),
+    module("Console/Widgets", ["Model", "Algorithms"]),
+    module("Console/Screens/ScreenKit", ["Base", "Model", "Widgets", "Algorithms"]),
     module(
         "Console/Support/HTTP",
         ["Crypto", "Platform", "System", "TLS", "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix"]),
     module(
-        "Console/Support/Kubernetes", ["Base", "CIncluded", "Model"],
-        exclude: ["DESIGN.md", "fields.txt", "make-fields"]),
-    module("Console/Support/Tunnels", ["Base", "CProcesses", "Client", "Platform", "Processes", "System", "NIOCore"]),
+        "Console/Support/Tunnels",
+        ["Base", "CProcesses", "Client", "Platform", "Processes", "System", "YAML", "NIOCore"]),
     module("Console/Tools/Procfile", ["Model", "Platform", "Processes", "System"]),
-    module("Console/Tools/Transfer", ["Base", "Client", "Model", "Platform", "System"]),
-    module("Console/Widgets", ["Model", "Algorithms"]),
+    module("Console/Tools/Transfer", ["Base", "Client", "Model", "Platform", "System", "YAML"]),
     module(
         "Console/Connections",
         [
-            "Base", "Client", "Crypto", "Model", "Platform", "Processes", "System", "TLS", "Tunnels", "NIOCore",
+            "Base", "Client", "Crypto", "Model", "Platform", "Processes", "System", "TLS", "Tunnels", "YAML", "NIOCore",
             "NIOHTTP1", "NIOPosix",
         ]),
-    module("Console/Screens/ScreenKit", ["Base", "Model", "Widgets", "Algorithms"]),
     module(
         "Console/Screens/KeyScreens", ["Auth", "Base", "Kubernetes", "Model", "ScreenKit", "Widgets", "Algorithms"]),
+    module("Console/Screens/ClusterScreens", ["KeyScreens", "Model", "ScreenKit", "Widgets", "Algorithms"]),
+    module("Console/Screens/FailoverScreens", ["Base", "KeyScreens", "Model", "ScreenKit", "Widgets"]),
     module(
         "Console/Tools/Backup",
         [
@@ -198,43 +203,46 @@ let console = [
         "Console/Tools/Serve",
         [
             "Base", "CProcesses", "CResolver", "Client", "Connections", "HTTP", "Model", "Platform", "PosixDisk",
-            "Replica", "Server", "System", "ArgumentParser", "Logging", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
+            "Replica", "Server", "System", "YAML", "ArgumentParser", "Logging", "NIOConcurrencyHelpers", "NIOCore",
+            "NIOPosix",
         ]),
     module(
         "Console/Playground",
         [
             "Base", "CProcesses", "Connections", "Model", "Platform", "Processes", "Raft", "Replica", "Serve", "Server",
-            "System", "Logging", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
+            "System", "YAML", "Logging", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
         ]),
-    module("Console/Screens/ClusterScreens", ["KeyScreens", "Model", "ScreenKit", "Widgets", "Algorithms"]),
-    module("Console/Screens/FailoverScreens", ["Base", "KeyScreens", "Model", "ScreenKit", "Widgets"]),
-    module(
-        "Console/Tools/Apply",
-        ["Backup", "Base", "Client", "Connections", "Model", "Platform", "Processes", "Server", "System", "Tunnels"]),
-    module("Console/Tools/Ctl", ["Base", "Client", "Connections", "Model", "Platform", "Serve", "Server", "System"]),
-    module("Console/Tools/Exporter", ["Backup", "Base", "Client", "Connections", "Model", "System"]),
     module(
         "Console/Screens/UI",
         ["Base", "ClusterScreens", "FailoverScreens", "KeyScreens", "Model", "ScreenKit", "Widgets"]),
     module(
+        "Console/Tools/Apply",
+        [
+            "Backup", "Base", "Client", "Connections", "Model", "Platform", "Processes", "Server", "System", "Tunnels",
+            "YAML",
+        ]),
+    module("Console/Tools/Ctl", ["Base", "Client", "Connections", "Model", "Platform", "Serve", "Server", "System"]),
+    module("Console/Tools/Exporter", ["Backup", "Base", "Client", "Connections", "Model", "System"]),
+    module(
         "Console/Session",
         [
             "Auth", "Backup", "Base", "CProcesses", "Client", "Connections", "Incidents", "Kubernetes", "Model",
-            "Platform", "Playground", "Processes", "Server", "Simulation", "Store", "System", "Transfer", "Algorithms",
+            "Platform", "Playground", "Processes", "Server", "Simulation", "Store", "System", "Transfer", "YAML",
+            "Algorithms",
         ]),
     module(
         "Console/Terminal",
         [
             "CNcurses", "CProcesses", "Connections", "Model", "Platform", "ScreenKit", "Session", "System", "UI",
-            "Widgets",
+            "Widgets", "YAML",
         ]),
     module(
         "Console/App",
         [
             "Apply", "Backup", "Base", "COpenSSL", "CProcesses", "Client", "Connections", "Ctl", "Exporter", "HTTP",
             "Incidents", "Model", "Platform", "Playground", "Processes", "Procfile", "Replica", "ScreenKit", "Serve",
-            "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "UI", "Widgets", "ArgumentParser",
-            "CAllocator",
+            "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "UI", "Widgets", "YAML",
+            "ArgumentParser", "CAllocator",
         ], linker: allocator),
     .executableTarget(
         name: "quarterdeck", dependencies: [dependency("App")], path: "Sources/Console/Main", linkerSettings: standalone

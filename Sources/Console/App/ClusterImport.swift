@@ -4,6 +4,7 @@ import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckServe
 import QuarterdeckSystem
+import QuarterdeckYAML
 
 /// A cluster as other programs' settings describe it.
 package struct ClusterImport: Sendable {

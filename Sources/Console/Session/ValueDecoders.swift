@@ -3,6 +3,7 @@ import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckSystem
+import QuarterdeckYAML
 import Synchronization
 
 /// The user's commands that convert values to text: `decoders.yaml` in the configuration has a line `prefix: command` for each. The command reads the value

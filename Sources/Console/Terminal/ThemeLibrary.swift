@@ -2,6 +2,7 @@ import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckUI
 import QuarterdeckWidgets
+import QuarterdeckYAML
 
 package struct ThemeFailure: Error, CustomStringConvertible {
     package var description: String

@@ -3,6 +3,7 @@ import Client
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
+import QuarterdeckYAML
 
 /// A cluster's file in the configuration: `clusters/NAME.yaml`. The entries have the names of etcdctl's flags. The file never contains a password.
 package struct ClusterFile: Hashable, Sendable {

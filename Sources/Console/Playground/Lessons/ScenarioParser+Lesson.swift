@@ -2,6 +2,7 @@ import Base
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
+import QuarterdeckYAML
 
 /// Reads the steps that lessons add to scenarios. `lessons/README.md` describes them.
 extension ScenarioParser {

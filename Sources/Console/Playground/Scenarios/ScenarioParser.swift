@@ -2,6 +2,7 @@ import Base
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
+import QuarterdeckYAML
 
 /// The error in a scenario file, in one line: the place, the problem and the allowed values.
 package struct ScenarioFailure: Error, Hashable, CustomStringConvertible {

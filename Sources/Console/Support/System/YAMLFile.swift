@@ -1,3 +1,5 @@
+import QuarterdeckYAML
+
 /// The part of YAML that files of this program may use, and what is wrong with a file in words that help.
 package enum YAMLFile {
     /// The only document; nil: there is none.

@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckPlatform
 import QuarterdeckSystem
+import QuarterdeckYAML
 
 /// A member as the settings on its node describe it. Flags have etcd's names, without dashes.
 struct EtcdOnNode {

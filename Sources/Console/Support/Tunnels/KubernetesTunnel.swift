@@ -2,6 +2,7 @@ import Client
 import NIOCore
 import QuarterdeckPlatform
 import QuarterdeckSystem
+import QuarterdeckYAML
 
 /// The way to etcd's pods through `kubectl port-forward`: one process for each pod that is in use. One that ends is started again when a connection needs it, with
 /// growing delays.

@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckModel
 import QuarterdeckSystem
+import QuarterdeckYAML
 
 /// Users, roles and the switch for authentication, as the file wants them. Those that it does not name are left alone.
 package struct AccessSettings: Hashable, Sendable {

@@ -2,6 +2,7 @@ import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTunnels
+import QuarterdeckYAML
 import struct Server.NodeURL
 
 extension Blueprint {

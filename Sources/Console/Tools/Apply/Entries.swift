@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckModel
 import QuarterdeckSystem
+import QuarterdeckYAML
 
 /// The entries of one mapping of the file, each with a name that is known there.
 struct Entries {

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckSystem
+import QuarterdeckYAML
 
 /// How members are started, as the file says it for all and for each host.
 struct KeeperSettings {

@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckModel
 import QuarterdeckSystem
+import QuarterdeckYAML
 
 /// What the members' program takes, as `serve` knows it.
 package struct FlagRules: Sendable {

@@ -1,6 +1,7 @@
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
+import QuarterdeckYAML
 
 /// `--config-file`: etcd's YAML (JSON is YAML, too), by the flags that say the same. What is not in the file has its default.
 package enum ServeConfigFile {

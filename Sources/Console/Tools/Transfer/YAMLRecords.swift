@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckPlatform
 import QuarterdeckSystem
+import QuarterdeckYAML
 
 /// Keys in YAML: what `quarterdeck dump` writes, a list of mappings with `key` and `value`, or with `isMap` one mapping in which each name is a key.
 ///

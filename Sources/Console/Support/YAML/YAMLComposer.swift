@@ -1,8 +1,8 @@
 import CQuarterdeckYAML
 
 /// Builds the nodes of one document from the events of libyaml.
-struct YAMLComposer {
-    enum Failure: Error {
+package struct YAMLComposer {
+    package enum Failure: Error {
         case syntax(String, YAMLNode.Mark)
         /// A character that YAML does not allow.
         case character(String, byteOffset: Int, value: Int32)
@@ -16,7 +16,7 @@ struct YAMLComposer {
     private var anchors: [String: YAMLNode] = [:]
 
     /// - Returns: nil if the text has no document.
-    static func document(_ text: String) throws(Failure) -> YAMLNode? {
+    package static func document(_ text: String) throws(Failure) -> YAMLNode? {
         let input = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: text.utf8.count + 1), parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
         _ = input.initialize(from: text.utf8)
         yaml_parser_initialize(parser)
