@@ -170,7 +170,7 @@ let console = [
     module("Console/Support/YAML", ["CYAML"]),
     module("Console/Incidents", ["Base", "Model"]),
     module(
-        "Console/Support/Kubernetes", ["Base", "CIncluded", "Model"],
+        "Console/Support/Kubernetes", ["Base", "CIncluded", "Model", "YAML"],
         exclude: ["DESIGN.md", "fields.txt", "make-fields"]),
     module("Console/Support/System", ["CIncluded", "CProcesses", "Platform", "YAML"]),
     module("Console/Widgets", ["Model", "Algorithms"]),

@@ -33,7 +33,7 @@ package enum YAMLFile {
 
     private static func explained(_ error: YAMLComposer.Failure, _ text: String) -> TextFile.Fault {
         switch error {
-        case .syntax(let problem, let mark):
+        case .syntax(let problem, let mark, _):
             // The parser stumbles at the blank in question, or in the line after it.
             let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
             for number in [mark.line, mark.line - 1] where lines.indices.contains(number - 1) {
@@ -45,7 +45,7 @@ package enum YAMLFile {
             // With an odd blank behind its name, an entry is plain text. The parser stops where that cannot continue, some lines below.
             for number in stride(from: min(mark.line, lines.count), to: 0, by: -1) { if let fault = valueFault(lines[number - 1], number) { return fault } }
             return TextFile.Fault(line: mark.line, column: mark.column, reason: "not valid YAML: \(problem)")
-        case .repeatedKey(let name, let mark): return TextFile.Fault(line: mark.line, reason: "\"\(name)\" is there twice")
+        case .repeatedKey(let name, let mark, _): return TextFile.Fault(line: mark.line, reason: "\"\(name)\" is there twice")
         case .character(let problem, let offset, let value):
             let sign = value > 0 ? " (U+" + hex(UInt32(value)) + ")" : ""
             return TextFile.fault(String(decoding: text.utf8.prefix(offset), as: UTF8.self), "not valid YAML: \(problem)\(sign)")

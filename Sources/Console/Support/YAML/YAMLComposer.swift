@@ -3,20 +3,23 @@ import CQuarterdeckYAML
 /// Builds the nodes of one document from the events of libyaml.
 package struct YAMLComposer {
     package enum Failure: Error {
-        case syntax(String, YAMLNode.Mark)
+        /// `start`: where the quote, the bracket or the name began, if libyaml reports that.
+        case syntax(String, YAMLNode.Mark, start: YAMLNode.Mark? = nil)
         /// A character that YAML does not allow.
         case character(String, byteOffset: Int, value: Int32)
-        case repeatedKey(String, YAMLNode.Mark)
+        case repeatedKey(String, first: YAMLNode.Mark, second: YAMLNode.Mark)
     }
 
-    /// Each level takes a frame of the stack, here and in every reader.
-    private static let maxDepth = 100
-
     private let parser: UnsafeMutablePointer<yaml_parser_t>
+    private let maxDepth: Int
+    private let allowsAliases: Bool
     private var anchors: [String: YAMLNode] = [:]
 
+    /// - Parameter maxDepth: each level takes a frame of the stack, here and in every reader.
     /// - Returns: nil if the text has no document.
-    package static func document(_ text: String) throws(Failure) -> YAMLNode? {
+    package static func document(
+        _ text: String, maxDepth: Int = 100, allowsAliases: Bool = true
+    ) throws(Failure) -> YAMLNode? {
         let input = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: text.utf8.count + 1), parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
         _ = input.initialize(from: text.utf8)
         yaml_parser_initialize(parser)
@@ -27,7 +30,7 @@ package struct YAMLComposer {
         }
         yaml_parser_set_encoding(parser, YAML_UTF8_ENCODING)
         yaml_parser_set_input_string(parser, input.baseAddress, text.utf8.count)
-        var composer = YAMLComposer(parser: parser)
+        var composer = YAMLComposer(parser: parser, maxDepth: maxDepth, allowsAliases: allowsAliases)
         _ = try composer.next()
         guard try composer.next().type == YAML_DOCUMENT_START_EVENT else { return nil }
         let root = try composer.node(composer.next(), depth: 0)
@@ -50,7 +53,8 @@ package struct YAMLComposer {
         guard yaml_parser_parse(parser, &raw) == 1 else {
             let state = parser.pointee, problem = state.problem.map { String(cString: $0) } ?? "out of memory"
             if state.error == YAML_READER_ERROR { throw .character(problem, byteOffset: state.problem_offset, value: state.problem_value) }
-            throw .syntax(problem, YAMLNode.Mark(state.problem_mark))
+            let start = state.context == nil ? nil : YAMLNode.Mark(state.context_mark)
+            throw .syntax(problem, YAMLNode.Mark(state.problem_mark), start: start)
         }
         defer { yaml_event_delete(&raw) }
         func text(_ bytes: UnsafeMutablePointer<UInt8>?) -> String? { bytes.map { String(cString: $0) } }
@@ -69,7 +73,7 @@ package struct YAMLComposer {
     }
 
     private mutating func node(_ first: Event, depth: Int) throws(Failure) -> YAMLNode {
-        guard depth < Self.maxDepth else { throw .syntax("nested too deeply", first.mark) }
+        guard depth < maxDepth else { throw .syntax("nested too deeply", first.mark) }
         let result: YAMLNode
         if let scalar = first.scalar {
             result = .scalar(scalar)
@@ -80,6 +84,7 @@ package struct YAMLComposer {
         } else if first.type == YAML_MAPPING_START_EVENT {
             result = .mapping(YAMLNode.Mapping(entries: try entries(depth: depth + 1), mark: first.mark))
         } else {
+            guard allowsAliases else { throw .syntax("found an alias", first.mark) }
             guard let known = first.anchor.flatMap({ anchors[$0] }) else { throw .syntax("found undefined alias", first.mark) }
             return known
         }
@@ -93,7 +98,9 @@ package struct YAMLComposer {
         var marks: [[UInt8]: YAMLNode.Mark] = [:]
         while case let event = try next(), event.type != YAML_MAPPING_END_EVENT {
             let key = try node(event, depth: depth)
-            if let name = key.string, let earlier = marks.updateValue(key.mark, forKey: Array(name.utf8)) { throw .repeatedKey(name, earlier) }
+            if let name = key.string, let earlier = marks.updateValue(key.mark, forKey: Array(name.utf8)) {
+                throw .repeatedKey(name, first: earlier, second: key.mark)
+            }
             entries.append((key, try node(next(), depth: depth)))
         }
         return entries

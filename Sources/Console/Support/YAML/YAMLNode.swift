@@ -15,7 +15,7 @@ package enum YAMLNode: Sendable {
         /// Written without quotes, `|` or `>`.
         package var isPlain: Bool
         /// The tag that the file gives it, in full: `tag:yaml.org,2002:binary`.
-        var tag: String?
+        package var tag: String?
         package var mark: Mark
     }
 

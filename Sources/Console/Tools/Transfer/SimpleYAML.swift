@@ -3,8 +3,9 @@ import QuarterdeckPlatform
 
 /// One entry of a list of mappings, as `YAMLWriter` writes it and most people do: a name and a scalar in each line, or a block of text.
 ///
-/// The parser for all of YAML takes thirty times as long as the one for JSON, and nearly all entries need none of it. Everything else is nil here, and is left to
-/// that parser: quotes that go over several lines, comments, anchors, single quotes. So an entry that is read here means the same there.
+/// With libyaml alone, `load` of 200,000 such entries takes four times the processor time: 9.5 s in place of 2.2 s.
+/// Everything else is nil here, and is left to libyaml: quotes over several lines, comments, anchors, single quotes. So
+/// an entry that is read here means the same there.
 struct SimpleYAML {
     private let bytes: [UInt8]
     private var at = 0

@@ -122,6 +122,8 @@ package struct YAMLText: Hashable, Sendable {
             if scalar == " " && before == ":" || scalar == "#" && before == " " { return false }
             before = scalar
         }
+        // At the beginning of a line, three dots end the document.
+        if text.hasPrefix("...") { return false }
         if first == "-" {
             return scalars.dropFirst().first.map { $0 != " " && $0 != "-" } ?? false || text.hasPrefix("--") && !text.hasPrefix("---") && scalars.contains { $0 != "-" }
         }
