@@ -199,6 +199,7 @@ let console = [
             "Base", "CISAL", "Client", "Connections", "Crypto", "HTTP", "Model", "Platform", "Processes", "Server",
             "Store", "System",
         ]),
+    module("Console/Tools/Exporter", ["Base", "Client", "Connections", "Model", "System"]),
     module(
         "Console/Tools/Serve",
         [
@@ -222,7 +223,6 @@ let console = [
             "YAML",
         ]),
     module("Console/Tools/Ctl", ["Base", "Client", "Connections", "Model", "Platform", "Serve", "Server", "System"]),
-    module("Console/Tools/Exporter", ["Backup", "Base", "Client", "Connections", "Model", "System"]),
     module(
         "Console/Session",
         [

@@ -1,6 +1,5 @@
 import Base
 import Client
-import QuarterdeckBackup
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlatform
@@ -440,7 +439,7 @@ final class ClusterMonitor: ObserverSink {
             if let node = hosted[id] { return (id, node.name, node.clientEndpoint, member.isLearner) }
             return (id, member.name, found[id].map(ClusterMonitor.shown) ?? "no client URL", member.isLearner)
         }.sorted { MemberOrder($0.name, $0.id) < MemberOrder($1.name, $1.id) }
-        let backup = BackupBoard.read(list.header.clusterID.rawValue)
+        let backup = BackupState.read(list.header.clusterID.rawValue)
         state.withLock { state in
             state.lastAnswer = Clock.now()
             state.loginRefusal = nil

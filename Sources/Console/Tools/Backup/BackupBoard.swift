@@ -24,7 +24,7 @@ package final class BackupBoard: Sendable {
     /// - Parameter folder: of the file that the console reads.
     package init(cluster: UInt64, target: String, isRunning: Bool, folder: String) {
         self.folder = folder
-        let former = BackupBoard.read(cluster, in: folder)
+        let former = BackupState.read(cluster, in: folder)
         var state = BackupState(target: target, heardAt: Clock.now(), isRunning: isRunning)
         // What was backed up before still is, if it is there.
         if let former, former.target == target {
@@ -55,25 +55,13 @@ package final class BackupBoard: Sendable {
 
     // MARK: The file
 
-    package static var standardFolder: String { Paths.state() + "/backups" }
-
-    private static func path(_ cluster: UInt64, in folder: String) -> String { folder + "/" + Hexadecimal.text(cluster, digits: 16) + ".json" }
-
-    /// nil: no backup was ever made from here, or by a later version.
-    package static func read(_ cluster: UInt64, in folder: String = standardFolder) -> BackupState? {
-        guard let data = FileManager.default.contents(atPath: path(cluster, in: folder)), let state = try? JSONDecoder().decode(BackupState.self, from: data),
-            state.version <= BackupState.currentVersion
-        else { return nil }
-        return state
-    }
-
     /// The console does without, if it cannot be written.
     func note() {
         let figures = figures.withLock { figures in
             figures.state.heardAt = Clock.now()
             return figures
         }
-        let path = BackupBoard.path(figures.cluster, in: folder), encoder = JSONEncoder()
+        let path = BackupState.path(figures.cluster, in: folder), encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
         guard let data = try? encoder.encode(figures.state) else { return }
         try? Paths.makePrivateDirectory(folder)

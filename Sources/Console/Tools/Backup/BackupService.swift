@@ -15,7 +15,7 @@ package struct BackupOptions: Sendable {
     /// Where snapshots lie on their way; nil: see `WorkFolder`.
     package var workFolder: String?
     /// Where the console looks for how it goes.
-    package var stateFolder = BackupBoard.standardFolder
+    package var stateFolder = BackupState.standardFolder
 
     package init() {}
 }

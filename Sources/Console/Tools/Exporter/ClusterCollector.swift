@@ -1,6 +1,5 @@
 import Base
 import Client
-import QuarterdeckBackup
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckSystem
@@ -169,7 +168,7 @@ package final class ClusterCollector: Sendable {
                 }
             }
         }
-        let backup = cluster.flatMap { BackupBoard.read($0) }
+        let backup = cluster.flatMap { BackupState.read($0) }
         addVerdict(of: state, backup, at: now, to: &page)
         slow.add(to: &page)
         if let at = backup?.newest {
