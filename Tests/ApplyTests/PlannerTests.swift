@@ -19,8 +19,8 @@ struct Scene {
         findings.record.members = members
         findings.cluster = Findings.Cluster(id: 12, members: [])
         for (index, member) in members.enumerated() {
-            let answer = Findings.Answer(version: version ?? "3.5.0", leader: UInt64(members.count), applied: 100, newest: 100)
-            let listed = Findings.Listed(id: UInt64(index + 1), name: member.name, peerURLs: member.peerURLs, clientURLs: member.clientURLs, answer: answer)
+            let answer = Findings.Answer(version: version ?? "3.5.0", leader: MemberID(UInt64(members.count)), applied: 100, newest: 100)
+            let listed = Findings.Listed(id: MemberID(UInt64(index + 1)), name: member.name, peerURLs: member.peerURLs, clientURLs: member.clientURLs, answer: answer)
             findings.cluster!.members.append(listed)
             findings.places[member.name] = Findings.Place(process: .running(flags: member.lastingFlags), data: .of(member.program.kind), version: version)
         }
@@ -38,7 +38,7 @@ struct Scene {
         if losesData { findings.places[name]?.data = .none }
         let index = findings.cluster!.members.firstIndex { $0.name == name }!
         findings.cluster!.members[index].answer = nil
-        guard findings.cluster!.members.contains(where: { $0.answer?.leader == UInt64(index + 1) }) else { return }
+        guard findings.cluster!.members.contains(where: { $0.answer?.leader == MemberID(UInt64(index + 1)) }) else { return }
         let next = findings.cluster!.members.first { $0.answer != nil }!.id
         for place in findings.cluster!.members.indices { findings.cluster!.members[place].answer?.leader = next }
     }

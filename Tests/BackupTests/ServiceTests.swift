@@ -124,7 +124,7 @@ private struct Model {
             try model.expect(path, from: 1, through: revision)
         }
         let state = try bed.state()
-        #expect(state?.isRunning == false && state?.changes?.revision == last && state?.full?.proof == .proven && state?.failure == nil)
+        #expect(state?.isRunning == false && state?.changes?.revision.rawValue == last && state?.full?.proof == .proven && state?.failure == nil)
         await bed.end()
     }
 

@@ -17,17 +17,17 @@ import Testing
         return Member(member)
     }
 
-    private static func endpoint(_ member: UInt64) -> Endpoint { try! Endpoint("http://10.0.0.\(member):2379") }
+    private static func endpoint(_ member: MemberID) -> Endpoint { try! Endpoint("http://10.0.0.\(member):2379") }
 
-    private static func answer(_ member: UInt64, leader: UInt64 = 2, errors: [String] = []) -> ClusterSurvey.Reply {
+    private static func answer(_ member: MemberID, leader: MemberID = 2, errors: [String] = []) -> ClusterSurvey.Reply {
         let status = MemberStatus(
-            header: ResponseHeader(clusterID: ClusterID(7), memberID: MemberID(member), revision: Revision(5), raftTerm: Term(3)), version: "3.5.16", dbSizeBytes: 1_000,
-            dbSizeInUseBytes: 900, dbQuotaBytes: 0, leader: MemberID(leader), raftTerm: Term(3), raftIndex: LogIndex(9), raftAppliedIndex: LogIndex(9), errors: errors,
+            header: ResponseHeader(clusterID: ClusterID(7), memberID: member, revision: Revision(5), raftTerm: Term(3)), version: "3.5.16", dbSizeBytes: 1_000,
+            dbSizeInUseBytes: 900, dbQuotaBytes: 0, leader: leader, raftTerm: Term(3), raftIndex: LogIndex(9), raftAppliedIndex: LogIndex(9), errors: errors,
             isLearner: false, storageVersion: "", downgradeTarget: "", latency: .milliseconds(1))
         return (endpoint(member), .success(.status(status)))
     }
 
-    private static func silence(_ member: UInt64, _ cause: MemberSilence.Cause = .unanswered, _ reason: String = "no answer") -> ClusterSurvey.Reply {
+    private static func silence(_ member: MemberID, _ cause: MemberSilence.Cause = .unanswered, _ reason: String = "no answer") -> ClusterSurvey.Reply {
         (endpoint(member), .failure(MemberSilence(cause, reason)))
     }
 
@@ -114,11 +114,11 @@ import Testing
     /// The list of the cluster goes by IDs.
     @Test func membersAreInTheOrderOfTheConsole() {
         var survey = ClusterSurvey(name: "c", given: [], at: Self.at(0))
-        let names = [(1, "n3"), (2, ""), (3, "n1"), (4, "n2")] as [(UInt64, String)]
+        let names = [(1, "n3"), (2, ""), (3, "n1"), (4, "n2")] as [(MemberID, String)]
         survey.learn(
             names.map { id, name in
                 var member = PBMember()
-                (member.id, member.name) = (id, name)
+                (member.id, member.name) = (id.rawValue, name)
                 return Member(member)
             })
         #expect(survey.cluster.members.map(\.name) == ["n1", "n2", "n3", "2"])

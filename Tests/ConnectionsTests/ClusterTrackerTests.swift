@@ -12,7 +12,7 @@ import Testing
     private static func playground() -> ClusterTracker {
         let members = [1, 2, 3].map { MemberState(id: $0, name: "n\($0)", endpoint: "127.0.0.1:\($0)2379") }
         var tracker = ClusterTracker(ClusterState(name: "p", kind: .playground, members: members), now: at(0))
-        for node in 1...3 as ClosedRange<UInt64> {
+        for node in [1, 2, 3] as [MemberID] {
             tracker.receive(event(node, .running, 1))
             tracker.streamOpened(node, at: at(2))
         }
@@ -40,19 +40,19 @@ import Testing
         }
     }
 
-    private static func event(_ node: UInt64, _ process: NodeProcessState, _ milliseconds: Int64) -> NodeEvent {
+    private static func event(_ node: MemberID, _ process: NodeProcessState, _ milliseconds: Int64) -> NodeEvent {
         NodeEvent(node: node, atMilliseconds: at(milliseconds).milliseconds, process: process)
     }
 
-    private static func raft(_ node: UInt64, _ kind: ObservedEvent.Kind, term: UInt64, _ milliseconds: Int64) -> RaftEvent {
+    private static func raft(_ node: MemberID, _ kind: ObservedEvent.Kind, term: Term, _ milliseconds: Int64) -> RaftEvent {
         RaftEvent(node: node, atMicroseconds: at(milliseconds).milliseconds * 1_000, term: term, kind: kind)
     }
 
-    private static func sample(_ node: UInt64, _ role: MemberState.Role, term: UInt64, leader: UInt64 = 0, _ milliseconds: Int64) -> NodeSample {
+    private static func sample(_ node: MemberID, _ role: MemberState.Role, term: Term, leader: MemberID = 0, _ milliseconds: Int64) -> NodeSample {
         NodeSample(node: node, atMicroseconds: at(milliseconds).milliseconds * 1_000, role: role, term: term, leader: leader, commit: 10, applied: 9, lastIndex: 11)
     }
 
-    private static func status(_ member: UInt64, leader: UInt64, term: UInt64) -> ClusterTracker.StatusAnswer {
+    private static func status(_ member: MemberID, leader: MemberID, term: Term) -> ClusterTracker.StatusAnswer {
         .init(member: member, leader: leader, term: term, raftIndex: 10, appliedIndex: 10, revision: 5, version: "3.5.16", databaseBytes: 1, databaseInUseBytes: 1,
               isLearner: false, latencyMicroseconds: 300)
     }
@@ -164,7 +164,7 @@ import Testing
     @Test func attachedToOurOwnNodesElectionsAreExactAndStatusGuessesNothing() {
         var tracker = Self.attached()
         #expect(!tracker.state.isPushed)
-        for node in 1...3 as ClosedRange<UInt64> { tracker.streamOpened(node, at: Self.at(5)) }
+        for node in [1, 2, 3] as [MemberID] { tracker.streamOpened(node, at: Self.at(5)) }
         #expect(tracker.state.isPushed)
         tracker.receive([Self.sample(1, .leader, term: 2, leader: 1, 6)], at: Self.at(7))
         #expect(tracker.takeEvents().isEmpty)
@@ -186,9 +186,9 @@ import Testing
 
     @Test func aPlaygroundOfRealEtcdIsAskedForWhoLeads() {
         var tracker = Self.playground()
-        for node in 1...3 as ClosedRange<UInt64> { tracker.hasNoStream(node) }
+        for node in [1, 2, 3] as [MemberID] { tracker.hasNoStream(node) }
         #expect(!tracker.state.isPushed)
-        for node in 1...3 as ClosedRange<UInt64> { tracker.receive(Self.status(node, leader: 1, term: 2), at: Self.at(100), toleranceMilliseconds: 250) }
+        for node in [1, 2, 3] as [MemberID] { tracker.receive(Self.status(node, leader: 1, term: 2), at: Self.at(100), toleranceMilliseconds: 250) }
         #expect(tracker.state.leader?.name == "n1")
         tracker.receive(Self.event(1, .dead(reason: "killed"), 1_000))
         tracker.receive(Self.status(1, leader: 1, term: 2), at: Self.at(1_001), toleranceMilliseconds: 250)
@@ -220,7 +220,7 @@ import Testing
 
     @Test func attachedClusterStartsQuietlyAndTellsElectionsWithTheirTolerance() {
         var tracker = Self.attached()
-        for member in 1...3 as ClosedRange<UInt64> { tracker.receive(Self.status(member, leader: 1, term: 7), at: Self.at(10), toleranceMilliseconds: 1_000) }
+        for member in [1, 2, 3] as [MemberID] { tracker.receive(Self.status(member, leader: 1, term: 7), at: Self.at(10), toleranceMilliseconds: 1_000) }
         #expect(tracker.takeEvents().isEmpty)
         #expect(tracker.state.leader?.name == "e1")
         tracker.missed(1, reason: "connection refused", isRefusal: true, at: Self.at(1_000))
@@ -234,7 +234,7 @@ import Testing
 
     @Test func silenceIsNotDeath() {
         var tracker = Self.attached()
-        for member in 1...3 as ClosedRange<UInt64> { tracker.receive(Self.status(member, leader: 1, term: 7), at: Self.at(10), toleranceMilliseconds: nil) }
+        for member in [1, 2, 3] as [MemberID] { tracker.receive(Self.status(member, leader: 1, term: 7), at: Self.at(10), toleranceMilliseconds: nil) }
         tracker.missed(2, reason: "time limit passed", isRefusal: false, at: Self.at(1_000))
         #expect(tracker.state.members[1].isUp, "one unanswered question says nothing")
         tracker.missed(2, reason: "time limit passed", isRefusal: false, at: Self.at(2_000))
@@ -250,7 +250,7 @@ import Testing
     @Test func oneMemberSpeaksForThoseThatCannotBeReached() {
         var tracker = Self.attached()
         for moment in [100, 1_100] as [Int64] {
-            for member in [2, 3] as [UInt64] { tracker.missed(member, reason: "cannot resolve e\(member)", isRefusal: false, at: Self.at(moment)) }
+            for member in [2, 3] as [MemberID] { tracker.missed(member, reason: "cannot resolve e\(member)", isRefusal: false, at: Self.at(moment)) }
             tracker.receive(Self.status(1, leader: 3, term: 7), at: Self.at(moment), toleranceMilliseconds: 250)
         }
         #expect(tracker.state.leader?.name == "e3" && tracker.state.leader?.term == 7)
@@ -270,16 +270,16 @@ import Testing
 
     @Test func whoIsHeardByNobodyLeadsNobody() {
         var tracker = Self.attached()
-        for member in 1...3 as ClosedRange<UInt64> { tracker.receive(Self.status(member, leader: 1, term: 7), at: Self.at(10), toleranceMilliseconds: nil) }
-        for moment in [1_000, 2_000] as [Int64] { for member in 1...3 as ClosedRange<UInt64> { tracker.missed(member, reason: "no answer", isRefusal: false, at: Self.at(moment)) } }
+        for member in [1, 2, 3] as [MemberID] { tracker.receive(Self.status(member, leader: 1, term: 7), at: Self.at(10), toleranceMilliseconds: nil) }
+        for moment in [1_000, 2_000] as [Int64] { for member in [1, 2, 3] as [MemberID] { tracker.missed(member, reason: "no answer", isRefusal: false, at: Self.at(moment)) } }
         #expect(tracker.state.leadership == .unknown)
     }
 
     /// Two of three are killed: the third steps down, and says so.
     @Test func theLastMemberKnowsThatNobodyLeads() {
         var tracker = Self.attached()
-        for member in 1...3 as ClosedRange<UInt64> { tracker.receive(Self.status(member, leader: 1, term: 7), at: Self.at(10), toleranceMilliseconds: nil) }
-        for member in [2, 3] as [UInt64] { tracker.missed(member, reason: "connection refused", isRefusal: true, at: Self.at(1_000)) }
+        for member in [1, 2, 3] as [MemberID] { tracker.receive(Self.status(member, leader: 1, term: 7), at: Self.at(10), toleranceMilliseconds: nil) }
+        for member in [2, 3] as [MemberID] { tracker.missed(member, reason: "connection refused", isRefusal: true, at: Self.at(1_000)) }
         tracker.receive(Self.status(1, leader: 0, term: 7), at: Self.at(2_500), toleranceMilliseconds: 250)
         #expect(tracker.state.leadership == .none(reportedBy: ["e1"]))
         #expect(tracker.state.members[0].health == .up && tracker.state.members[0].applied == 10 && tracker.state.members[0].role == .unknown)
@@ -289,7 +289,7 @@ import Testing
     /// One that was cut off says "no leader" while the others follow one.
     @Test func oneThatHearsNoLeaderIsOutvotedByOneThatDoes() {
         var tracker = Self.attached()
-        for member in 1...3 as ClosedRange<UInt64> { tracker.receive(Self.status(member, leader: 1, term: 7), at: Self.at(10), toleranceMilliseconds: nil) }
+        for member in [1, 2, 3] as [MemberID] { tracker.receive(Self.status(member, leader: 1, term: 7), at: Self.at(10), toleranceMilliseconds: nil) }
         tracker.receive(Self.status(3, leader: 0, term: 7), at: Self.at(2_000), toleranceMilliseconds: 250)
         #expect(tracker.state.leader?.name == "e1" && tracker.takeEvents().isEmpty)
         #expect(tracker.state.members[2].hearsLeader == false)
@@ -298,11 +298,11 @@ import Testing
     /// Status is refused to users without the root role by etcd 3.6 and later.
     @Test func aRefusalIsASignOfLife() {
         var tracker = Self.attached()
-        for member in 1...3 as ClosedRange<UInt64> { tracker.refused(member, reason: "etcdserver: permission denied", hasLeader: true, at: Self.at(100)) }
+        for member in [1, 2, 3] as [MemberID] { tracker.refused(member, reason: "etcdserver: permission denied", hasLeader: true, at: Self.at(100)) }
         #expect(tracker.state.members.allSatisfy { $0.isUp && $0.applied == nil && $0.refusal == "etcdserver: permission denied" })
         #expect(tracker.state.leadership == .unnamed(reportedBy: ["e1", "e2", "e3"]))
         #expect(tracker.takeEvents().isEmpty)
-        for member in 1...3 as ClosedRange<UInt64> { tracker.refused(member, reason: "etcdserver: permission denied", hasLeader: false, at: Self.at(200)) }
+        for member in [1, 2, 3] as [MemberID] { tracker.refused(member, reason: "etcdserver: permission denied", hasLeader: false, at: Self.at(200)) }
         #expect(tracker.state.leadership == .none(reportedBy: ["e1", "e2", "e3"]))
         // The role was given meanwhile.
         tracker.receive(Self.status(1, leader: 1, term: 7), at: Self.at(300), toleranceMilliseconds: nil)
@@ -312,7 +312,7 @@ import Testing
     /// The leader was asked first, and its follower a moment later, under load.
     @Test func figuresOfDifferentMomentsMakeNoLag() {
         var tracker = Self.attached()
-        func status(_ member: UInt64, applied: UInt64) -> ClusterTracker.StatusAnswer {
+        func status(_ member: MemberID, applied: UInt64) -> ClusterTracker.StatusAnswer {
             var answer = Self.status(member, leader: 1, term: 7)
             (answer.raftIndex, answer.appliedIndex) = (applied, applied)
             return answer
@@ -434,7 +434,7 @@ import Testing
 
     @Test func memoryIsBounded() {
         var clock = RevisionClock()
-        for revision in 1...100_000 as ClosedRange<Int64> { clock.saw(revision, at: moment(revision * 10)) }
+        for revision in 1...100_000 as ClosedRange<Int64> { clock.saw(Revision(revision), at: moment(revision * 10)) }
         #expect(clock.time(of: 99_999) == moment(999_990))
         #expect(clock.time(of: 1) == nil)
     }

@@ -5,8 +5,8 @@ import Testing
 @testable import QuarterdeckModel
 
 @Suite struct MetricsFeedTests {
-    private static func page(of member: UInt64?, fsyncs: Int) -> String {
-        (member.map { "etcd_server_id{server_id=\"\(String($0, radix: 16))\"} 1\n" } ?? "") + """
+    private static func page(of member: MemberID?, fsyncs: Int) -> String {
+        (member.map { "etcd_server_id{server_id=\"\($0)\"} 1\n" } ?? "") + """
             etcd_disk_wal_fsync_duration_seconds_bucket{le="0.001"} \(fsyncs)
             etcd_disk_wal_fsync_duration_seconds_bucket{le="+Inf"} \(fsyncs)
             process_start_time_seconds 1.7e+09

@@ -28,7 +28,7 @@ private enum FeedImages {
     }
 
     private static func tracker() -> ClusterTracker {
-        ClusterTracker(ClusterState(name: "fuzz", kind: .attached, connection: .connected, members: (1...3 as ClosedRange<UInt64>).map { MemberState(id: $0, name: "n\($0)", endpoint: "h:\($0)") }), now: Moment(milliseconds: now / 1_000))
+        ClusterTracker(ClusterState(name: "fuzz", kind: .attached, connection: .connected, members: ([1, 2, 3] as [MemberID]).map { MemberState(id: $0, name: "n\($0)", endpoint: "h:\($0)") }), now: Moment(milliseconds: now / 1_000))
     }
 
     // MARK: Observers and Status
@@ -61,27 +61,28 @@ private enum FeedImages {
         var choices = Choices(raw)
         var clock = ClockCorrection(), tracker = tracker(), screen = Screen(.attached)
         var received = now, steps = 0
-        for id in 1...3 as ClosedRange<UInt64> { tracker.streamOpened(id, at: Moment(milliseconds: now / 1_000)) }
+        for id in [1, 2, 3] as [MemberID] { tracker.streamOpened(id, at: Moment(milliseconds: now / 1_000)) }
         while !choices.isAtEnd, steps < 16 {
             let kind = choices.byte() & 1, message = choices.piece()
             received += 10_000
             steps += 1
             if kind == 1 {
                 guard let status = try? PBStatusResponse(decoding: message) else { continue }
-                tracker.hasNoStream(status.header.memberID)
+                tracker.hasNoStream(MemberID(status.header.memberID))
                 tracker.receive(ClusterTracker.StatusAnswer(
-                    member: status.header.memberID, leader: status.leader, term: status.raftTerm, raftIndex: status.raftIndex, appliedIndex: status.raftAppliedIndex, revision: status.header.revision, version: status.version,
+                    member: MemberID(status.header.memberID), leader: MemberID(status.leader), term: Term(status.raftTerm),
+                    raftIndex: status.raftIndex, appliedIndex: status.raftAppliedIndex, revision: Revision(status.header.revision), version: status.version,
                     databaseBytes: status.dbSize, databaseInUseBytes: status.dbSizeInUse, isLearner: status.isLearner, latencyMicroseconds: 400), at: Moment(milliseconds: received / 1_000), toleranceMilliseconds: 250)
             } else {
                 guard let response = try? PBObserveResponse(decoding: message) else { continue }
                 let update = MemberObservation(response, position: ObserverPosition(life: response.life, sequence: 0)), node = update.member.rawValue
                 var correction: Int64 = 0
                 if let time = update.state?.time ?? update.events.last?.time { correction = clock.correction(of: time, receivedMicroseconds: received) }
-                let events = update.events.map { RaftEvent($0, node: node, correction: correction) }
+                let events = update.events.map { RaftEvent($0, node: MemberID(node), correction: correction) }
                 for event in events { tracker.receive(event) }
                 screen.tell(.raft(events))
                 guard let state = update.state else { continue }
-                var sample = NodeSample(state, node: node, correction: correction)
+                var sample = NodeSample(state, node: MemberID(node), correction: correction)
                 sample.stages = NodeSample.sum(sample.stages, sample.stages)
                 tracker.receive([sample], at: Moment(milliseconds: received / 1_000))
                 screen.tell(.samples([sample]))

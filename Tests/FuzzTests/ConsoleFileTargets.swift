@@ -113,7 +113,7 @@ private enum RecordingImages {
     static func seeds() -> [[UInt8]] {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys]
-        var cluster = ClusterState(name: "demo", kind: .playground, connection: .connected, members: (1...3 as ClosedRange<UInt64>).map { id in
+        var cluster = ClusterState(name: "demo", kind: .playground, connection: .connected, members: ([1, 2, 3] as [MemberID]).map { id in
             var member = MemberState(id: id, name: "n\(id)", endpoint: "127.0.0.1:\(id)", role: id == 1 ? .leader : .follower, health: .up)
             (member.term, member.commit, member.applied, member.lastIndex, member.dbSizeBytes) = (3, 9, 9, 9, 20_480)
             return member
@@ -134,7 +134,7 @@ private enum RecordingImages {
         let events: [DataEvent] = [
             .cluster(cluster), .raft(raft.enumerated().map { RaftEvent(node: 1, atMicroseconds: at + Int64($0.offset) * 100_000, term: 4, kind: $0.element) } + [RaftEvent(node: 1, atMicroseconds: at, term: 4, kind: nil, missed: 4)]), .samples([sample]), .workload(workload),
             .events([ClusterEvent(id: 1, at: start, kind: .elected(leader: "n1", previous: "n2", fromTerm: 3, term: 4, unavailableMilliseconds: 900, toleranceMilliseconds: 250)), ClusterEvent(id: 2, at: start, kind: .memberDown(member: "n2", reason: "x", byYou: true, wasLeader: false))]),
-            .canary((0..<20).map { CanaryWrite(dueMicroseconds: at + $0 * 20_000, tookMicroseconds: 500, outcome: .acknowledged, revision: $0 + 1) }), .isCanaryOn(true), .canaryCheck(CanaryCheck(acknowledged: 20, confirmed: 19, lost: 1, lostRevisions: [7])),
+            .canary((0..<20).map { CanaryWrite(dueMicroseconds: at + $0 * 20_000, tookMicroseconds: 500, outcome: .acknowledged, revision: Revision($0 + 1)) }), .isCanaryOn(true), .canaryCheck(CanaryCheck(acknowledged: 20, confirmed: 19, lost: 1, lostRevisions: [7])),
             .metrics([MetricsSample(node: 2, at: start, spanMilliseconds: 1_000, walFsync: coarse, proposalsCommitted: 5)]), .faults([fault, ActiveFault(id: 4, fault: .clock(1, .drift(partsPerMillion: -500)), since: start)]),
             .faultSupport(FaultSupport(reasons: [.diskFull: "no"])), .logs([LogLine(at: start, node: 1, level: .warning, part: "raft", text: "hello")]), .scenario(ScenarioProgress(name: "x", title: "X", step: 1, steps: 5, caption: "c")),
         ]

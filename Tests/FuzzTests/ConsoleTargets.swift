@@ -88,7 +88,7 @@ struct Screen {
     private(set) var now = Moment(milliseconds: 1_763_923_327_000)
 
     init(_ kind: ClusterState.Kind = .playground) {
-        var state = ClusterState(name: "fuzz", kind: kind, connection: .connected, members: (1...3 as ClosedRange<UInt64>).map { id in
+        var state = ClusterState(name: "fuzz", kind: kind, connection: .connected, members: ([1, 2, 3] as [MemberID]).map { id in
             var member = MemberState(id: id, name: "n\(id)", endpoint: "127.0.0.1:\(id)2379", role: id == 1 ? .leader : .follower, health: .up)
             member.term = 3
             return member

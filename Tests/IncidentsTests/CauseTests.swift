@@ -168,7 +168,7 @@ import Testing
         func cause(compactions: Int) -> String {
             night { night in
                 for _ in 0..<compactions {
-                    night.cluster.compactRevision! += 10
+                    night.cluster.compactRevision!.rawValue += 10
                     night.pass(5)
                 }
             }.cause(at: 720)

@@ -18,7 +18,7 @@ struct Night {
 
     init() {
         let members = (1...3).map { number in
-            var member = MemberState(id: UInt64(number), name: "n\(number)", endpoint: "10.0.0.\(number):2379", role: number == 1 ? .leader : .follower, health: .up)
+            var member = MemberState(id: MemberID(UInt64(number)), name: "n\(number)", endpoint: "10.0.0.\(number):2379", role: number == 1 ? .leader : .follower, health: .up)
             (member.term, member.hearsLeader, member.startedAt) = (2, true, Night.start.advanced(byMilliseconds: -86_400_000))
             (member.dbSizeBytes, member.dbSizeInUseBytes, member.quotaBytes) = (100_000_000, 100_000_000, 2_000_000_000)
             member.clock = ClockOffset(milliseconds: 0, toleranceMilliseconds: 100)

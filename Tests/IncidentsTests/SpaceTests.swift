@@ -11,7 +11,7 @@ import Testing
         (sample.spanMilliseconds, sample.revisions, sample.prefixes) = (900_000, 1_000, [status, jobs])
         for _ in 0..<quarters {
             night.pass(895)
-            night.cluster.revision! += 1_000
+            night.cluster.revision!.rawValue += 1_000
             for index in 0..<3 {
                 night.cluster.members[index].dbSizeBytes! += 10_000_000
                 night.cluster.members[index].dbSizeInUseBytes! += 10_000_000

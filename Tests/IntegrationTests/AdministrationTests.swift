@@ -80,7 +80,7 @@ extension Integration.AdministrationTests {
             console.type("7")
             try await console.wait("both leases, those that end next first") {
                 let state = $0.model.screens[LeasesScreen.self]
-                return state.rows == [short, long].map { UInt64(bitPattern: $0.rawValue) } && state.selectedFacts?.keys?.count == 2 && $0.screen.contains("900s")
+                return state.rows == [short, long] && state.selectedFacts?.keys?.count == 2 && $0.screen.contains("900s")
             }
             #expect(console.screen.contains("svc/a") && console.screen.contains("40s"))
 
@@ -117,7 +117,7 @@ extension Integration.AdministrationTests {
             // And without one.
             try await console.wait("the lease in the list, selected, and ready for keys") {
                 let state = $0.model.screens[LeasesScreen.self]
-                return state.selected == UInt64(bitPattern: short.rawValue) && state.selectedFacts?.isGone == false && state.leases.obstacle(at: Clock.now()) == nil
+                return state.selected == short && state.selectedFacts?.isGone == false && state.leases.obstacle(at: Clock.now()) == nil
             }
             console.type("D")
             try await console.wait("the question") { $0.screen.contains("These 3 keys") }

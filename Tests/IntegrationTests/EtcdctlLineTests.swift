@@ -52,7 +52,7 @@ extension Integration.EtcdctlLineTests {
     private static let id = RequestID(number: 1)
 
     private static func line(_ command: ClusterCommand, revision: Int64? = nil) throws -> String {
-        try #require(command.change?.etcdctl(revision))
+        try #require(command.change?.etcdctl(revision.map { Revision($0) }))
     }
 
     @Test(arguments: EtcdRelease.allCases) func everyKeyAndValueArrives(release: EtcdRelease) async throws {
@@ -103,10 +103,10 @@ extension Integration.EtcdctlLineTests {
             #expect(try await shell.content() == [key.bytes: long])
 
             let now = try #require(try await shell.client.get(key.bytes)).modRevision.rawValue
-            _ = try await shell.paste([try Self.line(.rename(Self.id, from: key, to: other, value: long, lease: 0, modRevision: now))])
+            _ = try await shell.paste([try Self.line(.rename(Self.id, from: key, to: other, value: long, lease: 0, modRevision: Revision(now)))])
             #expect(try await shell.content() == [other.bytes: long])
 
-            let lost = QuarterdeckModel.KeyValue(summary: KeySummary(key: key, createRevision: now, modRevision: now, version: 1), value: long)
+            let lost = QuarterdeckModel.KeyValue(summary: KeySummary(key: key, createRevision: Revision(now), modRevision: Revision(now), version: 1), value: long)
             _ = try await shell.paste([try Self.line(.restore(Self.id, [lost]))])
             #expect(try await shell.content() == [key.bytes: long, other.bytes: long])
 

@@ -95,7 +95,7 @@ private final class ProxiedPair {
     let ports: [Int]
     let second: TestSocket
 
-    init(owner: @escaping @Sendable (Int, Int) -> UInt64? = { _, _ in nil }) async throws {
+    init(owner: @escaping @Sendable (Int, Int) -> MemberID? = { _, _ in nil }) async throws {
         ports = try Ports.free(4)
         second = try TestSocket.listening(on: ports[3])
         proxy = LinkProxy([.init(node: 1, port: ports[0], memberPort: ports[1]), .init(node: 2, port: ports[2], memberPort: ports[3])], owner: owner)

@@ -181,7 +181,7 @@ extension Integration.MemberRepairTests {
             let new = NewMember(name: "n 2", peerURLs: ["http://127.0.0.1:1"], isLearner: true)
             #expect(try await paste(.add(new)).contains("ETCD_NAME=\"n 2\""))
             let learner = try #require(try await client.members().members.first { $0.isLearner })
-            _ = try await paste(.remove(learner.id.rawValue))
+            _ = try await paste(.remove(learner.id))
             #expect(try await client.members().members.count == 1)
             _ = try await paste(.defragment(0, endpoint: endpoint))
             _ = try await paste(.disarm(kind: "NOSPACE"))

@@ -18,10 +18,10 @@ private final class Session {
     let mailbox = Mailbox()
     private(set) var cluster: ClusterState
     private(set) var raft: [RaftEvent] = []
-    private(set) var samples: [UInt64: NodeSample] = [:]
+    private(set) var samples: [MemberID: NodeSample] = [:]
     private(set) var events: [ClusterEvent] = []
     /// When each leader first stood in the state that the screen draws, microseconds.
-    private(set) var crowned: [UInt64: Int64] = [:]
+    private(set) var crowned: [Term: Int64] = [:]
 
     init(_ cluster: ClusterState, endpoints: [String], host: (any NodeHost)?) throws {
         self.cluster = cluster
@@ -55,7 +55,7 @@ private final class Session {
         events.contains { if case .note(let text, _) = $0.kind { text.hasPrefix("state is polled") } else { false } }
     }
 
-    func firstCommit(above term: UInt64) -> RaftEvent? {
+    func firstCommit(above term: Term) -> RaftEvent? {
         raft.first { $0.term > term && { if case .firstCommit = $0.kind { true } else { false } }($0) }
     }
 }
@@ -68,7 +68,7 @@ extension Integration.ObserverFeedTests {
         let members = host.nodes.map { MemberState(id: $0.id, name: $0.name, endpoint: $0.clientEndpoint) }
         let session = try Session(ClusterState(name: "test", kind: .playground, members: members), endpoints: host.nodes.map(\.clientEndpoint), host: host)
         try await session.wait("a first leader and the states of all") { session.firstCommit(above: 0) != nil && session.samples.count == 3 && session.cluster.leader != nil }
-        var term: UInt64 = 0
+        var term: Term = 0
         var delays: [Int64] = []
         // The best of some: the machine may be busy with other things.
         for _ in 0..<4 where delays.isEmpty || delays.min()! > 100_000 {

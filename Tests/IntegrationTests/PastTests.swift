@@ -33,7 +33,7 @@ extension Integration.PastTests {
             try await cluster.etcdctl("put", "/app/since", "new")
 
             let bench = try ConsoleBench(cluster.endpoints, mode: .readWrite)
-            try await bench.wait("the revision") { bench.model.cluster.revision.map { $0 > then } ?? false }
+            try await bench.wait("the revision") { bench.model.cluster.revision.map { $0.rawValue > then } ?? false }
             bench.press(.init("2"))
             bench.press(.init("b"))
             bench.type("\(then)\n")

@@ -13,7 +13,7 @@ extension Integration {
         @Test func nodesRestartedOverAndOverRun() async throws {
             let scratch = try Scratch()
             let listener = try Listener()
-            let nodes = (1...8).map { HostedNode(id: UInt64($0), name: "n\($0)", clientEndpoint: "127.0.0.1:1", peerEndpoint: "127.0.0.1:2") }
+            let nodes = (1...8).map { HostedNode(id: MemberID(UInt64($0)), name: "n\($0)", clientEndpoint: "127.0.0.1:1", peerEndpoint: "127.0.0.1:2") }
             let host = ProcessNodeHost(program: Sleeper(port: listener.port), nodes: nodes, dataDirectory: scratch.path, isTemporary: false, funnel: LogFunnel(deliver: { _ in }))
             try await host.start()
             // Somebody who looks all the time stretches the moments between a process's end and the word of it.

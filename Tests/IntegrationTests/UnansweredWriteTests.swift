@@ -153,7 +153,7 @@ extension Integration.UnansweredWriteTests {
             }
             try await run { .leases(.grant($0, seconds: 600)) }
             let lease = try #require(try await desk.client.leases().first)
-            try await run(after: 2) { .leases(.revoke($0, UInt64(bitPattern: lease.rawValue), undoLimit: 10)) }
+            try await run(after: 2) { .leases(.revoke($0, lease, undoLimit: 10)) }
             #expect(try await desk.client.leases().isEmpty)
 
             try await run { .access(.change($0, [.addRole("web")])) }
@@ -166,11 +166,11 @@ extension Integration.UnansweredWriteTests {
             let added = try await desk.run(losing: .answers) { .members(MemberCommand($0, .add(new))) }
             let member = try #require(try await desk.client.members().members.first { $0.isLearner })
             #expect(added.outcome == .done(revision: nil, detail: Format.hex(member.id.rawValue)))
-            try await run { .members(MemberCommand($0, .remove(member.id.rawValue))) }
+            try await run { .members(MemberCommand($0, .remove(member.id))) }
 
             for value in ["1", "2", "3"] { try await desk.client.put("/a", value) }
             let revision = try #require(try await desk.client.get("/a")).modRevision
-            try await run { .members(MemberCommand($0, .compact(revision: revision.rawValue))) }
+            try await run { .members(MemberCommand($0, .compact(revision: revision))) }
             await #expect(throws: EtcdError.service(.compacted)) { try await desk.client.range(RangeQuery(.single(Key("/a")), revision: Revision(revision.rawValue - 1))) }
             await desk.end()
         }
@@ -180,7 +180,7 @@ extension Integration.UnansweredWriteTests {
         try await withRealEtcd { endpoint, _ in
             let desk = try Desk(endpoint)
             let old = try await desk.client.put("/a", "old").header.revision.rawValue
-            let put: (RequestID) -> ClusterCommand = { .put($0, key: Key("/a"), value: Array("new".utf8), lease: 0, expecting: .modRevision(old)) }
+            let put: (RequestID) -> ClusterCommand = { .put($0, key: Key("/a"), value: Array("new".utf8), lease: 0, expecting: .modRevision(Revision(old))) }
             let lost = try await desk.run(losing: .requests, put)
             guard case .failed(let reason) = lost.outcome else { throw Late(description: "\(lost.outcome)") }
             #expect(reason.hasSuffix("nothing has changed") && reason.hasPrefix("no answer"), "\(reason)")
@@ -188,7 +188,7 @@ extension Integration.UnansweredWriteTests {
 
             let theirs = try await desk.client.put("/a", "theirs").header.revision.rawValue
             guard case .conflict(let current?) = try await desk.run(losing: .answers, put).outcome else { throw Late(description: "no conflict") }
-            #expect(current.value == Array("theirs".utf8) && current.summary.modRevision == theirs)
+            #expect(current.value == Array("theirs".utf8) && current.summary.modRevision.rawValue == theirs)
             await desk.end()
         }
     }

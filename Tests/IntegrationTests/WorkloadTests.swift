@@ -39,11 +39,11 @@ private final class Nodes: Sendable {
     }
 
     /// Who leads, asked of the members that run.
-    func leader() async throws -> UInt64 {
+    func leader() async throws -> MemberID {
         for _ in 0..<400 {
             for (node, status) in zip(host.nodes, host.statuses()) where status.process == .running {
                 let answer = try? await client.status(options: CallOptions(timeout: .seconds(1), endpoint: try Endpoint(node.clientEndpoint)))
-                if let answer, answer.leader.rawValue == node.id { return node.id }
+                if let answer, answer.leader == node.id { return node.id }
             }
             try await Task.sleep(for: .milliseconds(25))
         }

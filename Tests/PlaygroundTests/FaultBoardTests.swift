@@ -20,7 +20,7 @@ private final class ScriptedHost: NodeHost {
     }
     let state = Mutex(State())
     let support: FaultSupport
-    let nodes = (1...5 as ClosedRange<UInt64>).map { HostedNode(id: $0, name: "n\($0)", clientEndpoint: "127.0.0.1:\($0)2379", peerEndpoint: "127.0.0.1:\($0)2380") }
+    let nodes = ([1, 2, 3, 4, 5] as [MemberID]).map { HostedNode(id: $0, name: "n\($0)", clientEndpoint: "127.0.0.1:\($0)2379", peerEndpoint: "127.0.0.1:\($0)2380") }
     var dataDirectory: String { "" }
     var isTemporary: Bool { true }
     var faultSupport: FaultSupport { support }
@@ -35,28 +35,28 @@ private final class ScriptedHost: NodeHost {
             if let refusal = state.refusals[text] { throw NodeHostError(refusal) }
         }
     }
-    private func say(_ node: UInt64, _ process: NodeProcessState) {
+    private func say(_ node: MemberID, _ process: NodeProcessState) {
         state.withLock { $0.handler }?(NodeEvent(node: node, atMilliseconds: 0, process: process))
     }
 
     func observe(_ handler: @escaping @Sendable (NodeEvent) -> Void) { state.withLock { $0.handler = handler } }
     func start() async throws {}
     func statuses() -> [NodeStatus] { [] }
-    func kill(_ id: UInt64) async throws {
+    func kill(_ id: MemberID) async throws {
         try call("kill \(id)")
         say(id, .dead(reason: "killed"))
     }
-    func stop(_ id: UInt64) async throws {
+    func stop(_ id: MemberID) async throws {
         try call("stop \(id)")
         say(id, .dead(reason: "stopped"))
     }
-    func restart(_ id: UInt64) async throws {
+    func restart(_ id: MemberID) async throws {
         try call("restart \(id)")
         say(id, .running)
     }
-    func pause(_ id: UInt64) async throws { try call("pause \(id)") }
-    func resume(_ id: UInt64) async throws { try call("resume \(id)") }
-    func tearLog(_ id: UInt64) async throws { try call("tear \(id)") }
+    func pause(_ id: MemberID) async throws { try call("pause \(id)") }
+    func resume(_ id: MemberID) async throws { try call("resume \(id)") }
+    func tearLog(_ id: MemberID) async throws { try call("tear \(id)") }
     func obey(_ plan: FaultPlan) async throws {
         while state.withLock({ $0.isHeld }) { await Task.yield() }
         try state.withLock { state in
@@ -64,17 +64,17 @@ private final class ScriptedHost: NodeHost {
             state.plans.append(plan)
         }
     }
-    func transferLeadership(to id: UInt64) async throws {}
+    func transferLeadership(to id: MemberID) async throws {}
     func shutDown() async {}
     func abandon() {}
-    func dieAlone(_ id: UInt64) { say(id, .dead(reason: "the log stopped")) }
+    func dieAlone(_ id: MemberID) { say(id, .dead(reason: "the log stopped")) }
 }
 
 private final class Heard: Sendable {
     let news = Mutex<[FaultBoard.News]>([])
     var told: [ClusterEvent.Kind] { news.withLock { $0.compactMap { if case .event(let kind) = $0 { kind } else { nil } } } }
     var lists: [[Fault]] { news.withLock { $0.compactMap { if case .faults(let active) = $0 { active.map(\.fault) } else { nil } } } }
-    var willEnd: [UInt64] { news.withLock { $0.compactMap { if case .willEnd(let node) = $0 { node } else { nil } } } }
+    var willEnd: [MemberID] { news.withLock { $0.compactMap { if case .willEnd(let node) = $0 { node } else { nil } } } }
 }
 
 private func board(_ host: ScriptedHost, in tasks: TaskTree = .started()) -> (FaultBoard, Heard) {
@@ -102,10 +102,12 @@ private func board(_ host: ScriptedHost, in tasks: TaskTree = .started()) -> (Fa
 
     @Test func partitionsCutBetweenGroupsAndLeaveTheRest() {
         let plan = FaultBoard.plan(of: [.partition([[1, 2], [3]]), .isolate(5)], nodes: [1, 2, 3, 4, 5])
-        func isCut(_ a: UInt64, _ b: UInt64) -> Bool { plan[from: a, to: b].isCut && plan[from: b, to: a].isCut }
+        func isCut(_ a: MemberID, _ b: MemberID) -> Bool {
+            plan[from: a.rawValue, to: b.rawValue].isCut && plan[from: b.rawValue, to: a.rawValue].isCut
+        }
         #expect(isCut(1, 3) && isCut(2, 3) && !plan[from: 1, to: 2].isCut)
         #expect(!plan[from: 4, to: 1].isCut && !plan[from: 3, to: 4].isCut)
-        for node in 1...4 as ClosedRange<UInt64> { #expect(isCut(5, node)) }
+        for node in [1, 2, 3, 4] as [MemberID] { #expect(isCut(5, node)) }
         #expect(plan.isCutOff(5, among: [1, 2, 3, 4, 5]) && !plan.isCutOff(3, among: [1, 2, 3, 4, 5]))
     }
 
@@ -284,7 +286,7 @@ private func board(_ host: ScriptedHost, in tasks: TaskTree = .started()) -> (Fa
         if let failure { throw failure }
     }
 
-    private final class Keeper: Sendable { let states = Mutex<[UInt64: NodeProcessState]>([:]) }
+    private final class Keeper: Sendable { let states = Mutex<[MemberID: NodeProcessState]>([:]) }
 
     @Test func nodesAreKilledStoppedPausedCutOffAndAllHealedAtOnce() async throws {
         try await run { host, board, states in

@@ -16,18 +16,18 @@ private func words(_ fault: Fault) -> String {
 /// Five nodes that do as told: node 1 leads until it dies, then the first that lives.
 private final class FakeStage: ScenarioStage {
     struct State {
-        var down: Set<UInt64> = []
-        var paused: Set<UInt64> = []
-        var leader: UInt64? = 1
-        var term: UInt64 = 2
+        var down: Set<MemberID> = []
+        var paused: Set<MemberID> = []
+        var leader: MemberID? = 1
+        var term: Term = 2
         var electsAtOnce = true
         var active: [Fault] = []
         var done: [String] = []
         var refusesWrites = false
-        var hashes: [UInt64: UInt32] = [1: 7, 2: 7, 3: 7, 4: 7, 5: 7]
+        var hashes: [MemberID: UInt32] = [1: 7, 2: 7, 3: 7, 4: 7, 5: 7]
         var failsToBegin: String?
     }
-    let nodes = (1...5).map { HostedNode(id: UInt64($0), name: "n\($0)", clientEndpoint: "127.0.0.1:1", peerEndpoint: "127.0.0.1:2") }
+    let nodes = (1...5).map { HostedNode(id: MemberID(UInt64($0)), name: "n\($0)", clientEndpoint: "127.0.0.1:1", peerEndpoint: "127.0.0.1:2") }
     let log = ScenarioLog()
     let state = Mutex(State())
 
@@ -37,7 +37,7 @@ private final class FakeStage: ScenarioStage {
     private func elect(_ state: inout State) {
         guard state.electsAtOnce, state.leader == nil || state.down.union(state.paused).contains(state.leader!) else { return }
         state.leader = nodes.map(\.id).first { !state.down.contains($0) && !state.paused.contains($0) }
-        state.term += 1
+        state.term = state.term.next
         let (leader, term) = (state.leader, state.term)
         log.change { facts in
             facts.tally.saw(leader: leader, term: term, at: Clock.now().milliseconds)
@@ -83,7 +83,7 @@ private final class FakeStage: ScenarioStage {
 
     func faults() async -> [Fault] { state.withLock { $0.active } }
 
-    func restart(_ node: UInt64) async throws {
+    func restart(_ node: MemberID) async throws {
         state.withLock { state in
             state.done.append("restart n\(node)")
             state.down.remove(node)
@@ -91,11 +91,11 @@ private final class FakeStage: ScenarioStage {
         }
     }
 
-    func transferLeadership(to node: UInt64) async throws {
+    func transferLeadership(to node: MemberID) async throws {
         state.withLock { state in
             state.done.append("lead n\(node)")
             state.leader = node
-            state.term += 1
+            state.term = state.term.next
         }
     }
 
@@ -112,8 +112,8 @@ private final class FakeStage: ScenarioStage {
     func freshViews() async -> [NodeView] { views() }
     func key(_ name: String) async throws -> KeyValue? { nil }
     func record(_ wish: SimulationWish, to path: String) async throws -> (at: Moment, command: String) { throw NodeHostError("no simulator") }
-    func compact() async throws -> Int64 { 10 }
-    func hashes() async throws -> (revision: Int64, hashes: [UInt64: UInt32]) { (10, state.withLock { $0.hashes }) }
+    func compact() async throws -> Revision { 10 }
+    func hashes() async throws -> (revision: Revision, hashes: [MemberID: UInt32]) { (10, state.withLock { $0.hashes }) }
     func end() async { state.withLock { $0.done.append("end") } }
 }
 

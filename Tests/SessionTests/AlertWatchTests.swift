@@ -10,7 +10,7 @@ import Testing
 
     private static func cluster(_ connection: ConnectionState = .connected) -> ClusterState {
         var state = ClusterState(
-            name: "c", kind: .attached, connection: connection, members: (1...2).map { MemberState(id: $0, name: "n\($0)", endpoint: "h:\($0)", role: .follower, health: .up) })
+            name: "c", kind: .attached, connection: connection, members: [1, 2].map { MemberState(id: $0, name: "n\($0)", endpoint: "h:\($0)", role: .follower, health: .up) })
         state.members[0].term = 4
         state.members[1].health = .unreachable(since: at(0), reason: "no route")
         (state.members[0].dbSizeBytes, state.members[0].quotaBytes) = (960, 1_000)
@@ -67,12 +67,12 @@ import Testing
             watch.receive(.events([ClusterEvent(id: 2 * round, at: at(second), kind: cause)]), at: at(second))
             if termsEach > 0 {
                 let election = ClusterEvent.Kind.elected(
-                    leader: "n1", previous: "n2", fromTerm: nil, term: 4 + round, unavailableMilliseconds: nil,
+                    leader: "n1", previous: "n2", fromTerm: nil, term: Term(4 + round), unavailableMilliseconds: nil,
                     toleranceMilliseconds: nil)
                 let event = ClusterEvent(id: 2 * round + 1, at: at(second), kind: election)
                 watch.receive(.events([event]), at: at(second + 1))
             }
-            state.members[0].term = 4 + round * termsEach
+            state.members[0].term = Term(4 + round * termsEach)
             watch.receive(.cluster(state), at: at(second + 1))
             let sample = MetricsSample(node: 1, at: at(second + 2), spanMilliseconds: 1_000, leaderChanges: 2)
             watch.receive(.metrics([sample]), at: at(second + 2))

@@ -14,16 +14,16 @@ import Testing
     }
 
     private mutating func begin(_ key: Int = 1) -> UInt64 { let at = tick(); return checker.beginWrite(key: key, at: at) }
-    private mutating func acknowledge(_ write: UInt64, _ revision: Int64) { let at = tick(); checker.endWrite(write, .acknowledged(revision: revision), at: at) }
+    private mutating func acknowledge(_ write: UInt64, _ revision: Revision) { let at = tick(); checker.endWrite(write, .acknowledged(revision: revision), at: at) }
 
     @discardableResult
-    private mutating func put(_ key: Int = 1, _ revision: Int64) -> UInt64 {
+    private mutating func put(_ key: Int = 1, _ revision: Revision) -> UInt64 {
         let write = begin(key)
         acknowledge(write, revision)
         return write
     }
 
-    private mutating func read(_ key: Int = 1, _ write: UInt64?, _ revision: Int64, version: Int64? = nil, isLinearizable: Bool = true) {
+    private mutating func read(_ key: Int = 1, _ write: UInt64?, _ revision: Revision, version: Int64? = nil, isLinearizable: Bool = true) {
         let token = checker.beginRead(key: key, isLinearizable: isLinearizable, at: tick())
         let at = tick()
         checker.endRead(token, ConsistencyChecker.Found(write: write, revision: revision, version: version), at: at)
@@ -197,10 +197,10 @@ import Testing
         var random = SplitMix(state: seed)
         let fault = Int(seed % 4)
         var checker = ConsistencyChecker(prefix: "/w/")
-        var store: [Int: (write: UInt64, revision: Int64, version: Int64)] = [:]
-        var older: [Int: (write: UInt64, revision: Int64, version: Int64)] = [:]
-        var revision: Int64 = 1
-        enum Open { case write(UInt64, Int, applied: Int64?), read(ConsistencyChecker.ReadToken, Int) }
+        var store: [Int: (write: UInt64, revision: Revision, version: Int64)] = [:]
+        var older: [Int: (write: UInt64, revision: Revision, version: Int64)] = [:]
+        var revision: Revision = 1
+        enum Open { case write(UInt64, Int, applied: Revision?), read(ConsistencyChecker.ReadToken, Int) }
         var open: [Open] = []
         var isPlanted = false
         for step in 0..<3_000 {
@@ -218,7 +218,7 @@ import Testing
                         checker.endWrite(write, .unknown, at: now)
                         open.remove(at: index)
                     default:
-                        revision += 1
+                        revision = revision.next
                         older[key] = store[key]
                         if fault == 1, step > 2_000, !isPlanted, store[key] != nil { isPlanted = true } else { store[key] = (write, revision, (store[key]?.version ?? 0) + 1) }
                         open[index] = .write(write, key, applied: revision)
@@ -253,11 +253,11 @@ import Testing
 
     @Test func memoryIsBounded() {
         var checker = ConsistencyChecker(prefix: "/w/")
-        var revision: Int64 = 0
+        var revision: Revision = 0
         var last: UInt64 = 0
         for step in 0..<300_000 {
             last = checker.beginWrite(key: step % 7, at: Int64(step))
-            revision += 1
+            revision = revision.next
             checker.endWrite(last, step % 1_000 == 3 ? .unknown : .acknowledged(revision: revision), at: Int64(step))
         }
         #expect(checker.historyCount <= ConsistencyChecker.historyLimit * 5 / 4 + 1)
@@ -281,7 +281,7 @@ struct SplitMix: RandomNumberGenerator {
 @Suite struct CanaryLedgerTests {
     @Test func acknowledgedWritesAreConfirmedByTheWatch() {
         var ledger = CanaryLedger()
-        for revision in [10, 11, 13] as [Int64] { ledger.acknowledge(revision) }
+        for revision in [10, 11, 13] as [Revision] { ledger.acknowledge(revision) }
         #expect(ledger.start == 10 && !ledger.isComplete)
         ledger.saw([10, 11], upTo: 11)
         ledger.saw([12, 13], upTo: 13)
@@ -295,7 +295,7 @@ struct SplitMix: RandomNumberGenerator {
 
     @Test func aLostWriteIsNamed() {
         var ledger = CanaryLedger()
-        for revision in [10, 11, 12] as [Int64] { ledger.acknowledge(revision) }
+        for revision in [10, 11, 12] as [Revision] { ledger.acknowledge(revision) }
         ledger.saw([10], upTo: 10)
         #expect(ledger.check.lost == 0, "the watch is not there yet")
         ledger.saw([12], upTo: 12)

@@ -174,9 +174,9 @@ private final class Watched {
 
 /// The first seconds at the wrong place, or as the wrong user.
 @Suite struct FirstContactTests {
-    private static func member(_ id: UInt64, at endpoint: Endpoint) -> PBMember {
+    private static func member(_ id: MemberID, at endpoint: Endpoint) -> PBMember {
         var member = PBMember()
-        (member.id, member.name, member.clientUrls) = (id, "e\(id)", ["http://\(endpoint.text)"])
+        (member.id, member.name, member.clientUrls) = (id.rawValue, "e\(id)", ["http://\(endpoint.text)"])
         return member
     }
 

@@ -65,7 +65,7 @@ import Testing
     private static func at(_ milliseconds: Int64) -> Moment { Moment(milliseconds: 1_000_000 + milliseconds) }
 
     private static func election(_ id: UInt64, at time: Int64, members: Int64?) -> ClusterEvent {
-        let kind = ClusterEvent.Kind.elected(leader: "n2", previous: "n1", fromTerm: 2, term: 2 + id, unavailableMilliseconds: members, toleranceMilliseconds: nil)
+        let kind = ClusterEvent.Kind.elected(leader: "n2", previous: "n1", fromTerm: 2, term: Term(2 + id), unavailableMilliseconds: members, toleranceMilliseconds: nil)
         return ClusterEvent(id: id, at: at(time), kind: kind)
     }
 

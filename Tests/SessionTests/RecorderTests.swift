@@ -19,8 +19,8 @@ import Testing
         try body(directory + "/session.jsonl")
     }
 
-    private func cluster(revision: Int64 = 1, leader: UInt64 = 1) -> ClusterState {
-        var state = ClusterState(name: "demo", kind: .playground, connection: .connected, members: (1...3).map { MemberState(id: $0, name: "n\($0)", endpoint: "127.0.0.1:\($0)", role: $0 == leader ? .leader : .follower, health: .up) })
+    private func cluster(revision: Revision = 1, leader: MemberID = 1) -> ClusterState {
+        var state = ClusterState(name: "demo", kind: .playground, connection: .connected, members: [1, 2, 3].map { MemberState(id: $0, name: "n\($0)", endpoint: "127.0.0.1:\($0)", role: $0 == leader ? .leader : .follower, health: .up) })
         state.revision = revision
         return state
     }
@@ -62,7 +62,7 @@ import Testing
             let recorder = SessionRecorder(program: "test") { _ in }
             recorder.hear(.cluster(cluster()), at: Self.start)
             try recorder.begin(path, at: Self.start)
-            for step in 1...100 as ClosedRange<Int64> { recorder.hear(.cluster(cluster(revision: step)), at: Self.start.advanced(byMilliseconds: step * 50)) }
+            for step in 1...100 as ClosedRange<Int64> { recorder.hear(.cluster(cluster(revision: Revision(step))), at: Self.start.advanced(byMilliseconds: step * 50)) }
             recorder.hear(.cluster(cluster(revision: 101, leader: 2)), at: Self.start.advanced(byMilliseconds: 5_010))
             for step in 0..<40 as Range<Int64> { recorder.hear(.samples([NodeSample(node: 1, atMicroseconds: step * 100_000, role: .leader, term: 3, leader: 1, timerLeftMicroseconds: step)]), at: Self.start.advanced(byMilliseconds: step * 100)) }
             recorder.end()
@@ -118,8 +118,8 @@ import Testing
         var events: [RecordedEvent] = []
         for second in 0..<3_600 as Range<Int64> {
             let at = Self.start.advanced(byMilliseconds: second * 1_000)
-            events.append(RecordedEvent(at: at, event: .cluster(cluster(revision: second * 400))))
-            for node in 1...3 as ClosedRange<UInt64> { events.append(RecordedEvent(at: at, event: .samples([NodeSample(node: node, atMicroseconds: at.milliseconds * 1_000, role: node == 1 ? .leader : .follower, term: 3, leader: 1, timerLeftMicroseconds: 900_000)]))) }
+            events.append(RecordedEvent(at: at, event: .cluster(cluster(revision: Revision(second * 400)))))
+            for node in [1, 2, 3] as [MemberID] { events.append(RecordedEvent(at: at, event: .samples([NodeSample(node: node, atMicroseconds: at.milliseconds * 1_000, role: node == 1 ? .leader : .follower, term: 3, leader: 1, timerLeftMicroseconds: 900_000)]))) }
             for part in 0..<5 as Range<Int64> {
                 events.append(RecordedEvent(at: at.advanced(byMilliseconds: part * 200), event: .canary((0..<10).map { CanaryWrite(dueMicroseconds: (at.milliseconds + part * 200 + $0 * 20) * 1_000, tookMicroseconds: 2_000, outcome: .acknowledged) })))
             }

@@ -26,13 +26,15 @@ import Testing
     private func record(_ seconds: Range<Int64>, _ writer: SegmentWriter, noiseBytes: Int = 0) throws {
         for second in stride(from: seconds.lowerBound, to: seconds.upperBound, by: 5) {
             var cluster = ClusterState(name: "shop", kind: .attached, connection: .connected)
-            (cluster.revision, cluster.serverVersion) = (second, (0..<noiseBytes / 36).map { _ in UUID().uuidString }.joined())
+            (cluster.revision, cluster.serverVersion) = (Revision(second), (0..<noiseBytes / 36).map { _ in UUID().uuidString }.joined())
             if writer.needsSegment(at: time(second)) { writer.begin(RecordingHeader(program: "test", start: time(second), cluster: cluster, logs: [])) }
             try writer.append([RecordedEvent(at: time(second), event: .cluster(cluster))])
         }
     }
 
-    private func revisions(_ events: some Sequence<RecordedEvent>) -> [Int64] { events.compactMap { if case .cluster(let state) = $0.event { state.revision } else { nil } } }
+    private func revisions(_ events: some Sequence<RecordedEvent>) -> [Int64] {
+        events.compactMap { if case .cluster(let state) = $0.event { state.revision?.rawValue } else { nil } }
+    }
     private func recorded() throws -> [Int64] { revisions(try RecordingFolder(path: path).events(during: time(-1)...time(1_000_000))) }
 
     @Test func eachFinishedFileIsARecordingOfItsOwn() throws {

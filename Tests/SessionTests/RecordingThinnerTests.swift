@@ -24,7 +24,7 @@ import Testing
     @Test func figuresAreWrittenEveryFiveSecondsAndARoleAtOnce() {
         let revisions = lines(seconds: 12) { step, _ in
             var state = cluster
-            (state.revision, state.members[0].role) = (step, step < 113 ? .leader : .follower)
+            (state.revision, state.members[0].role) = (Revision(step), step < 113 ? .leader : .follower)
             return .cluster(state)
         }.compactMap { if case .cluster(let state) = $0 { state.revision } else { nil } }
         #expect(revisions == [0, 59, 109, 113])
@@ -33,7 +33,7 @@ import Testing
     @Test func aClusterThatFlapsForAnHourStaysWithinTheAllowance() {
         let states = lines(seconds: 3_600) { step, _ in
             var state = cluster
-            state.members[0].term = UInt64(step)
+            state.members[0].term = Term(UInt64(step))
             return .cluster(state)
         }
         #expect(states.count <= 600 + 360 + 720)

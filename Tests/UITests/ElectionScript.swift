@@ -6,7 +6,7 @@ import Base
 /// A session as nodes, canary and faults would tell it, written down: for pictures, for the assembler's tests and for recordings.
 /// Times are microseconds from the start.
 struct ElectionScript {
-    static let ids: [UInt64] = [0x8211_f1d0_f64f_3269, 0xfd42_2379_fda5_0e48, 0x91bc_3c39_8fb3_c146, 0x8e9e_05c5_2164_694d, 0xa826_6ecf_0316_71f3]
+    static let ids: [MemberID] = [0x8211_f1d0_f64f_3269, 0xfd42_2379_fda5_0e48, 0x91bc_3c39_8fb3_c146, 0x8e9e_05c5_2164_694d, 0xa826_6ecf_0316_71f3]
 
     let start: Moment
     private(set) var events: [(at: Int64, event: DataEvent)] = []
@@ -16,7 +16,7 @@ struct ElectionScript {
     private var lastFault = 0
     private var lastEvent: UInt64 = 100
 
-    init(start: Moment, nodes: Int = 5, leader: Int, term: UInt64) {
+    init(start: Moment, nodes: Int = 5, leader: Int, term: Term) {
         self.start = start
         cluster = Sample.cluster(now: start, nodes: nodes)
         for index in cluster.members.indices {
@@ -30,18 +30,17 @@ struct ElectionScript {
     /// Before anything happened.
     var first: ClusterState { if case .cluster(let state) = events[0].event { state } else { cluster } }
 
-    static func id(_ node: Int) -> UInt64 { ids[node - 1] }
-    static func id(_ node: Int) -> MemberID { MemberID(ids[node - 1]) }
+    static func id(_ node: Int) -> MemberID { ids[node - 1] }
     func moment(_ at: Int64) -> Moment { Moment(milliseconds: start.milliseconds + at / 1_000) }
     private func absolute(_ at: Int64) -> Int64 { start.milliseconds * 1_000 + at }
 
     mutating func add(_ at: Int64, _ event: DataEvent) { events.append((at, event)) }
 
-    mutating func raft(_ at: Int64, _ node: Int, _ term: UInt64, _ kind: ObservedEvent.Kind) {
+    mutating func raft(_ at: Int64, _ node: Int, _ term: Term, _ kind: ObservedEvent.Kind) {
         add(at, .raft([RaftEvent(node: Self.id(node), atMicroseconds: absolute(at), term: term, kind: kind)]))
     }
 
-    mutating func sample(_ at: Int64, _ node: Int, _ role: MemberState.Role, _ term: UInt64, leader: Int, left: Int64?) {
+    mutating func sample(_ at: Int64, _ node: Int, _ role: MemberState.Role, _ term: Term, leader: Int, left: Int64?) {
         add(at, .samples([NodeSample(node: Self.id(node), atMicroseconds: absolute(at), role: role, term: term, leader: leader == 0 ? 0 : Self.id(leader), commit: 48_102, applied: 48_102, lastIndex: 48_102, timerLeftMicroseconds: left, timerLengthMicroseconds: left.map { $0 + 100_000 })]))
     }
 
@@ -99,7 +98,7 @@ struct ElectionScript {
     // MARK: Stories
 
     /// `leader` hands over to `heir` in 18 ms.
-    mutating func transfer(_ at: Int64, from leader: Int, to heir: Int, term: UInt64) {
+    mutating func transfer(_ at: Int64, from leader: Int, to heir: Int, term: Term) {
         tell(at - 1_000, .transferRequested(from: "n\(leader)", to: "n\(heir)"))
         raft(at, leader, term, .transferStarted(to: Self.id(heir)))
         raft(at + 1_200, heir, term + 1, .roleChanged(.candidate))
@@ -113,7 +112,7 @@ struct ElectionScript {
     }
 
     /// The leader is killed; `heir`'s timer fires first.
-    mutating func kill(_ at: Int64, leader: Int, heir: Int, term: UInt64, timer: Int64 = 1_040_000) {
+    mutating func kill(_ at: Int64, leader: Int, heir: Int, term: Term, timer: Int64 = 1_040_000) {
         fault(at, .kill(Self.id(leader)))
         let since = moment(at)
         cluster(at + 30_000) { $0.members[leader - 1].health = .down(since: since, reason: "killed") }
@@ -135,14 +134,14 @@ struct ElectionScript {
         elected(t + 60_000, heir, instead: leader, term, term + 1, noWrites: (timer + 52_000) / 1_000)
     }
 
-    mutating func restart(_ at: Int64, _ node: Int, term: UInt64) {
+    mutating func restart(_ at: Int64, _ node: Int, term: Term) {
         heal(at, .kill(Self.id(node)))
         cluster(at + 10_000) { $0.members[node - 1].health = .up }
         raft(at + 20_000, node, term, .roleChanged(.follower))
     }
 
     /// The leader is alone on one side; two others campaign at the same time, and nobody wins the first round.
-    mutating func partition(_ at: Int64, leader: Int, rivals: (Int, Int), term: UInt64) -> Fault {
+    mutating func partition(_ at: Int64, leader: Int, rivals: (Int, Int), term: Term) -> Fault {
         let rest = voters(besides: [leader])
         let fault = Fault.partition([[Self.id(leader)], rest.map { Self.id($0) }])
         self.fault(at, fault)
@@ -175,11 +174,11 @@ struct ElectionScript {
     }
 
     /// The cluster's event, with the one figure of the outage.
-    private mutating func elected(_ at: Int64, _ leader: Int, instead previous: Int, _ from: UInt64, _ term: UInt64, noWrites: Int64) {
+    private mutating func elected(_ at: Int64, _ leader: Int, instead previous: Int, _ from: Term, _ term: Term, noWrites: Int64) {
         tell(at, .elected(leader: "n\(leader)", previous: "n\(previous)", fromTerm: from, term: term, unavailableMilliseconds: noWrites, toleranceMilliseconds: nil))
     }
 
-    private mutating func won(_ at: Int64, _ leader: Int, _ term: UInt64, commit: Int64, voters: [Int]? = nil) {
+    private mutating func won(_ at: Int64, _ leader: Int, _ term: Term, commit: Int64, voters: [Int]? = nil) {
         raft(at, leader, term, .elected(votes: cluster.members.count / 2 + 1, voters: cluster.members.count))
         raft(at, leader, term, .roleChanged(.leader))
         for (index, node) in self.voters(besides: [leader]).enumerated() where voters?.contains(node) ?? true { raft(at + 900 + Int64(index) * 200, node, term, .leaderChanged(Self.id(leader))) }

@@ -116,7 +116,7 @@ import Testing
     func orderOfArrivalDoesNotMatter(seed: UInt64) {
         let expected = Self.session(ElectionScript.minute(start: Self.start)).model.elections
         var random = Seeded(seed)
-        var delays: [UInt64: Int64] = [:]
+        var delays: [MemberID: Int64] = [:]
         for id in ElectionScript.ids { delays[id] = Int64.random(in: 0...400_000, using: &random) }
         var session = Session()
         let script = ElectionScript.minute(start: Self.start)
@@ -268,11 +268,11 @@ import Testing
         for term in 1...1_200 as ClosedRange<UInt64> {
             let at = Self.start.microseconds + Int64(term) * 10_000_000
             let node = ElectionScript.ids[Int(term % 3)]
-            state.heard([RaftEvent(node: node, atMicroseconds: at, term: term, kind: .electionTimeout(after: .microseconds(1_000_000))),
-                         RaftEvent(node: node, atMicroseconds: at + 2_000, term: term, kind: .voteAsked),
-                         RaftEvent(node: ElectionScript.ids[Int(term + 1) % 3], atMicroseconds: at + 3_000, term: term, kind: .voteCast(for: MemberID(node), isPreVote: false)),
-                         RaftEvent(node: node, atMicroseconds: at + 4_000, term: term, kind: .elected(votes: 2, voters: 3)),
-                         RaftEvent(node: node, atMicroseconds: at + 5_000, term: term, kind: .firstCommit(LogIndex(term)))], cluster: cluster)
+            state.heard([RaftEvent(node: node, atMicroseconds: at, term: Term(term), kind: .electionTimeout(after: .microseconds(1_000_000))),
+                         RaftEvent(node: node, atMicroseconds: at + 2_000, term: Term(term), kind: .voteAsked),
+                         RaftEvent(node: ElectionScript.ids[Int(term + 1) % 3], atMicroseconds: at + 3_000, term: Term(term), kind: .voteCast(for: node, isPreVote: false)),
+                         RaftEvent(node: node, atMicroseconds: at + 4_000, term: Term(term), kind: .elected(votes: 2, voters: 3)),
+                         RaftEvent(node: node, atMicroseconds: at + 5_000, term: Term(term), kind: .firstCommit(LogIndex(term)))], cluster: cluster)
             state.heard((0..<50).map { CanaryWrite(dueMicroseconds: at + Int64($0) * 20_000, tookMicroseconds: 2_000, outcome: .acknowledged) })
         }
         #expect(state.elections.count <= ElectionHistory.electionLimit && state.elections.count > 300)

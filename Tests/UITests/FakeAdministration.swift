@@ -4,7 +4,7 @@
 /// The leases of a `FakeCluster`.
 struct FakeLeases {
     struct Lease {
-        var id: UInt64
+        var id: LeaseID
         var granted: Int64
         /// Granted, or renewed last.
         var since: Moment
@@ -13,32 +13,32 @@ struct FakeLeases {
     }
 
     var all: [Lease] = []
-    var renewing: [UInt64] = []
+    var renewing: [LeaseID] = []
     /// Why the list of all is refused.
     var refusal: String?
     var source = LeaseList.Source.leader
-    private(set) var granted: UInt64 = 0x694d_71dd_acfd_a200
+    private(set) var granted: LeaseID = 0x694d_71dd_acfd_a200
 
     func left(_ lease: Lease, at now: Moment) -> Int64 {
         let passed = (now - lease.since) / 1_000
         return lease.granted - (lease.every.map { passed % $0 } ?? passed) - 1
     }
 
-    mutating func grant(_ seconds: Int64, id: UInt64? = nil, every: Int64? = nil, since: Moment) -> UInt64 {
-        granted += 0x27
+    mutating func grant(_ seconds: Int64, id: LeaseID? = nil, every: Int64? = nil, since: Moment) -> LeaseID {
+        granted.rawValue += 0x27
         all.append(Lease(id: id ?? granted, granted: seconds, since: since, every: every))
         return id ?? granted
     }
 }
 
 extension FakeCluster {
-    private func done(_ id: RequestID, revision: Int64? = nil, detail: String? = nil, removed: [KeyValue] = []) -> DataEvent {
+    private func done(_ id: RequestID, revision: Revision? = nil, detail: String? = nil, removed: [KeyValue] = []) -> DataEvent {
         .finished(CommandResult(request: id, outcome: .done(revision: revision, detail: detail), durationMicroseconds: 1_900, removed: removed, removedCount: Int64(removed.count)))
     }
 
-    func keys(of lease: UInt64) -> [KeyValue] { entries.filter { $0.summary.lease == lease }.map { KeyValue(summary: $0.summary, value: $0.value) } }
+    func keys(of lease: LeaseID) -> [KeyValue] { entries.filter { $0.summary.lease == lease }.map { KeyValue(summary: $0.summary, value: $0.value) } }
 
-    private func reading(_ id: UInt64, names: Int?) -> LeaseReading {
+    private func reading(_ id: LeaseID, names: Int?) -> LeaseReading {
         guard let lease = leases.all.first(where: { $0.id == id }) else {
             return LeaseReading(id: id, state: LeaseState(id: id, grantedSeconds: 0, leftSeconds: -1, sampledAt: now), keys: names.map { _ in LeaseKeys(count: 0, first: []) })
         }
@@ -83,7 +83,7 @@ extension FakeCluster {
             return [done(id, revision: revision)]
         case .attach(let id, let key, let target, let former):
             guard let old = entry(key), former.map({ $0 == old.summary.lease }) ?? true else { return [.finished(CommandResult(request: id, outcome: .conflict(current: nil)))] }
-            let lease: UInt64 =
+            let lease: LeaseID =
                 switch target {
                 case .none: 0
                 case .lease(let id): id

@@ -12,7 +12,7 @@ struct FakeCluster {
     }
 
     var entries: [Entry] = []
-    private(set) var revision: Int64 = 1
+    private(set) var revision: Revision = 1
     private(set) var past: [Key: [KeyVersion]] = [:]
     /// Commands seen, for assertions.
     var seen: [ClusterCommand] = []
@@ -32,7 +32,7 @@ struct FakeCluster {
     /// What is done to members takes its time: a test answers.
     var isBusy = false
     /// What was before is compacted.
-    var keptFrom: Int64 = 1
+    var keptFrom: Revision = 1
     var bookmarks: Set<Key> = []
 
     func position(_ key: Key) -> Int {
@@ -50,7 +50,7 @@ struct FakeCluster {
     }
 
     @discardableResult
-    mutating func put(_ key: Key, _ value: [UInt8], lease: UInt64 = 0) -> Int64 {
+    mutating func put(_ key: Key, _ value: [UInt8], lease: LeaseID = 0) -> Revision {
         revision += 1
         let index = position(key)
         var summary = KeySummary(key: key, createRevision: revision, modRevision: revision, version: 1, lease: lease, valueSizeBytes: value.count)
@@ -66,7 +66,7 @@ struct FakeCluster {
         return revision
     }
 
-    mutating func put(_ key: String, _ value: String, lease: UInt64 = 0) { put(Key(key), Array(value.utf8), lease: lease) }
+    mutating func put(_ key: String, _ value: String, lease: LeaseID = 0) { put(Key(key), Array(value.utf8), lease: lease) }
 
     mutating func delete(_ key: Key) {
         guard entry(key) != nil else { return }
@@ -285,7 +285,7 @@ enum Sample {
         state.serverVersion = kind == .playground ? "quarterdeck 0.1" : "etcd 3.5.16"
         state.revision = 48_213
         state.keyCount = 312
-        let ids: [UInt64] = [0x8211_f1d0_f64f_3269, 0xfd42_2379_fda5_0e48, 0x91bc_3c39_8fb3_c146, 0x8e9e_05c5_2164_694d, 0xa826_6ecf_0316_71f3]
+        let ids: [MemberID] = [0x8211_f1d0_f64f_3269, 0xfd42_2379_fda5_0e48, 0x91bc_3c39_8fb3_c146, 0x8e9e_05c5_2164_694d, 0xa826_6ecf_0316_71f3]
         for index in 0..<nodes {
             var member = MemberState(id: ids[index], name: "n\(index + 1)", endpoint: "127.0.0.1:\(2379 + 10_000 * (index * 2))", role: index == 2 % nodes ? .leader : .follower, health: .up)
             member.term = 12
@@ -376,7 +376,7 @@ enum Sample {
 }
 
 extension Sample {
-    static func id(_ index: Int) -> UInt64 { [0x8211_f1d0_f64f_3269, 0xfd42_2379_fda5_0e48, 0x91bc_3c39_8fb3_c146, 0x8e9e_05c5_2164_694d, 0xa826_6ecf_0316_71f3][index] }
+    static func id(_ index: Int) -> MemberID { [0x8211_f1d0_f64f_3269, 0xfd42_2379_fda5_0e48, 0x91bc_3c39_8fb3_c146, 0x8e9e_05c5_2164_694d, 0xa826_6ecf_0316_71f3][index] }
 
     /// Five nodes under load, n1 killed while it led, n5 with a slow disk behind a slow link; scenarios to choose.
     static func chaos(_ session: inout Session) {
@@ -443,7 +443,7 @@ extension Sample {
         if session.model.cluster.members.count < 5 { session.tell(.cluster(cluster(now: session.model.now, nodes: 5))) }
         session.tell(.cluster(session.model.cluster))
         let start = session.model.now.advanced(byMilliseconds: -60_000)
-        let lines: [(UInt64, LogLine.Level, String, String)] = [
+        let lines: [(MemberID, LogLine.Level, String, String)] = [
             (id(0), .info, "raft", "became leader at term 11, first index 47,310"), (id(4), .debug, "wal", "cut segment 00000012.wal at 64 MiB"),
             (id(1), .info, "raft", "voted for n1 in term 11"), (id(2), .warning, "peer", "n5 answers slowly: 41 ms"),
             (id(4), .warning, "wal", "fsync took 21.3 ms, more than 10 ms"), (0, .info, "journal", "fault #3 on: n5 disk: fsync +20 ms"),

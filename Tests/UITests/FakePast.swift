@@ -3,7 +3,7 @@ import Base
 
 /// The fake cluster's past: every version that was written while the test ran.
 extension FakeCluster {
-    func at(_ revision: Int64) -> FakeCluster {
+    func at(_ revision: Revision) -> FakeCluster {
         guard revision > 0, revision < self.revision else { return self }
         var then = self
         for key in past.keys where past[key]?.first.map({ $0.revision > revision }) ?? false {

@@ -59,7 +59,7 @@ import Testing
         let present = session.model.cluster, now = session.model.now
         let states = (0..<24).map { step in
             var state = present
-            (state.connection, state.mode, state.periodMilliseconds, state.revision) = (.connected, .readOnly, 5_000, Int64(step) * 250)
+            (state.connection, state.mode, state.periodMilliseconds, state.revision) = (.connected, .readOnly, 5_000, Revision(Int64(step) * 250))
             return RecordedEvent(at: now.advanced(byMilliseconds: Int64(step - 24) * 5_000), event: .cluster(state))
         }
         session.tell(.recentPast(states))

@@ -134,7 +134,7 @@ enum NastyKeys {
         ]
         for (text, key, revision) in orders {
             let order = try KeyNotation.readWatch(text)
-            #expect(order.key == Key(key) && order.revision == revision, "\(text)")
+            #expect(order.key == Key(key) && order.revision?.rawValue == revision, "\(text)")
         }
     }
 

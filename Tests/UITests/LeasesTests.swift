@@ -38,7 +38,8 @@ import Testing
             for index in 0..<50_000 {
                 session.cluster.leases.all.append(
                     FakeLeases.Lease(
-                        id: 0x694d_71dd_0000_0000 + UInt64(index) * 7, granted: 60 + Int64(index % 3) * 60, since: start.advanced(byMilliseconds: -Int64(index % 40) * 1_000),
+                        id: LeaseID(0x694d_71dd_0000_0000 + Int64(index) * 7), granted: 60 + Int64(index % 3) * 60,
+                        since: start.advanced(byMilliseconds: -Int64(index % 40) * 1_000),
                         every: 50))
             }
         case .refused:
@@ -137,7 +138,7 @@ import Testing
         let now = Moment(milliseconds: 1_763_923_327_000)
         let readings = (UInt64(1)...60).map { id -> LeaseReading in
             let left = Int64(id - 1) * 60
-            return LeaseReading(id: id, state: LeaseState(id: id, grantedSeconds: 3_600, leftSeconds: left, sampledAt: now))
+            return LeaseReading(id: LeaseID(Int64(id)), state: LeaseState(id: LeaseID(Int64(id)), grantedSeconds: 3_600, leftSeconds: left, sampledAt: now))
         }
         state.hear(readings, at: now)
         #expect(state.facts.values.allSatisfy { !state.isSilent($0, at: now) })
@@ -148,7 +149,7 @@ import Testing
         var random = Seeded(7)
         let ids = (0..<2_000).map { _ in UInt64.random(in: 1 << 60 ... .max, using: &random) } + [0x694d_71dd_acfd_a200]
         let filter = LeaseFilter(needle)
-        for id in ids { #expect(filter.matches(id, nil) == String(id, radix: 16).contains(needle.lowercased())) }
+        for id in ids { #expect(filter.matches(LeaseID(Int64(bitPattern: id)), nil) == String(id, radix: 16).contains(needle.lowercased())) }
     }
 
     // MARK: Writes

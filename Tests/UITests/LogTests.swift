@@ -13,7 +13,7 @@ extension LogState {
 }
 
 @Suite struct LogTests {
-    static func line(_ number: Int, node: UInt64 = 1, level: LogLine.Level = .info, text: String? = nil) -> LogLine {
+    static func line(_ number: Int, node: MemberID = 1, level: LogLine.Level = .info, text: String? = nil) -> LogLine {
         LogLine(at: Moment(milliseconds: Int64(number)), node: node, level: level, part: "raft", text: text ?? "line \(number)")
     }
 
@@ -71,17 +71,17 @@ extension LogState {
         var random = Seeded(seed)
         var log = LogState()
         var all: [LogLine] = []
-        var node: UInt64?
+        var node: MemberID?
         for step in 0..<30 {
             let batch = (0..<Int.random(in: 0...1_800, using: &random)).map { _ in
-                Self.line(all.count, node: UInt64.random(in: 0...3, using: &random), level: LogLine.Level.allCases.randomElement(using: &random)!, text: ["Vote granted", "fsync took", "vote refused"].randomElement(using: &random)! + " \(step)")
+                Self.line(all.count, node: MemberID(.random(in: 0...3, using: &random)), level: LogLine.Level.allCases.randomElement(using: &random)!, text: ["Vote granted", "fsync took", "vote refused"].randomElement(using: &random)! + " \(step)")
             }
             all += batch
             log.heard(batch)
             switch Int.random(in: 0..<8, using: &random) {
             case 0: log.filter.level = [.debug, .info, .warning, .error].randomElement(using: &random)!
             case 1:
-                node = Bool.random(using: &random) ? nil : UInt64.random(in: 0...3, using: &random)
+                node = Bool.random(using: &random) ? nil : MemberID(.random(in: 0...3, using: &random))
                 log.filter.origin = node.map { $0 == 0 ? .console : .node($0) }
             case 2: log.filter.text = Array(["vote", "", "Vote", "took"].randomElement(using: &random)!.utf8)
             case 3: log.filter.showsAll.toggle()

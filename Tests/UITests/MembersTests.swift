@@ -166,7 +166,7 @@ extension Session {
         #expect(session.acts == [.compact(revision: 47_213)])
         for _ in 0..<4 { session.answer(.done(revision: nil, detail: nil)) }
         #expect(session.acts.count == 4, "the files are as full as before: the alarm would be back")
-        let defragmented: [UInt64] = session.acts.compactMap { if case .defragment(let id, _) = $0 { id } else { nil } }
+        let defragmented: [MemberID] = session.acts.compactMap { if case .defragment(let id, _) = $0 { id } else { nil } }
         #expect(defragmented == [Sample.id(0), Sample.id(1), Sample.id(2)])
         var state = session.model.cluster
         for index in state.members.indices { state.members[index].dbSizeBytes = 310_000_000 }

@@ -10,7 +10,7 @@ import Testing
     private static let now = Moment(milliseconds: 1_763_923_327_000)
 
     /// A cluster whose keys changed since revision `then`.
-    private static func open() -> (session: Session, then: Int64) {
+    private static func open() -> (session: Session, then: Revision) {
         var session = Session(Size(columns: 120, rows: 36))
         session.cluster.put("/app/a", "one")
         session.cluster.put("/app/b", "one")
@@ -66,7 +66,7 @@ import Testing
     @Test func theWholeTreeIsAsItWasAndNothingIsWrittenThere() {
         var (session, then) = Self.open()
         session.press(KeyPress("b"))
-        session.type(String(then))
+        session.type("\(then)")
         session.press(KeyPress(.enter))
         session.wait()
         session.press(KeyPress(":"))
@@ -93,7 +93,7 @@ import Testing
     @Test func whatChangedIsATreeWithCounts() {
         var (session, then) = Self.open()
         session.press(KeyPress("="))
-        session.type(String(then))
+        session.type("\(then)")
         session.press(KeyPress(.enter))
         session.wait()
         #expect(session.screen.contains("Since rev \(Format.count(then))") && session.screen.contains("+1 ~1 −1"))
@@ -135,7 +135,7 @@ import Testing
     @Test func theMouseAndTheFilterKnowTheComparison() {
         var (session, then) = Self.open()
         session.press(KeyPress("="))
-        session.type(String(then))
+        session.type("\(then)")
         session.press(KeyPress(.enter))
         session.wait()
         let hidden = session.model.keys.selection

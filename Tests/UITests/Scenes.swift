@@ -128,7 +128,7 @@ enum Scene: String, CaseIterable {
             s.press(.backTab)
             s.press(KeyPress("g"))
             s.press(KeyPress("k"), KeyPress(.enter))
-            var revision: Int64 = 48_000
+            var revision: Revision = 48_000
             for second in 0..<30 {
                 var list: [WatchEvent] = []
                 for index in 0..<(10 + (second * 7) % 13) {

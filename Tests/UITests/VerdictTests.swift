@@ -25,7 +25,7 @@ import Testing
     }
 
     private static func verdict(_ item: Case) -> ClusterVerdict {
-        var members = (1...3 as ClosedRange<UInt64>).map { MemberEvidence(id: $0, name: "n\($0)") }
+        var members = (1...3 as ClosedRange<UInt64>).map { MemberEvidence(id: MemberID($0), name: "n\($0)") }
         for index in 0..<2 {
             switch item.others {
             case .haveLeader: members[index].status = .init(role: index == 0 ? .leader : .follower, hasLeader: true, leader: 1, term: 7, at: ago(500))
@@ -51,7 +51,7 @@ import Testing
             case .old: .init(role: .follower, hasLeader: true, leader: 1, term: 7, at: ago(60_000))
             }
         members[2].status = status
-        let reporter: UInt64 = item.others == .haveLeader ? 1 : 2
+        let reporter: MemberID = item.others == .haveLeader ? 1 : 2
         func contact(_ isConnected: Bool, quiet: Int64, _ age: Int64 = 1_000) -> [MemberEvidence.Contact] {
             [.init(reporter: reporter, PeerContact(id: 3, isConnected: isConnected, quietMilliseconds: quiet, at: ago(age)))]
         }
@@ -135,7 +135,7 @@ import Testing
     // MARK: The leader
 
     @Test func aDeadLeaderLeadsNobody() {
-        var members = (1...3 as ClosedRange<UInt64>).map { MemberEvidence(id: $0, name: "n\($0)") }
+        var members = (1...3 as ClosedRange<UInt64>).map { MemberEvidence(id: MemberID($0), name: "n\($0)") }
         members[0].connection = .refused(since: Self.now, reason: "connection refused")
         for index in 1..<3 {
             members[index].connection = .answers
@@ -150,7 +150,7 @@ import Testing
 
     /// The leader and the third member stopped 3 s ago. Their last answers are from before that.
     @Test func membersThatFellSilentDoNotVouchForALeader() {
-        var members = (1...3 as ClosedRange<UInt64>).map { MemberEvidence(id: $0, name: "n\($0)") }
+        var members = (1...3 as ClosedRange<UInt64>).map { MemberEvidence(id: MemberID($0), name: "n\($0)") }
         for index in 0..<3 {
             members[index].connection = .answers
             members[index].status = .init(role: .follower, hasLeader: index > 0, term: 7, at: Self.ago(index > 0 ? 3_000 : 100))
@@ -162,7 +162,7 @@ import Testing
     /// The leader's metrics were read before the member stopped, and after. The data that came between the two may be older than its end.
     @Test func dataFromBeforeTheSilenceProveNothing() {
         func state(comparedWith: Int64) -> MemberVerdict.State? {
-            var members = (1...3 as ClosedRange<UInt64>).map { MemberEvidence(id: $0, name: "n\($0)") }
+            var members = (1...3 as ClosedRange<UInt64>).map { MemberEvidence(id: MemberID($0), name: "n\($0)") }
             for index in 0..<2 {
                 members[index].connection = .answers
                 members[index].status = .init(role: index == 0 ? .leader : .follower, hasLeader: true, leader: 1, term: 7, at: Self.now)
@@ -181,7 +181,7 @@ import Testing
 
     private enum Voter: CaseIterable { case works, isDown, isUnknown }
 
-    private static func quorum(_ voters: [(id: UInt64, state: Voter)], isLed: Bool) -> Quorum {
+    private static func quorum(_ voters: [(id: MemberID, state: Voter)], isLed: Bool) -> Quorum {
         var quorum = Quorum()
         quorum.isLed = isLed
         for voter in voters {
@@ -197,12 +197,12 @@ import Testing
         for size in 1...5 {
             for code in 0..<Int((0..<size).reduce(1) { product, _ in product * 3 }) {
                 var rest = code
-                let voters = (0..<size).map { index -> (id: UInt64, state: Voter) in
+                let voters = (0..<size).map { index -> (id: MemberID, state: Voter) in
                     defer { rest /= 3 }
-                    return (UInt64(index + 1), Voter.allCases[rest % 3])
+                    return (MemberID(UInt64(index + 1)), Voter.allCases[rest % 3])
                 }
                 let quorum = Self.quorum(voters, isLed: true)
-                func isSafe(_ list: [(id: UInt64, state: Voter)], of count: Int) -> Bool { list.count { $0.state == .works } >= count / 2 + 1 }
+                func isSafe(_ list: [(id: MemberID, state: Voter)], of count: Int) -> Bool { list.count { $0.state == .works } >= count / 2 + 1 }
                 for victim in voters {
                     let others = voters.filter { $0.id != victim.id }
                     #expect(quorum.after { $0.remove(victim.id) }.facts.holds == isSafe(others, of: size - 1), "remove \(victim) of \(voters)")
@@ -215,7 +215,7 @@ import Testing
     }
 
     @Test func aPartitionLeavesTheLargestGroup() {
-        let quorum = Self.quorum((1...5).map { ($0, .works) }, isLed: true)
+        let quorum = Self.quorum((1...5).map { (MemberID($0), .works) }, isLed: true)
         func together(_ faults: [Fault]) -> Int { quorum.after { $0.apply(faults) }.together }
         #expect(together([]) == 5)
         #expect(together([.partition([[1, 2], [3, 4]])]) == 5, "5 keeps its links to both groups, and can lead them")

@@ -7,7 +7,7 @@ import Testing
 
 @Suite struct WatchTests {
     static func event(_ number: Int64, key: String = "/k", value: String = "v") -> WatchEvent {
-        WatchEvent(at: Moment(milliseconds: number), revision: number, isDelete: false, key: Key(key), value: Array(value.utf8), previousValue: nil, version: 2, lease: 0)
+        WatchEvent(at: Moment(milliseconds: number), revision: Revision(number), isDelete: false, key: Key(key), value: Array(value.utf8), previousValue: nil, version: 2, lease: 0)
     }
 
     static func open() -> Session {
@@ -22,7 +22,7 @@ import Testing
         var watch = WatchSession(id: WatchID(number: 1), target: .prefix(Key([])), fromRevision: nil)
         for start in stride(from: 0, to: 25_000, by: 700) { watch.append((start..<min(25_000, start + 700)).map { Self.event(Int64($0)) }) }
         #expect(watch.total == 25_000)
-        #expect(watch.keptEvents.map(\.revision) == (15_000..<25_000).map { Int64($0) })
+        #expect(watch.keptEvents.map(\.revision) == (15_000..<25_000).map { Revision($0) })
         watch.append((25_000..<60_000).map { Self.event(Int64($0)) })
         #expect(watch.total == 60_000)
         #expect(watch.keptEvents.count == 10_000 && watch.keptEvents.first?.revision == 50_000)

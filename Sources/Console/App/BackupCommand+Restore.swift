@@ -61,7 +61,7 @@ extension BackupCommand {
             let now = Clock.now()
             switch PastPhrase(moment, now: now, zone: Clock.timeZoneOffsetSeconds()) {
             case .now?: return .newest
-            case .revision(let revision)?: return .revision(revision)
+            case .revision(let revision)?: return .revision(revision.rawValue)
             case .time(let time)?:
                 guard time <= now else { throw ValidationError("--at \(moment): that is in the future") }
                 return .time(time)

@@ -82,11 +82,11 @@ final class HostWithServices: NodeHost {
     var faultSupport: FaultSupport { host.faultSupport }
     func observe(_ handler: @escaping @Sendable (NodeEvent) -> Void) { host.observe(handler) }
     func statuses() -> [NodeStatus] { host.statuses() }
-    func kill(_ id: UInt64) async throws { try await host.kill(id) }
-    func stop(_ id: UInt64) async throws { try await host.stop(id) }
-    func restart(_ id: UInt64) async throws { try await host.restart(id) }
-    func pause(_ id: UInt64) async throws { try await host.pause(id) }
-    func resume(_ id: UInt64) async throws { try await host.resume(id) }
-    func tearLog(_ id: UInt64) async throws { try await host.tearLog(id) }
+    func kill(_ id: MemberID) async throws { try await host.kill(id) }
+    func stop(_ id: MemberID) async throws { try await host.stop(id) }
+    func restart(_ id: MemberID) async throws { try await host.restart(id) }
+    func pause(_ id: MemberID) async throws { try await host.pause(id) }
+    func resume(_ id: MemberID) async throws { try await host.resume(id) }
+    func tearLog(_ id: MemberID) async throws { try await host.tearLog(id) }
     func obey(_ plan: FaultPlan) async throws { try await host.obey(plan) }
 }

@@ -7,9 +7,9 @@ struct Coverage {
     /// The states of that time in which the cluster answered.
     private var states: [ClusterState] = []
     /// By member: the time that its metrics cover, and its longest measurements in microseconds.
-    private var measured: [UInt64: ClosedRange<Moment>] = [:]
-    private var fsyncs: [UInt64: Int] = [:]
-    private var trips: [UInt64: Int] = [:]
+    private var measured: [MemberID: ClosedRange<Moment>] = [:]
+    private var fsyncs: [MemberID: Int] = [:]
+    private var trips: [MemberID: Int] = [:]
     private(set) var writes = WriteSample()
 
     init(_ events: [RecordedEvent], during span: ClosedRange<Moment>, header: RecordingHeader) {
@@ -57,7 +57,7 @@ struct Coverage {
         return candidates.filter { candidate in !findings.contains { candidate.kinds.contains($0.kind) } }.compactMap(\.line)
     }
 
-    private func longest(_ figures: [UInt64: Int], of members: [MemberState]) -> (names: String, text: String)? {
+    private func longest(_ figures: [MemberID: Int], of members: [MemberState]) -> (names: String, text: String)? {
         let known = members.filter { figures[$0.id] != nil }
         guard let most = known.compactMap({ figures[$0.id] }).max() else { return nil }
         return (Format.list(known.map(\.name)), Format.span(milliseconds: Int64(most + 999) / 1_000))

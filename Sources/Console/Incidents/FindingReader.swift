@@ -20,7 +20,7 @@ struct FindingReader {
     /// The places of findings that later evidence has disproved.
     private var retracted: Set<Int> = []
     private var cluster: ClusterState?
-    private var terms: [UInt64: Finding] = [:]
+    private var terms: [Term: Finding] = [:]
 
     var findings: [Finding] {
         let standing = list.all.indices.filter { !retracted.contains($0) }.map { list.all[$0] }
@@ -45,7 +45,7 @@ struct FindingReader {
         }
     }
 
-    private func name(_ id: UInt64) -> String { cluster?.members.first { $0.id == id }?.name ?? Format.hex(id) }
+    private func name(_ id: MemberID) -> String { cluster?.members.first { $0.id == id }?.name ?? Format.hex(id) }
 
     // MARK: States
 
@@ -140,7 +140,7 @@ struct FindingReader {
         let member = name(event.node)
         switch event.kind {
         case .transferStarted(let heir):
-            list.add(Finding(.transfer, member, from: event.at, until: event.at, "\(member) began to hand the leadership to \(name(heir.rawValue))"))
+            list.add(Finding(.transfer, member, from: event.at, until: event.at, "\(member) began to hand the leadership to \(name(heir))"))
         case .diskStuck(let span), .diskRecovered(let span):
             let start = event.at.advanced(byMilliseconds: -span.milliseconds), text = "fsync on \(member) took at least \(Format.span(milliseconds: span.milliseconds))"
             list.add(Finding(.slowFsync, member, from: start, until: event.at, figure: span.microseconds, text))

@@ -75,7 +75,7 @@ struct SpaceReport {
 
     private func keptRevisions(_ now: RecordingSummary.Size) -> Int64? {
         guard let revision = now.revision, let compacted = now.compactRevision else { return nil }
-        return max(0, revision - max(1, compacted))
+        return max(0, revision.since(max(1, compacted)))
     }
 
     private func parts(_ now: RecordingSummary.Size) -> [String] {

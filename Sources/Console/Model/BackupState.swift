@@ -12,7 +12,7 @@ public struct BackupState: Hashable, Codable, Sendable {
     /// The last full backup.
     public struct Full: Hashable, Codable, Sendable {
         public var at: Moment
-        public var revision: Int64
+        public var revision: Revision
         /// Size on the target.
         public var bytes: Int64
         /// nil: not proven yet.
@@ -20,7 +20,7 @@ public struct BackupState: Hashable, Codable, Sendable {
         /// The reason why it is not proven.
         public var reason: String?
 
-        public init(at: Moment, revision: Int64, bytes: Int64, proof: Proof? = nil, reason: String? = nil) {
+        public init(at: Moment, revision: Revision, bytes: Int64, proof: Proof? = nil, reason: String? = nil) {
             self.at = at
             self.revision = revision
             self.bytes = bytes
@@ -31,10 +31,10 @@ public struct BackupState: Hashable, Codable, Sendable {
 
     /// Everything up to a revision, as it was then.
     public struct Reach: Hashable, Codable, Sendable {
-        public var revision: Int64
+        public var revision: Revision
         public var at: Moment
 
-        public init(revision: Int64, at: Moment) {
+        public init(revision: Revision, at: Moment) {
             self.revision = revision
             self.at = at
         }

@@ -15,6 +15,9 @@ public enum Bounds {
     public static let bytes: ClosedRange<Int> = 0...1 << 50
     /// Terms, revisions and log indices: more than a cluster reaches in a thousand years. A thousand times as much still fits.
     public static let index: ClosedRange<UInt64> = 0...1 << 48
+    public static let term = Term(0)...Term(index.upperBound)
+    /// -1: not known.
+    public static let revision = Revision(-1)...Revision(Int64(index.upperBound))
 
     /// NaN and negative values count as 0.
     public static func count(_ value: Double) -> Int { value > 0 ? Int(min(value, Double(count.upperBound))) : 0 }
@@ -46,7 +49,7 @@ extension RaftEvent {
         func index(_ index: LogIndex) -> LogIndex { LogIndex(index.rawValue.clamped(to: Bounds.index)) }
         var result = self
         result.atMicroseconds = atMicroseconds.clamped(to: Bounds.microseconds)
-        result.term = term.clamped(to: Bounds.index)
+        result.term = term.clamped(to: Bounds.term)
         result.missed = missed.clamped(to: Bounds.count)
         switch kind {
         case .electionTimeout(let after): result.kind = .electionTimeout(after: span(after))
@@ -67,7 +70,7 @@ extension NodeSample {
         func count(_ value: Int) -> Int { value.clamped(to: Bounds.count) }
         var result = self
         result.atMicroseconds = atMicroseconds.clamped(to: Bounds.microseconds)
-        (result.term, result.commit, result.applied, result.lastIndex, result.durable) = (index(term), index(commit), index(applied), index(lastIndex), index(durable))
+        (result.term, result.commit, result.applied, result.lastIndex, result.durable) = (term.clamped(to: Bounds.term), index(commit), index(applied), index(lastIndex), index(durable))
         result.timerLeftMicroseconds = timerLeftMicroseconds?.clamped(to: Bounds.spanMicroseconds)
         result.timerLengthMicroseconds = timerLengthMicroseconds?.clamped(to: Bounds.spanMicroseconds)
         result.uncommittedBytes = uncommittedBytes.clamped(to: Bounds.bytes)
@@ -112,7 +115,7 @@ extension Alert {
 extension MemberState {
     public var bounded: MemberState {
         var result = self
-        result.term = term?.clamped(to: Bounds.index)
+        result.term = term?.clamped(to: Bounds.term)
         result.commit = commit?.clamped(to: Bounds.index)
         result.applied = applied?.clamped(to: Bounds.index)
         result.lastIndex = lastIndex?.clamped(to: Bounds.index)
@@ -156,10 +159,10 @@ extension ClusterState {
     public var bounded: ClusterState {
         func number(_ value: Int64) -> Int64 { value.clamped(to: -1...Int64(Bounds.index.upperBound)) }
         var result = self
-        var seen: Set<UInt64> = []
+        var seen: Set<MemberID> = []
         result.members = members.filter { seen.insert($0.id).inserted }.map(\.bounded)
-        result.revision = revision.map(number)
-        result.compactRevision = compactRevision.map(number)
+        result.revision = revision?.clamped(to: Bounds.revision)
+        result.compactRevision = compactRevision?.clamped(to: Bounds.revision)
         result.keyCount = keyCount.map(number)
         result.checks = checks?.bounded
         result.periodMilliseconds = periodMilliseconds.clamped(to: 1...86_400_000)
@@ -180,9 +183,9 @@ extension ClusterEvent {
         result.at = at.bounded
         switch kind {
         case .elected(let leader, let previous, let fromTerm, let term, let unavailable, let tolerance):
-            result.kind = .elected(leader: leader, previous: previous, fromTerm: fromTerm.map(index), term: index(term), unavailableMilliseconds: unavailable.map(span), toleranceMilliseconds: tolerance.map(span))
-        case .leaderLost(let previous, let term): result.kind = .leaderLost(previous: previous, term: index(term))
-        case .campaign(let member, let term, let isPreVote): result.kind = .campaign(member: member, term: index(term), isPreVote: isPreVote)
+            result.kind = .elected(leader: leader, previous: previous, fromTerm: fromTerm?.clamped(to: Bounds.term), term: term.clamped(to: Bounds.term), unavailableMilliseconds: unavailable.map(span), toleranceMilliseconds: tolerance.map(span))
+        case .leaderLost(let previous, let term): result.kind = .leaderLost(previous: previous, term: term.clamped(to: Bounds.term))
+        case .campaign(let member, let term, let isPreVote): result.kind = .campaign(member: member, term: term.clamped(to: Bounds.term), isPreVote: isPreVote)
         case .memberUp(let member, let after): result.kind = .memberUp(member: member, afterMilliseconds: after.map(span))
         case .leaseExpired(let lease, let keys): result.kind = .leaseExpired(lease: lease, keys: keys.clamped(to: Bounds.count))
         case .memberReachable(let member, let after): result.kind = .memberReachable(member: member, afterMilliseconds: span(after))

@@ -8,14 +8,14 @@ public enum ClusterCommand: Hashable, Sendable {
     /// Answer: `.value`.
     case loadValue(RequestID, key: Key, at: KeyPoint)
     /// Walk back over the versions of a key from `modRevision`, newest first, `limit` at most. Answer: `.history`.
-    case loadHistory(RequestID, key: Key, modRevision: Int64, limit: Int)
+    case loadHistory(RequestID, key: Key, modRevision: Revision, limit: Int)
     /// Answer: `.lease`.
-    case loadLease(UInt64)
+    case loadLease(LeaseID)
     /// Count the keys under a prefix and give up to `samples` of them. Answer: `.count`.
     case countPrefix(RequestID, prefix: Key, samples: Int)
     /// Scan for keys under `prefix` that match the pattern (an empty one matches all), as of `revision` (0: now), in pages of bounded size, until `limit` keys
     /// are found or the prefix ends. Answers: `.searchResults`, any number, the last with `isFinished`. A new search cancels the running one.
-    case search(RequestID, prefix: Key, pattern: KeyPattern, limit: Int, revision: Int64)
+    case search(RequestID, prefix: Key, pattern: KeyPattern, limit: Int, revision: Revision)
     case cancelSearch
     /// Follow changes of all keys that may be read (no values). Answers: `.changes`, batched by frame, and `.following`.
     case followKeys(Bool)
@@ -28,10 +28,10 @@ public enum ClusterCommand: Hashable, Sendable {
 
     // MARK: Writes to the cluster
     /// Answer to each: `.finished` with the same id.
-    case put(RequestID, key: Key, value: [UInt8], lease: UInt64, expecting: Expectation)
+    case put(RequestID, key: Key, value: [UInt8], lease: LeaseID, expecting: Expectation)
     case delete(RequestID, key: Key, expecting: Expectation)
     /// One transaction: `to` must not exist, `from` unchanged; put and delete together, lease kept.
-    case rename(RequestID, from: Key, to: Key, value: [UInt8], lease: UInt64, modRevision: Int64)
+    case rename(RequestID, from: Key, to: Key, value: [UInt8], lease: LeaseID, modRevision: Revision)
     /// Answer: `.finished`, with the number of keys.
     case move(RequestID, KeyMove)
     /// Deletes the marked keys, each with its guard. The answer carries the deleted keys.
@@ -52,7 +52,7 @@ public enum ClusterCommand: Hashable, Sendable {
 
     // MARK: Watches
     /// Answers: `.watch`. `fromRevision` nil: from now. Previous values are asked for.
-    case openWatch(WatchID, target: WatchTarget, fromRevision: Int64?)
+    case openWatch(WatchID, target: WatchTarget, fromRevision: Revision?)
     case closeWatch(WatchID)
     /// Write JSON lines, one a line, to `path` (`~` expanded); never overwrites. Answer: `.finished`.
     case saveEvents(RequestID, path: String, events: [WatchEvent])
@@ -65,14 +65,14 @@ public enum ClusterCommand: Hashable, Sendable {
     case healFault(RequestID, Fault)
     case healAllFaults(RequestID)
     /// Start a dead node on its data, or stop a live one cleanly and start it again. Ends its `.kill`, `.stop` and `.tornTail`.
-    case restartNode(RequestID, member: UInt64)
+    case restartNode(RequestID, member: MemberID)
     /// Answers: `.scenario` until it has ended.
     case runScenario(RequestID, name: String)
     case stopScenario(RequestID)
     /// Answers: `.lesson`.
     case lesson(LessonControl)
     /// Also for attached clusters (MoveLeader).
-    case transferLeadership(RequestID, to: UInt64)
+    case transferLeadership(RequestID, to: MemberID)
     case members(MemberCommand)
     /// Start the built-in workload, change it while it runs, or stop it (nil). Answers: `.workload` each second while it runs.
     case setWorkload(RequestID, settings: WorkloadSettings?)
@@ -120,7 +120,7 @@ public struct Change: Sendable {
     public var disturbsNodes = false
     /// The etcdctl line that does the same. nil: etcdctl has no such call. `revision` is the revision of the completed write, from which a long value can be
     /// read.
-    public var etcdctl: @Sendable (_ revision: Int64?) -> String? = { _ in nil }
+    public var etcdctl: @Sendable (_ revision: Revision?) -> String? = { _ in nil }
 }
 
 extension ClusterCommand {
@@ -153,7 +153,7 @@ extension ClusterCommand {
         case .healFault(let id, _), .healAllFaults(let id): Change(request: id, title: "heal", disturbsNodes: true)
         case .restartNode(let id, _): Change(request: id, title: "restart", disturbsNodes: true)
         case .transferLeadership(let id, let member):
-            Change(request: id, title: "move leader", disturbsNodes: true) { _ in "etcdctl move-leader \(String(member, radix: 16))" }
+            Change(request: id, title: "move leader", disturbsNodes: true) { _ in "etcdctl move-leader \(member.description)" }
         case .members(let command): command.change
         case .runScenario(let id, _): Change(request: id, disturbsNodes: true)
         case .stopScenario(let id), .setCanary(let id, _): Change(request: id)

@@ -71,13 +71,13 @@ public struct MemberState: Hashable, Codable, Sendable {
     }
 
     /// Member ID, which etcd prints in hexadecimal.
-    public var id: UInt64
+    public var id: MemberID
     public var name: String
     /// Client address as shown: `127.0.0.1:2379`.
     public var endpoint: String
     public var role: Role
     public var health: Health
-    public var term: UInt64?
+    public var term: Term?
     public var commit: UInt64?
     public var applied: UInt64?
     /// Last index in the member's log. nil: not reported (real etcd).
@@ -114,7 +114,7 @@ public struct MemberState: Hashable, Codable, Sendable {
     /// Its connections to the other members, from its own metrics. nil: they were not read.
     public var peers: [PeerContact]?
 
-    public init(id: UInt64, name: String, endpoint: String, role: Role = .unknown, health: Health = .starting) {
+    public init(id: MemberID, name: String, endpoint: String, role: Role = .unknown, health: Health = .starting) {
         self.id = id
         self.name = name
         self.endpoint = endpoint
@@ -137,7 +137,7 @@ public struct MemberState: Hashable, Codable, Sendable {
 /// The connection between two members, as the metrics of one of them report it.
 public struct PeerContact: Hashable, Codable, Sendable {
     /// The other member.
-    public var id: UInt64
+    public var id: MemberID
     /// nil: not reported.
     public var isConnected: Bool?
     /// For how long nothing has arrived from it. 0: data arrived since the reading before. nil: not measured yet.
@@ -146,7 +146,7 @@ public struct PeerContact: Hashable, Codable, Sendable {
     public var comparedWith: Moment?
     public var at: Moment
 
-    public init(id: UInt64, isConnected: Bool?, quietMilliseconds: Int64?, comparedWith: Moment? = nil, at: Moment) {
+    public init(id: MemberID, isConnected: Bool?, quietMilliseconds: Int64?, comparedWith: Moment? = nil, at: Moment) {
         self.id = id
         self.isConnected = isConnected
         self.quietMilliseconds = quietMilliseconds
@@ -176,9 +176,9 @@ public struct ClusterState: Hashable, Codable, Sendable {
         /// `NOSPACE` or `CORRUPT`.
         public var kind: String
         /// The member that raised it. 0: the servers do not know.
-        public var id: UInt64?
+        public var id: MemberID?
 
-        public init(member: String, kind: String, id: UInt64? = nil) {
+        public init(member: String, kind: String, id: MemberID? = nil) {
             self.member = member
             self.kind = kind
             self.id = id
@@ -197,8 +197,8 @@ public struct ClusterState: Hashable, Codable, Sendable {
     public var members: [MemberState]
     public var alarms: [Alarm]
     /// The newest revision that is known.
-    public var revision: Int64?
-    public var compactRevision: Int64?
+    public var revision: Revision?
+    public var compactRevision: Revision?
     /// Total number of keys, if known.
     public var keyCount: Int64?
     /// True if the members are our own nodes and push their Raft state (exact elections). False if the console polls them.
@@ -249,9 +249,9 @@ public struct ClusterEvent: Hashable, Codable, Sendable {
         /// `unavailableMilliseconds`: the time without a successful write, as measured by the canary or the workload. Without these, the time from the last
         /// moment at which the old leader could commit until the first commit of the new one. nil: not known yet. `toleranceMilliseconds`: for polled clusters
         /// ("± 250 ms").
-        case elected(leader: String, previous: String?, fromTerm: UInt64?, term: UInt64, unavailableMilliseconds: Int64?, toleranceMilliseconds: Int64?)
-        case leaderLost(previous: String, term: UInt64)
-        case campaign(member: String, term: UInt64, isPreVote: Bool)
+        case elected(leader: String, previous: String?, fromTerm: Term?, term: Term, unavailableMilliseconds: Int64?, toleranceMilliseconds: Int64?)
+        case leaderLost(previous: String, term: Term)
+        case campaign(member: String, term: Term, isPreVote: Bool)
         case memberDown(member: String, reason: String, byYou: Bool, wasLeader: Bool)
         case memberUp(member: String, afterMilliseconds: Int64?)
         /// It does not answer here any more. Whether it runs is not known.
@@ -263,8 +263,8 @@ public struct ClusterEvent: Hashable, Codable, Sendable {
         case rejoined(member: String)
         case transferRequested(from: String?, to: String)
         case alarm(member: String, kind: String, isRaised: Bool)
-        case compacted(revision: Int64)
-        case leaseExpired(lease: UInt64, keys: Int)
+        case compacted(revision: Revision)
+        case leaseExpired(lease: LeaseID, keys: Int)
         case workload(isOn: Bool)
         /// A fault other than those above was enabled or has ended. Both carry a line for people: "n5 disk: fsync +20 ms".
         case faultOn(String)
@@ -287,15 +287,15 @@ public struct ClusterEvent: Hashable, Codable, Sendable {
 /// A key without its value, as lists show it.
 public struct KeySummary: Hashable, Sendable {
     public var key: Key
-    public var createRevision: Int64
-    public var modRevision: Int64
+    public var createRevision: Revision
+    public var modRevision: Revision
     public var version: Int64
     /// 0: no lease.
-    public var lease: UInt64
+    public var lease: LeaseID
     /// nil when listed keys-only.
     public var valueSizeBytes: Int?
 
-    public init(key: Key, createRevision: Int64, modRevision: Int64, version: Int64, lease: UInt64 = 0, valueSizeBytes: Int? = nil) {
+    public init(key: Key, createRevision: Revision, modRevision: Revision, version: Int64, lease: LeaseID = 0, valueSizeBytes: Int? = nil) {
         self.key = key
         self.createRevision = createRevision
         self.modRevision = modRevision
@@ -351,7 +351,7 @@ public struct DirectoryRequest: Hashable, Sendable {
     /// A serializable read is enough: it needs no leader, and may return old data.
     public var mayBeOld = false
     /// The revision to read at. 0: now.
-    public var revision: Int64 = 0
+    public var revision: Revision = 0
 
     public init(prefix: Key, separator: UInt8?, direction: Direction = .forward, after: Key? = nil, before: Key? = nil, limit: Int) {
         self.prefix = prefix
@@ -370,10 +370,10 @@ public struct DirectoryPage: Hashable, Sendable {
     public var entries: [DirectoryEntry]
     public var isComplete: Bool
     /// The revision the page was read at (changes up to it are contained).
-    public var revision: Int64
+    public var revision: Revision
     public var failure: String?
 
-    public init(request: DirectoryRequest, entries: [DirectoryEntry], isComplete: Bool, revision: Int64, failure: String? = nil) {
+    public init(request: DirectoryRequest, entries: [DirectoryEntry], isComplete: Bool, revision: Revision, failure: String? = nil) {
         self.request = request
         self.entries = entries
         self.isComplete = isComplete
@@ -384,15 +384,15 @@ public struct DirectoryPage: Hashable, Sendable {
 
 /// A version of a key in the History panel.
 public struct KeyVersion: Hashable, Sendable {
-    public var revision: Int64
+    public var revision: Revision
     /// 0 for a tombstone.
     public var version: Int64
     public var value: [UInt8]
-    public var lease: UInt64
+    public var lease: LeaseID
     /// When it was written, if known: from the log of our own nodes, or because this console saw the write.
     public var at: Moment?
 
-    public init(revision: Int64, version: Int64, value: [UInt8], lease: UInt64 = 0, at: Moment? = nil) {
+    public init(revision: Revision, version: Int64, value: [UInt8], lease: LeaseID = 0, at: Moment? = nil) {
         self.revision = revision
         self.version = version
         self.value = value
@@ -415,16 +415,16 @@ public struct KeyChange: Hashable, Sendable {
 /// An event of a watch opened in the Watch view.
 public struct WatchEvent: Hashable, Sendable {
     public var at: Moment
-    public var revision: Int64
+    public var revision: Revision
     public var isDelete: Bool
     public var key: Key
     public var value: [UInt8]
     /// nil: not known (compacted), or the event created the key (see `version`).
     public var previousValue: [UInt8]?
     public var version: Int64
-    public var lease: UInt64
+    public var lease: LeaseID
 
-    public init(at: Moment, revision: Int64, isDelete: Bool, key: Key, value: [UInt8], previousValue: [UInt8]?, version: Int64, lease: UInt64) {
+    public init(at: Moment, revision: Revision, isDelete: Bool, key: Key, value: [UInt8], previousValue: [UInt8]?, version: Int64, lease: LeaseID) {
         self.at = at
         self.revision = revision
         self.isDelete = isDelete
@@ -451,13 +451,13 @@ public enum WatchTarget: Hashable, Sendable {
 
 /// The figures of a live lease.
 public struct LeaseState: Hashable, Sendable {
-    public var id: UInt64
+    public var id: LeaseID
     public var grantedSeconds: Int64
     /// Seconds left at `sampledAt`. Negative: the lease has ended.
     public var leftSeconds: Int64
     public var sampledAt: Moment
 
-    public init(id: UInt64, grantedSeconds: Int64, leftSeconds: Int64, sampledAt: Moment) {
+    public init(id: LeaseID, grantedSeconds: Int64, leftSeconds: Int64, sampledAt: Moment) {
         self.id = id
         self.grantedSeconds = grantedSeconds
         self.leftSeconds = leftSeconds

@@ -16,7 +16,7 @@ public struct WatchID: Hashable, Comparable, Sendable {
 /// The guard of a write: the write succeeds only if the key is still as the person saw it.
 public enum Expectation: Hashable, Sendable {
     /// The key's mod revision is exactly this.
-    case modRevision(Int64)
+    case modRevision(Revision)
     /// The key does not exist.
     case absent
     /// No guard. Only after the person has confirmed that the write may overwrite.
@@ -80,7 +80,7 @@ public struct CommandResult: Hashable, Sendable {
     /// A write succeeded (`done`), was refused (`conflict`, `noSpaceForGuard`, `failed`), or is `unknown`.
     public enum Outcome: Hashable, Sendable {
         /// `revision` for writes. `detail` is a short text to show ("saved to ~/x.jsonl", "n1 killed").
-        case done(revision: Int64?, detail: String?)
+        case done(revision: Revision?, detail: String?)
         /// The guard failed. `current` is the key as it is now, nil if it does not exist (or, for `.absent`, the one that exists).
         case conflict(current: KeyValue?)
         /// The servers have no space left for a transaction, so that a guard is not possible. A plain deletion may succeed.
@@ -117,15 +117,15 @@ public enum WatchUpdate: Hashable, Sendable {
     /// In revision order, as received; batch them by frame.
     case events([WatchEvent])
     /// Created or created again, and following. `revision` is its current position.
-    case live(revision: Int64)
+    case live(revision: Revision)
     /// The stream broke and resumes after this revision: "lost n3, resuming".
-    case resuming(afterRevision: Int64, reason: String)
+    case resuming(afterRevision: Revision, reason: String)
     /// Resumed on `endpoint` after `milliseconds`. No event was missed.
-    case resumed(afterRevision: Int64, endpoint: String, milliseconds: Int64)
+    case resumed(afterRevision: Revision, endpoint: String, milliseconds: Int64)
     /// The events after revision `after` up to `compactRevision` are compacted and lost. The stream continues with the revisions after them.
-    case compacted(compactRevision: Int64, after: Int64 = 0)
+    case compacted(compactRevision: Revision, after: Revision = 0)
     /// A progress notification: everything up to this revision has been seen.
-    case progress(revision: Int64)
+    case progress(revision: Revision)
     /// The server ended it. It is opened again at `nextTry`, or when the person asks for it.
     case stopped(reason: String, nextTry: Moment)
     /// It ended and is not opened again.
@@ -173,7 +173,7 @@ public enum DataEvent: Sendable {
     /// `value` and `failure` both nil: the key does not exist (at that revision).
     case value(RequestID, key: Key, value: KeyValue?, failure: String?)
     /// Newest first. `compactRevision`: older versions may have existed, and are compacted.
-    case history(RequestID, key: Key, versions: [KeyVersion], isComplete: Bool, compactRevision: Int64?, failure: String?)
+    case history(RequestID, key: Key, versions: [KeyVersion], isComplete: Bool, compactRevision: Revision?, failure: String?)
     /// Follows `.value` if the user's configuration has a decoder for the key.
     case decoded(DecodedValue)
     case registry(RegistryCount)
@@ -187,7 +187,7 @@ public enum DataEvent: Sendable {
     case bookmarks([Key])
     case searchResults(RequestID, keys: [KeySummary], scanned: Int64, isFinished: Bool, failure: String?)
     /// In revision order; put `revision` of the newest.
-    case changes([KeyChange], revision: Int64)
+    case changes([KeyChange], revision: Revision)
     /// The state of the stream of `changes`.
     case following(FollowState)
     /// The readable keys, when they turn out to differ from those before.

@@ -3,12 +3,12 @@ import Base
 /// Lines about leases, users and roles.
 extension EtcdctlText {
     /// The id of a lease as etcdctl prints and reads it.
-    package static func lease(_ id: UInt64) -> String { String(Int64(bitPattern: id), radix: 16) }
+    package static func lease(_ id: LeaseID) -> String { String(id.rawValue, radix: 16) }
 
     /// The line that reads a lease and its keys.
-    package static func timeToLive(_ id: UInt64) -> String { "etcdctl lease timetolive --keys \(lease(id))" }
+    package static func timeToLive(_ id: LeaseID) -> String { "etcdctl lease timetolive --keys \(lease(id))" }
 
-    static func attach(_ key: Key, _ target: LeaseTarget, insteadOf former: UInt64?) -> String {
+    static func attach(_ key: Key, _ target: LeaseTarget, insteadOf former: LeaseID?) -> String {
         let condition = former.map { $0 == 0 ? "if it has no lease" : "if its lease is \(lease($0))" }
         func put(_ id: String) -> String { call("put", ["--ignore-value", "--lease=\(id)"], [key.bytes]) }
         switch target {

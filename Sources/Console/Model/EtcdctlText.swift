@@ -37,7 +37,7 @@ public enum EtcdctlText {
 
     // MARK: Writes
 
-    package static func put(_ key: Key, _ value: [UInt8], _ lease: UInt64, _ guarded: Expectation, revision: Int64?) -> String {
+    package static func put(_ key: Key, _ value: [UInt8], _ lease: LeaseID, _ guarded: Expectation, revision: Revision?) -> String {
         guard let line = put(key, value, lease, copy: revision.map { Copy(key: key, revision: $0) }) else { return missing(value, key) }
         return line + comment([guardText(guarded)])
     }
@@ -48,7 +48,7 @@ public enum EtcdctlText {
 
     package static func delete(prefix: Key) -> String { call("del", ["--prefix"], [prefix.bytes]) }
 
-    package static func rename(_ from: Key, _ to: Key, _ value: [UInt8], _ lease: UInt64, _ modRevision: Int64) -> String {
+    package static func rename(_ from: Key, _ to: Key, _ value: [UInt8], _ lease: LeaseID, _ modRevision: Revision) -> String {
         guard let line = put(to, value, lease, copy: Copy(key: from, revision: modRevision)) else { return missing(value, to) }
         return line + " && " + call("del", [], [from.bytes]) + comment(["one transaction, if mod_revision is \(modRevision) and the new key does not exist"])
     }
@@ -67,12 +67,12 @@ public enum EtcdctlText {
     /// The key and revision from which a value can be read that is too long for a line.
     private struct Copy {
         var key: Key
-        var revision: Int64
+        var revision: Revision
     }
 
     /// nil: the value is too long, and cannot be read from the cluster.
-    private static func put(_ key: Key, _ value: [UInt8], _ lease: UInt64, copy: Copy?) -> String? {
-        let flags = lease == 0 ? [] : ["--lease=\(String(lease, radix: 16))"]
+    private static func put(_ key: Key, _ value: [UInt8], _ lease: LeaseID, copy: Copy?) -> String? {
+        let flags = lease == 0 ? [] : ["--lease=\(Format.hex(lease))"]
         guard value.count > valueLimitBytes else { return call("put", flags, [key.bytes, value]) }
         guard let copy, !copy.key.bytes.contains(0), !key.bytes.contains(0) else { return nil }
         // etcdctl prints a line end after the value, and nothing for a missing key. In that case the line must not write anything.

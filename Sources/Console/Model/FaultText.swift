@@ -1,7 +1,7 @@
 /// Faults as text for people. The Chaos view, forms, the palette, events and toasts all use it.
 public enum FaultText {
     /// `n5 disk: fsync +20 ms`, `n2 → n3 cut`, `n1 n2 | n3 apart`. `name` returns the name of a member ID.
-    public static func line(_ fault: Fault, _ name: (UInt64) -> String) -> String {
+    public static func line(_ fault: Fault, _ name: (MemberID) -> String) -> String {
         switch fault {
         case .kill(let node): return "\(name(node)) killed"
         case .stop(let node): return "\(name(node)) stopped"
@@ -24,7 +24,7 @@ public enum FaultText {
     }
 
     /// The fault as the cause of an event: `kill n1`, `partition n1 n2 | n3`.
-    public static func cause(_ fault: Fault, _ name: (UInt64) -> String) -> String {
+    public static func cause(_ fault: Fault, _ name: (MemberID) -> String) -> String {
         switch fault {
         case .kill(let node): "kill \(name(node))"
         case .stop(let node): "stop \(name(node))"
@@ -38,7 +38,7 @@ public enum FaultText {
     }
 
     /// The line of the fault's event. nil: the event of its node already shows it (down, paused, cut off).
-    public static func event(_ fault: Fault, _ name: (UInt64) -> String) -> String? {
+    public static func event(_ fault: Fault, _ name: (MemberID) -> String) -> String? {
         switch fault {
         case .kill, .stop, .pause, .isolate: nil
         default: line(fault, name)
@@ -46,10 +46,10 @@ public enum FaultText {
     }
 
     /// The answer after enabling the fault.
-    public static func done(_ fault: Fault, _ name: (UInt64) -> String) -> String { line(fault, name) }
+    public static func done(_ fault: Fault, _ name: (MemberID) -> String) -> String { line(fault, name) }
 
     /// The answer after healing the fault.
-    public static func healed(_ fault: Fault, _ name: (UInt64) -> String) -> String {
+    public static func healed(_ fault: Fault, _ name: (MemberID) -> String) -> String {
         switch fault {
         case .kill(let node), .stop(let node), .tornTail(let node): "\(name(node)) restarted"
         case .pause(let node): "\(name(node)) resumed"

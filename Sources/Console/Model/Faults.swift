@@ -2,30 +2,30 @@
 public enum Fault: Hashable, Codable, Sendable {
     // MARK: Processes
     /// Abruptly, as SIGKILL: nothing flushed, connections reset. Healed by starting the node again.
-    case kill(UInt64)
+    case kill(MemberID)
     /// A graceful stop; leadership is handed over first.
-    case stop(UInt64)
+    case stop(MemberID)
     /// Like SIGSTOP: the process stops running, and its connections stay open.
-    case pause(UInt64)
+    case pause(MemberID)
     /// Kills the node and cuts its log in the middle of the last record, as a power failure would. Healed by starting it.
-    case tornTail(UInt64)
+    case tornTail(MemberID)
 
     // MARK: Links
     /// Messages from `from` no longer reach `to`; the other direction still works.
-    case cut(from: UInt64, to: UInt64)
+    case cut(from: MemberID, to: MemberID)
     /// All links of the node, both ways.
-    case isolate(UInt64)
+    case isolate(MemberID)
     /// Links between different groups are cut both ways; nodes in no group keep all their links.
-    case partition([[UInt64]])
+    case partition([[MemberID]])
     /// Degrades links. `nil` means every node.
-    case wire(from: UInt64?, to: UInt64?, WireFault)
+    case wire(from: MemberID?, to: MemberID?, WireFault)
 
     // MARK: Disk and clock
-    case disk(UInt64, DiskFault)
-    case clock(UInt64, ClockFault)
+    case disk(MemberID, DiskFault)
+    case clock(MemberID, ClockFault)
 
     /// The affected nodes, for marking them.
-    public var nodes: [UInt64] {
+    public var nodes: [MemberID] {
         switch self {
         case .kill(let node), .stop(let node), .pause(let node), .tornTail(let node), .isolate(let node), .disk(let node, _), .clock(let node, _): [node]
         case .cut(let from, let to): [from, to]

@@ -3,7 +3,7 @@ import Base
 /// The place or the time at which keys are read.
 public enum KeyPoint: Hashable, Sendable {
     /// A revision of the cluster or file on the screen. 0: now.
-    case revision(Int64)
+    case revision(Revision)
     /// A snapshot file, or a cluster by its name or endpoints, as the person typed it.
     case place(String)
 
@@ -111,5 +111,5 @@ public enum KeyChoice: Hashable, Sendable {
 
 public enum PastNews: Hashable, Sendable {
     /// The oldest revision that can be read.
-    case kept(from: Int64)
+    case kept(from: Revision)
 }

@@ -31,13 +31,13 @@ public struct KeyEdit: Hashable, Sendable {
     public var key: Key
     /// nil: the key is deleted.
     public var value: [UInt8]?
-    public var lease: UInt64
+    public var lease: LeaseID
     /// The key before the change. nil: it does not exist. The edit is written only if this still holds.
     public var old: KeyValue?
     /// Whether another client wrote the key after the text was made.
     public var isOvertaken: Bool
 
-    public init(key: Key, value: [UInt8]?, lease: UInt64 = 0, old: KeyValue?, isOvertaken: Bool = false) {
+    public init(key: Key, value: [UInt8]?, lease: LeaseID = 0, old: KeyValue?, isOvertaken: Bool = false) {
         self.key = key
         self.value = value
         self.lease = lease

@@ -64,14 +64,14 @@ package enum KeyNotation {
     }
 
     /// The key to watch, and the first revision: `KEY`, `KEY @REV`, `@REV` for all keys. An `@` inside a word belongs to the key.
-    package static func readWatch(_ text: String) throws(Problem) -> (key: Key, revision: Int64?) {
+    package static func readWatch(_ text: String) throws(Problem) -> (key: Key, revision: Revision?) {
         let source = Array(text.utf8)
         guard let mark = revisionMark(source) else { return (try Key(typed: text), nil) }
         guard let revision = Int64(String(decoding: source[(mark + 1)...].filter { $0 != UInt8(ascii: ",") }, as: UTF8.self)) else {
             throw problem(source, mark, "no revision is that high")
         }
         let end = source[..<mark].lastIndex { $0 != blank }.map { $0 + 1 } ?? 0
-        return (try Key(typed: String(decoding: source[..<end], as: UTF8.self)), revision)
+        return (try Key(typed: String(decoding: source[..<end], as: UTF8.self)), Revision(revision))
     }
 
     /// The offset of a last word `@NUMBER`.

@@ -8,38 +8,38 @@ public enum LeaseCommand: Hashable, Sendable {
     /// Read the remaining time and the keys of these leases. Answer: `.readings`, one for each.
     case read([LeaseQuestion])
     /// Before a revoke: find the keys that it would delete, and check that their values can be read, so that they can be written again. Answer: `.examined`.
-    case examine(RequestID, UInt64)
+    case examine(RequestID, LeaseID)
 
     // MARK: Writes. Answer to each: `.finished`.
     case grant(RequestID, seconds: Int64)
-    case renew(RequestID, UInt64)
+    case renew(RequestID, LeaseID)
     /// Renew the lease as long as the console runs, or stop that. Answers also: `.renewing`, whenever that list changes.
-    case keepRenewing(RequestID, UInt64, isOn: Bool)
+    case keepRenewing(RequestID, LeaseID, isOn: Bool)
     /// The answer carries the deleted keys if there are at most `undoLimit`.
-    case revoke(RequestID, UInt64, undoLimit: Int)
+    case revoke(RequestID, LeaseID, undoLimit: Int)
     /// Grant a revoked lease again with the same ID, and write those of its keys that do not exist.
     case revive(RequestID, RevokedLease)
     /// Attach a key to another lease without changing its value. With `insteadOf`, only if the key has that lease (0: none). The answer carries the key as it
     /// was.
-    case attach(RequestID, key: Key, to: LeaseTarget, insteadOf: UInt64?)
+    case attach(RequestID, key: Key, to: LeaseTarget, insteadOf: LeaseID?)
 }
 
 /// The new lease of a key.
 public enum LeaseTarget: Hashable, Sendable {
     /// The key stays until it is deleted.
     case none
-    case lease(UInt64)
+    case lease(LeaseID)
     /// Grant a new lease for the key.
     case new(seconds: Int64)
 }
 
 /// A lease to read.
 public struct LeaseQuestion: Hashable, Sendable {
-    public var id: UInt64
+    public var id: LeaseID
     /// The number of keys to return by name. nil: do not read the keys. A server lists all of them or none.
     public var names: Int?
 
-    public init(id: UInt64, names: Int?) {
+    public init(id: LeaseID, names: Int?) {
         self.id = id
         self.names = names
     }
@@ -47,14 +47,14 @@ public struct LeaseQuestion: Hashable, Sendable {
 
 /// The state of one lease, as a server reported it.
 public struct LeaseReading: Hashable, Sendable {
-    public var id: UInt64
+    public var id: LeaseID
     /// nil: no answer. A lease that has ended has a negative time left.
     public var state: LeaseState?
     /// nil: not requested, or no answer.
     public var keys: LeaseKeys?
     public var failure: String?
 
-    public init(id: UInt64, state: LeaseState? = nil, keys: LeaseKeys? = nil, failure: String? = nil) {
+    public init(id: LeaseID, state: LeaseState? = nil, keys: LeaseKeys? = nil, failure: String? = nil) {
         self.id = id
         self.state = state
         self.keys = keys
@@ -90,7 +90,7 @@ public struct LeaseList: Hashable, Sendable {
     /// The most IDs that the console keeps.
     public static let limit = 200_000
 
-    public var ids: [UInt64]
+    public var ids: [LeaseID]
     /// The number of all leases, which may exceed the limit.
     public var count: Int
     public var source: Source
@@ -98,7 +98,7 @@ public struct LeaseList: Hashable, Sendable {
     /// The reason why there is no list. nil: there is one.
     public var failure: String?
 
-    public init(ids: [UInt64], count: Int, source: Source, tookMilliseconds: Int64 = 0, failure: String? = nil) {
+    public init(ids: [LeaseID], count: Int, source: Source, tookMilliseconds: Int64 = 0, failure: String? = nil) {
         self.ids = ids
         self.count = count
         self.source = source
@@ -109,11 +109,11 @@ public struct LeaseList: Hashable, Sendable {
 
 /// A lease that was revoked here, with everything that is needed to grant it again.
 public struct RevokedLease: Hashable, Sendable {
-    public var id: UInt64
+    public var id: LeaseID
     public var grantedSeconds: Int64
     public var keys: [KeyValue]
 
-    public init(id: UInt64, grantedSeconds: Int64, keys: [KeyValue]) {
+    public init(id: LeaseID, grantedSeconds: Int64, keys: [KeyValue]) {
         self.id = id
         self.grantedSeconds = grantedSeconds
         self.keys = keys
@@ -129,7 +129,7 @@ public enum LeaseNews: Hashable, Sendable {
     /// `obstacle`: the reason why the values of the keys cannot be read, and so cannot be written again. nil: they can.
     case examined(RequestID, LeaseReading, obstacle: String?)
     /// The leases that this console renews, ascending.
-    case renewing([UInt64])
+    case renewing([LeaseID])
 }
 
 extension LeaseCommand {

@@ -14,18 +14,18 @@ public struct MemberCommand: Hashable, Sendable {
 public enum MemberAct: Hashable, Sendable {
     /// The answer's detail is the new member's ID. The list of members is read again before the answer.
     case add(NewMember)
-    case remove(UInt64)
+    case remove(MemberID)
     /// Makes a voter of a learner.
-    case promote(UInt64)
-    case changePeerURLs(UInt64, [String])
+    case promote(MemberID)
+    case changePeerURLs(MemberID, [String])
     /// Forget all versions that were overwritten or deleted before this revision. Ends when they are deleted from the called member's disk, too.
-    case compact(revision: Int64)
+    case compact(revision: Revision)
     /// Rewrite a member's database without its unused pages. The member does not answer until it has finished. Its new figures arrive before the answer.
-    case defragment(UInt64, endpoint: String)
+    case defragment(MemberID, endpoint: String)
     /// All alarms of one kind: `NOSPACE`, `CORRUPT`.
     case disarm(kind: String)
     /// Save a member's database to a new file (`~` expanded). Never overwrites. Answers before the last: `.snapshot`.
-    case saveSnapshot(of: UInt64, endpoint: String, path: String)
+    case saveSnapshot(of: MemberID, endpoint: String, path: String)
     /// Stop the running snapshot and remove its file.
     case stopSnapshot
     /// Read a checksum of the whole history from every member that can be reached. Answer before the last: `.histories`.
@@ -58,12 +58,12 @@ public enum MemberNews: Hashable, Sendable {
 /// The checksums of all members.
 public struct HistoryComparison: Hashable, Sendable {
     public struct Checksum: Hashable, Sendable {
-        public var member: UInt64
+        public var member: MemberID
         public var hash: UInt32
         /// Checksums are comparable only between members with the same compaction.
-        public var compactRevision: Int64
+        public var compactRevision: Revision
 
-        public init(member: UInt64, hash: UInt32, compactRevision: Int64) {
+        public init(member: MemberID, hash: UInt32, compactRevision: Revision) {
             self.member = member
             self.hash = hash
             self.compactRevision = compactRevision
@@ -71,19 +71,19 @@ public struct HistoryComparison: Hashable, Sendable {
     }
 
     /// All checksums are of this revision.
-    public var revision: Int64
+    public var revision: Revision
     public var checksums: [Checksum]
 
-    public init(revision: Int64, checksums: [Checksum]) {
+    public init(revision: Revision, checksums: [Checksum]) {
         self.revision = revision
         self.checksums = checksums
     }
 
-    public var isEqual: Bool { checksums.count > 1 && Set(checksums.map { [Int64($0.hash), $0.compactRevision] }).count == 1 }
+    public var isEqual: Bool { checksums.count > 1 && Set(checksums.map { [Int64($0.hash), $0.compactRevision.rawValue] }).count == 1 }
 
     /// The checksums that differ from those of a majority of `voters`. nil: no majority agrees, or too few members answered.
-    public func outliers(among voters: Set<UInt64>) -> [UInt64]? {
-        let groups = Dictionary(grouping: checksums) { [Int64($0.hash), $0.compactRevision] }
+    public func outliers(among voters: Set<MemberID>) -> [MemberID]? {
+        let groups = Dictionary(grouping: checksums) { [Int64($0.hash), $0.compactRevision.rawValue] }
         let majority = groups.values.first { group in group.count { voters.contains($0.member) } > voters.count / 2 }
         guard let majority else { return nil }
         return checksums.filter { !majority.contains($0) }.map(\.member)

@@ -4,17 +4,17 @@ import Base
 /// A consensus event of a node, with the time at which it happened. Our own nodes report it (`quarterdeck.v1.Observer`). The console never guesses one.
 /// `ObservedEvent` has the member's own time, and not the member.
 public struct RaftEvent: Hashable, Codable, Sendable {
-    public var node: UInt64
+    public var node: MemberID
     /// Wall clock, microseconds since 1970, corrected for a clock fault of the node.
     public var atMicroseconds: Int64
     /// The term the event belongs to.
-    public var term: UInt64
+    public var term: Term
     /// nil: events were dropped because the observer did not keep up.
     public var kind: ObservedEvent.Kind?
     /// How many were dropped.
     public var missed = 0
 
-    public init(node: UInt64, atMicroseconds: Int64, term: UInt64, kind: ObservedEvent.Kind?, missed: Int = 0) {
+    public init(node: MemberID, atMicroseconds: Int64, term: Term, kind: ObservedEvent.Kind?, missed: Int = 0) {
         self.node = node
         self.atMicroseconds = atMicroseconds
         self.term = term
@@ -29,7 +29,7 @@ public struct RaftEvent: Hashable, Codable, Sendable {
 public struct NodeSample: Hashable, Codable, Sendable {
     public struct Peer: Hashable, Codable, Sendable {
         public enum Phase: String, Hashable, Codable, Sendable { case probe, replicate, snapshot }
-        public var id: UInt64
+        public var id: MemberID
         public var phase: Phase
         public var match: UInt64
         public var next: UInt64
@@ -39,7 +39,7 @@ public struct NodeSample: Hashable, Codable, Sendable {
         public var roundTripMicroseconds: Int?
         public var isActive: Bool
 
-        public init(id: UInt64, phase: Phase, match: UInt64, next: UInt64, inFlightMessages: Int, inFlightBytes: Int, roundTripMicroseconds: Int?, isActive: Bool) {
+        public init(id: MemberID, phase: Phase, match: UInt64, next: UInt64, inFlightMessages: Int, inFlightBytes: Int, roundTripMicroseconds: Int?, isActive: Bool) {
             self.id = id
             self.phase = phase
             self.match = match
@@ -51,14 +51,14 @@ public struct NodeSample: Hashable, Codable, Sendable {
         }
     }
 
-    public var node: UInt64
+    public var node: MemberID
     public var atMicroseconds: Int64
     public var role: MemberState.Role
-    public var term: UInt64
+    public var term: Term
     /// 0: has not voted in this term.
-    public var vote: UInt64
+    public var vote: MemberID
     /// 0: none known.
-    public var leader: UInt64
+    public var leader: MemberID
     public var commit: UInt64
     public var applied: UInt64
     public var lastIndex: UInt64
@@ -96,7 +96,7 @@ public struct NodeSample: Hashable, Codable, Sendable {
         }
     }
 
-    public init(node: UInt64, atMicroseconds: Int64, role: MemberState.Role, term: UInt64, vote: UInt64 = 0, leader: UInt64 = 0, commit: UInt64 = 0, applied: UInt64 = 0, lastIndex: UInt64 = 0, durable: UInt64 = 0,
+    public init(node: MemberID, atMicroseconds: Int64, role: MemberState.Role, term: Term, vote: MemberID = 0, leader: MemberID = 0, commit: UInt64 = 0, applied: UInt64 = 0, lastIndex: UInt64 = 0, durable: UInt64 = 0,
                 timerLeftMicroseconds: Int64? = nil, timerLengthMicroseconds: Int64? = nil, uncommittedBytes: Int = 0, unapplied: Int = 0, diskQueue: Int = 0, pendingRequests: Int = 0, peers: [Peer] = [], stages: [StageLatency] = []) {
         self.node = node
         self.atMicroseconds = atMicroseconds
@@ -221,9 +221,9 @@ public struct CanaryWrite: Hashable, Codable, Sendable {
     public var tookMicroseconds: Int64
     public var outcome: Outcome
     /// 0 unless acknowledged.
-    public var revision: Int64
+    public var revision: Revision
 
-    public init(dueMicroseconds: Int64, tookMicroseconds: Int64, outcome: Outcome, revision: Int64 = 0) {
+    public init(dueMicroseconds: Int64, tookMicroseconds: Int64, outcome: Outcome, revision: Revision = 0) {
         self.dueMicroseconds = dueMicroseconds
         self.tookMicroseconds = tookMicroseconds
         self.outcome = outcome
@@ -239,9 +239,9 @@ public struct CanaryCheck: Hashable, Codable, Sendable {
     /// The watch has passed their revisions without receiving them.
     public var lost: Int
     /// The revisions of lost writes, at most 20.
-    public var lostRevisions: [Int64]
+    public var lostRevisions: [Revision]
 
-    public init(acknowledged: Int = 0, confirmed: Int = 0, lost: Int = 0, lostRevisions: [Int64] = []) {
+    public init(acknowledged: Int = 0, confirmed: Int = 0, lost: Int = 0, lostRevisions: [Revision] = []) {
         self.acknowledged = acknowledged
         self.confirmed = confirmed
         self.lost = lost
@@ -251,7 +251,7 @@ public struct CanaryCheck: Hashable, Codable, Sendable {
 
 /// The changes of a node's `/metrics` since the last scrape, for clusters that do not push (real etcd).
 public struct MetricsSample: Hashable, Codable, Sendable {
-    public var node: UInt64
+    public var node: MemberID
     public var at: Moment
     /// The time over which the counts grew.
     public var spanMilliseconds: Int64
@@ -270,7 +270,7 @@ public struct MetricsSample: Hashable, Codable, Sendable {
     /// Heartbeats that it sent too late as the leader. nil: none, or not recorded.
     public var lateHeartbeats: Int?
 
-    public init(node: UInt64, at: Moment, spanMilliseconds: Int64, walFsync: LatencyHistogram? = nil, backendCommit: LatencyHistogram? = nil, peerRoundTrip: LatencyHistogram? = nil,
+    public init(node: MemberID, at: Moment, spanMilliseconds: Int64, walFsync: LatencyHistogram? = nil, backendCommit: LatencyHistogram? = nil, peerRoundTrip: LatencyHistogram? = nil,
                 proposalsCommitted: Int = 0, proposalsPending: Int = 0, proposalsFailed: Int = 0, slowApplies: Int = 0, leaderChanges: Int = 0, quotaBytes: Int64? = nil) {
         self.node = node
         self.at = at
@@ -296,7 +296,7 @@ public struct LogLine: Hashable, Codable, Sendable {
     }
 
     public var at: Moment
-    public var node: UInt64
+    public var node: MemberID
     public var level: Level
     /// The part of the node: `raft`, `wal`, `process`, `journal`.
     public var part: String
@@ -304,7 +304,7 @@ public struct LogLine: Hashable, Codable, Sendable {
     /// The name of a `LogSource`; `node` is 0 then. nil: a node of the console's own, or the console itself.
     public var source: String?
 
-    public init(at: Moment, node: UInt64, level: Level, part: String, text: String, source: String? = nil) {
+    public init(at: Moment, node: MemberID, level: Level, part: String, text: String, source: String? = nil) {
         self.at = at
         self.node = node
         self.level = level

@@ -2,7 +2,7 @@
 /// `now`.
 package enum PastPhrase: Hashable, Sendable {
     case now
-    case revision(Int64)
+    case revision(Revision)
     /// A number of revisions before the newest one.
     case back(Int64)
     case time(Moment)
@@ -24,7 +24,7 @@ package enum PastPhrase: Hashable, Sendable {
         if text.hasSuffix("ago") { text.removeLast(3) }
         if let number = PastPhrase.grouped(text) {
             if number == 0 { return nil }
-            self = number > 0 ? .revision(number) : .back(-number)
+            self = number > 0 ? .revision(Revision(number)) : .back(-number)
         } else if let moment = PastPhrase.clock(text, now: now, zone: zone) ?? Written.milliseconds(text).map({ now.advanced(byMilliseconds: -$0) }) {
             self = .time(moment)
         } else {

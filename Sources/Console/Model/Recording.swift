@@ -139,8 +139,8 @@ extension RaftEvent {
     public init(from decoder: any Decoder) throws {
         let values = try decoder.container(keyedBy: Key.self)
         self.init(
-            node: try values.decode(UInt64.self, forKey: .node), atMicroseconds: try values.decode(Int64.self, forKey: .atMicroseconds),
-            term: try values.decode(UInt64.self, forKey: .term), kind: nil)
+            node: try values.decode(MemberID.self, forKey: .node), atMicroseconds: try values.decode(Int64.self, forKey: .atMicroseconds),
+            term: try values.decode(Term.self, forKey: .term), kind: nil)
         do { kind = try values.decode(ObservedEvent.Kind.self, forKey: .kind) } catch {
             switch try values.decode(RecordedKind.self, forKey: .kind) {
             case .electionTimeout(let after): kind = .electionTimeout(after: .microseconds(after))
@@ -178,7 +178,7 @@ private struct CompactWrite: Codable {
         var list = try decoder.unkeyedContainer()
         let due = try list.decode(Int64.self), took = try list.decode(Int64.self), code = try list.decode(Int.self), revision = try list.decode(Int64.self)
         guard (0...2).contains(code) else { throw DecodingError.dataCorruptedError(in: list, debugDescription: "outcome \(code)") }
-        write = CanaryWrite(dueMicroseconds: due, tookMicroseconds: took, outcome: [.acknowledged, .retried, .failed][code], revision: revision)
+        write = CanaryWrite(dueMicroseconds: due, tookMicroseconds: took, outcome: [.acknowledged, .retried, .failed][code], revision: Revision(revision))
     }
 
     func encode(to encoder: any Encoder) throws {

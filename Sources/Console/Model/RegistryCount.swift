@@ -68,12 +68,12 @@ public enum RegistryCommand: Hashable, Sendable {
 /// The output of a user's decoder for a value.
 public struct DecodedValue: Hashable, Sendable {
     public var key: Key
-    public var modRevision: Int64
+    public var modRevision: Revision
     /// The output as it was printed. nil: `failure` has the reason.
     public var text: [UInt8]?
     public var failure: String?
 
-    public init(key: Key, modRevision: Int64, text: [UInt8]?, failure: String? = nil) {
+    public init(key: Key, modRevision: Revision, text: [UInt8]?, failure: String? = nil) {
         self.key = key
         self.modRevision = modRevision
         self.text = text

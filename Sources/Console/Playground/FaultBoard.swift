@@ -17,7 +17,7 @@ package actor FaultBoard {
         /// An event for a fault that its nodes do not show by themselves. (Dead, paused and cut-off nodes do.)
         case event(ClusterEvent.Kind)
         /// This node will end, at a request.
-        case willEnd(UInt64)
+        case willEnd(MemberID)
     }
 
     let host: any NodeHost
@@ -32,9 +32,9 @@ package actor FaultBoard {
     /// Running operations: one at a time for each node, and one plan at a time. Nodes and plans do not wait for each other, since a node that starts on a stuck
     /// disk comes up only when a new plan frees the disk.
     private var tails: [Work: Latch] = [:]
-    private enum Work: Hashable { case plan, node(UInt64) }
+    private enum Work: Hashable { case plan, node(MemberID) }
     /// Includes nodes that ended by themselves.
-    private let dead = Mutex<Set<UInt64>>([])
+    private let dead = Mutex<Set<MemberID>>([])
 
     /// - Parameter report: called on any thread. It must return at once.
     package init(host: any NodeHost, in tasks: TaskTree, report: @escaping @Sendable (News) -> Void) {
@@ -124,7 +124,7 @@ package actor FaultBoard {
 
     /// Starts a dead node, or stops a live one cleanly and starts it. Its `.kill`, `.stop`, `.tornTail` and `.pause` end.
     @discardableResult
-    package func restart(_ node: UInt64) async throws -> String {
+    package func restart(_ node: MemberID) async throws -> String {
         guard host.nodes.contains(where: { $0.id == node }) else { throw NodeHostError("no such node") }
         try await inOrder(.node(node)) { [host] in
             if !self.isDead(node) { self.report(.willEnd(node)) }
@@ -154,7 +154,7 @@ package actor FaultBoard {
         }
     }
 
-    private func end(_ node: UInt64, _ work: @escaping @Sendable (any NodeHost) async throws -> Void) async throws {
+    private func end(_ node: MemberID, _ work: @escaping @Sendable (any NodeHost) async throws -> Void) async throws {
         try await inOrder(.node(node)) { [host, report] in
             report(.willEnd(node))
             try await work(host)
@@ -230,12 +230,12 @@ package actor FaultBoard {
         try await ignoringCancellation(work)
     }
 
-    private nonisolated func isDead(_ node: UInt64) -> Bool { dead.withLock { $0.contains(node) } }
-    private func name(_ node: UInt64) -> String { host.nodes.first { $0.id == node }?.name ?? String(node, radix: 16) }
+    private nonisolated func isDead(_ node: MemberID) -> Bool { dead.withLock { $0.contains(node) } }
+    private func name(_ node: MemberID) -> String { host.nodes.first { $0.id == node }?.name ?? Format.hex(node) }
     private func line(_ fault: Fault) -> String { FaultText.line(fault, name) }
 
     private func check(_ fault: Fault) throws {
-        for node in fault.nodes where !host.nodes.contains(where: { $0.id == node }) { throw NodeHostError("no such node: \(String(node, radix: 16))") }
+        for node in fault.nodes where !host.nodes.contains(where: { $0.id == node }) { throw NodeHostError("no such node: \(Format.hex(node))") }
         switch fault {
         case .cut(let from, let to) where from == to: throw NodeHostError("a node has no link to itself")
         case .partition(let groups):
@@ -263,9 +263,9 @@ package actor FaultBoard {
 
     /// Combines faults into one plan. A cut takes precedence on its link. Delays, jitters, clock jumps and drifts add up, losses combine, and the lowest rate
     /// applies. fsync delays add up, too, and EIO takes precedence over ENOSPC.
-    static func plan(of faults: [Fault], nodes: [UInt64]) -> FaultPlan {
+    static func plan(of faults: [Fault], nodes: [MemberID]) -> FaultPlan {
         var plan = FaultPlan()
-        func cut(_ from: UInt64, _ to: UInt64) { if from != to { plan[from: from, to: to].isCut = true } }
+        func cut(_ from: MemberID, _ to: MemberID) { if from != to { plan[from: from.rawValue, to: to.rawValue].isCut = true } }
         for fault in faults {
             switch fault {
             case .kill, .stop, .pause, .tornTail: break
@@ -283,20 +283,20 @@ package actor FaultBoard {
                 }
             case .wire(let from, let to, let wire):
                 for a in from.map({ [$0] }) ?? nodes {
-                    for b in to.map({ [$0] }) ?? nodes where a != b { plan[from: a, to: b].add(wire) }
+                    for b in to.map({ [$0] }) ?? nodes where a != b { plan[from: a.rawValue, to: b.rawValue].add(wire) }
                 }
             case .disk(let node, let disk):
                 switch disk {
-                case .slow(let milliseconds): plan[disk: node].syncDelayMicroseconds += Int64(milliseconds) * 1_000
-                case .stuck: plan[disk: node].isStuck = true
-                case .full: if plan[disk: node].failure == nil { plan[disk: node].failure = .full }
-                case .broken: plan[disk: node].failure = .broken
+                case .slow(let milliseconds): plan[disk: node.rawValue].syncDelayMicroseconds += Int64(milliseconds) * 1_000
+                case .stuck: plan[disk: node.rawValue].isStuck = true
+                case .full: if plan[disk: node.rawValue].failure == nil { plan[disk: node.rawValue].failure = .full }
+                case .broken: plan[disk: node.rawValue].failure = .broken
                 }
             case .clock(let node, .jump(let milliseconds)):
-                plan[clock: node].offsetMilliseconds += Int64(milliseconds)
-                plan[clock: node].leapMilliseconds += Int64(max(0, milliseconds))
+                plan[clock: node.rawValue].offsetMilliseconds += Int64(milliseconds)
+                plan[clock: node.rawValue].leapMilliseconds += Int64(max(0, milliseconds))
             case .clock(let node, .drift(let partsPerMillion)):
-                plan[clock: node].driftPartsPerMillion += Int64(partsPerMillion)
+                plan[clock: node.rawValue].driftPartsPerMillion += Int64(partsPerMillion)
             }
         }
         return plan
@@ -331,7 +331,7 @@ extension Fault {
     }
 
     /// The node that must run for this fault.
-    fileprivate var mustRun: UInt64? {
+    fileprivate var mustRun: MemberID? {
         switch self {
         case .kill(let node), .stop(let node), .pause(let node): node
         default: nil

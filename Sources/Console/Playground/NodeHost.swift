@@ -29,16 +29,16 @@ package protocol NodeHost: AnyObject, Sendable {
     func statuses() -> [NodeStatus]
 
     /// Kills the node: nothing is flushed, connections drop, and data without fsync are lost.
-    func kill(_ id: UInt64) async throws
+    func kill(_ id: MemberID) async throws
     /// Stops the node cleanly, after a transfer of its leadership. Its state is then `.dead(reason: "stopped")`.
-    func stop(_ id: UInt64) async throws
+    func stop(_ id: MemberID) async throws
     /// Starts a dead node on its data directory, or stops a live one cleanly and starts it again. The latest plan applies to it.
-    func restart(_ id: UInt64) async throws
+    func restart(_ id: MemberID) async throws
     /// Pauses the node: no ticks, messages or answers, while its connections stay open.
-    func pause(_ id: UInt64) async throws
-    func resume(_ id: UInt64) async throws
+    func pause(_ id: MemberID) async throws
+    func resume(_ id: MemberID) async throws
     /// Cuts the log of a dead node in the middle of its last record, as a power failure would.
-    func tearLog(_ id: UInt64) async throws
+    func tearLog(_ id: MemberID) async throws
     /// Applies this plan to all links, disks and clocks, in place of the one before. It also applies to nodes that start later. A running node without any
     /// working link becomes `.isolated`, and `.running` again when it has one.
     func obey(_ plan: FaultPlan) async throws
@@ -58,7 +58,7 @@ extension NodeHost {
 
 package struct HostedNode: Hashable, Sendable {
     /// Member ID.
-    package var id: UInt64
+    package var id: MemberID
     package var name: String
     /// The address for clients: `127.0.0.1:2379`.
     package var clientEndpoint: String

@@ -20,7 +20,7 @@ package enum PlaygroundLauncher {
         let ports = try ports(options)
         let nodes = ports.enumerated().map { index, port in
             let peer = "127.0.0.1:\(port.peer)"
-            return HostedNode(id: Identifiers.member(peerURLs: ["http://" + peer], token: token).rawValue, name: "n\(index + 1)",
+            return HostedNode(id: Identifiers.member(peerURLs: ["http://" + peer], token: token), name: "n\(index + 1)",
                               clientEndpoint: "127.0.0.1:\(port.client)", peerEndpoint: peer)
         }
         if let directory = options.dataDirectory { try check(directory, for: nodes) }

@@ -133,7 +133,7 @@ package struct PlainConsole {
         case .transferRequested(let from, let to): "leadership \(from.map { "from \($0) " } ?? "")to \(to) requested"
         case .alarm(let member, let kind, let isRaised): "alarm \(kind) \(isRaised ? "raised" : "cleared") on \(member)"
         case .compacted(let revision): "compacted to revision \(revision)"
-        case .leaseExpired(let lease, let keys): "lease \(String(lease, radix: 16)) expired, \(keys) keys gone"
+        case .leaseExpired(let lease, let keys): "lease \(Format.hex(lease)) expired, \(keys) keys gone"
         case .workload(let isOn): "workload \(isOn ? "on" : "off")"
         case .faultOn(let text): "fault: \(text)"
         case .faultOff(let text): "healed: \(text)"

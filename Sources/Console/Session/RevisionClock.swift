@@ -5,7 +5,7 @@ import QuarterdeckModel
 /// and are as exact as they were frequent.
 struct RevisionClock {
     private struct Sighting {
-        var revision: Int64
+        var revision: Revision
         var at: Moment
     }
 
@@ -15,7 +15,7 @@ struct RevisionClock {
     /// If a revision was created between two observations that are further apart than this, its time is too inexact to show.
     private static let blurMilliseconds: Int64 = 2_000
 
-    mutating func saw(_ revision: Int64, at moment: Moment) {
+    mutating func saw(_ revision: Revision, at moment: Moment) {
         guard let last = sightings.last else {
             sightings.append(Sighting(revision: revision, at: moment))
             return
@@ -37,7 +37,7 @@ struct RevisionClock {
     }
 
     /// The newest revision at a time. nil: the time is before the first observation.
-    func revision(at moment: Moment) -> Int64? {
+    func revision(at moment: Moment) -> Revision? {
         let next = sightings.partitioningIndex { $0.at > moment }
         return next > 0 ? sightings[next - 1].revision : nil
     }
@@ -45,7 +45,7 @@ struct RevisionClock {
     var since: Moment? { sightings.first?.at }
 
     /// The approximate time at which the revision was created. nil: before the first observation, or too inexact.
-    func time(of revision: Int64) -> Moment? {
+    func time(of revision: Revision) -> Moment? {
         // The first observation at or after the revision, and the one before.
         let low = sightings.partitioningIndex { $0.revision >= revision }
         guard low > 0, low < sightings.count else { return nil }

@@ -122,12 +122,12 @@ final class ModelAccess: ClusterAccess {
         return .served(header(member))
     }
 
-    func hash(at endpoint: Endpoint, revision: Int64, limit: TimeSpan) async -> Result<KeyValueHash, EtcdError> {
+    func hash(at endpoint: Endpoint, revision: Revision, limit: TimeSpan) async -> Result<KeyValueHash, EtcdError> {
         hashCalls.add(1, ordering: .relaxed)
         guard let member = try? reach(endpoint).get() else { return .failure(.deadlineExceeded(last: nil)) }
-        guard revision <= header(member).revision.rawValue else { return .failure(.service(.futureRev)) }
+        guard revision <= header(member).revision else { return .failure(.service(.futureRev)) }
         let differs = trouble.has("other-data", on: member) || trouble.has("old-data", on: member)
-        let hash = UInt32(revision) &* 31 &+ (differs ? UInt32(member + 1) : 0)
+        let hash = UInt32(revision.rawValue) &* 31 &+ (differs ? UInt32(member + 1) : 0)
         return .success(
             KeyValueHash(header: header(member), hash: hash, compactRevision: Revision(-1), hashRevision: .zero))
     }

@@ -7,7 +7,7 @@ import QuarterdeckModel
 struct CertificateChecks: Sendable {
     /// A port of a member that uses TLS.
     struct Port: Hashable, Sendable {
-        var member: UInt64
+        var member: MemberID
         var topic: Check.Topic
         var endpoint: Endpoint
         /// `m1's peer certificate`.
@@ -66,7 +66,7 @@ struct CertificateChecks: Sendable {
     func areOwnDue(at now: Moment) -> Bool { ownReadAt.map { now - $0 >= Self.retryMilliseconds } ?? true }
 
     /// The member has restarted, perhaps with new certificates.
-    mutating func forget(_ member: UInt64) {
+    mutating func forget(_ member: MemberID) {
         for port in readings.keys where port.member == member { readings[port]?.triedAt = Moment(milliseconds: 0) }
     }
 
@@ -100,7 +100,7 @@ struct CertificateChecks: Sendable {
                 let reason = port.absence ?? "\(place) is not reachable from here"
                 checks.add(topic, isOpen ? .open : .unchecked, [port.member], reason)
             }
-            var valid: [(member: UInt64, end: Moment, at: Moment)] = []
+            var valid: [(member: MemberID, end: Moment, at: Moment)] = []
             for port in own {
                 guard let reading = readings[port], let certificate = reading.certificate else { continue }
                 if certificate.isValid(at: now) {

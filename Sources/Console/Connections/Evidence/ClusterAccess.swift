@@ -16,7 +16,7 @@ package protocol ClusterAccess: Sendable {
     func others(behind identity: EndpointIdentity) async -> [EndpointIdentity]
     func read(at endpoint: Endpoint) async -> ReadResult
     /// - Parameter revision: 0: the newest.
-    func hash(at endpoint: Endpoint, revision: Int64, limit: TimeSpan) async -> Result<KeyValueHash, EtcdError>
+    func hash(at endpoint: Endpoint, revision: Revision, limit: TimeSpan) async -> Result<KeyValueHash, EtcdError>
     func page(at endpoint: Endpoint) async -> Result<MetricsProbe.Page, MetricsProbe.Failure>
     /// The dates of the certificate that a port presents, whether it is trusted or not. nil: no answer.
     func certificate(at endpoint: Endpoint, subject: String) async -> AlertSample.Certificate?
@@ -86,11 +86,11 @@ package struct ClientAccess: ClusterAccess {
     }
 
     package func hash(
-        at endpoint: Endpoint, revision: Int64, limit: TimeSpan
+        at endpoint: Endpoint, revision: Revision, limit: TimeSpan
     ) async -> Result<KeyValueHash, EtcdError> {
         do {
             let options = CallOptions(timeout: limit)
-            let hash = try await client.hashKV(of: endpoint, revision: Revision(revision), options: options)
+            let hash = try await client.hashKV(of: endpoint, revision: revision, options: options)
             return .success(hash)
         } catch {
             return .failure(error as? EtcdError ?? .closed)

@@ -29,7 +29,7 @@ extension EvidenceCollector {
 
     /// Tries the place of its last page, the metrics endpoint at the same position in its list, the endpoint itself,
     /// and the other metrics endpoints.
-    private func page(of member: UInt64, _ visit: Visit) async -> Result<MemberPage, MetricsProbe.Failure> {
+    private func page(of member: MemberID, _ visit: Visit) async -> Result<MemberPage, MetricsProbe.Failure> {
         let named = options.metricsEndpoints
         let paired = given.firstIndex(of: visit.endpoint).flatMap { named.indices.contains($0) ? named[$0] : nil }
         let last = memory.withLock { try? $0.pages[member]?.get().endpoint }
@@ -78,7 +78,7 @@ extension EvidenceCollector {
     package func hashLargeStoreIfDue() async { await compareHashes(isLarge: true) }
 
     /// Takes hashes that the user has asked for. The next round shows the result.
-    package func take(hashes: [UInt64: KeyValueHash], revision: Int64) {
+    package func take(hashes: [MemberID: KeyValueHash], revision: Revision) {
         memory.withLock {
             $0.hashes.take(hashes.mapValues { .success($0) }, revision: revision, $0.sightings, at: access.now)
         }
@@ -106,7 +106,7 @@ extension EvidenceCollector {
     }
 
     /// Hashes a large store on one member after the other, so that only one is busy at a time.
-    private func hash(_ members: [Sighting], revision: Int64, isLarge: Bool) async -> HashChecks.Hashes {
+    private func hash(_ members: [Sighting], revision: Revision, isLarge: Bool) async -> HashChecks.Hashes {
         let limit = isLarge ? EvidenceCollector.hashLimits.large : EvidenceCollector.hashLimits.small
         let visits = members.compactMap(\.visit)
         var results: [Result<KeyValueHash, EtcdError>] = []

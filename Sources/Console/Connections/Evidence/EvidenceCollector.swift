@@ -33,8 +33,8 @@ package final class EvidenceCollector: Sendable {
         package var isAnswered: Bool { visits.contains { $0.silence == nil } }
 
         /// The highest revision that a linearizable read has returned. nil: none has.
-        package var revision: Int64? {
-            visits.compactMap { if case .served(let header?)? = $0.read { header.revision.rawValue } else { nil } }
+        package var revision: Revision? {
+            visits.compactMap { if case .served(let header?)? = $0.read { header.revision } else { nil } }
                 .max()
         }
     }
@@ -52,11 +52,11 @@ package final class EvidenceCollector: Sendable {
         var sightings: [Sighting] = []
         /// The advertised addresses of members that no given endpoint leads to. Later rounds ask them at once.
         var found: [Endpoint] = []
-        var pages: [UInt64: Result<MemberPage, MetricsProbe.Failure>] = [:]
+        var pages: [MemberID: Result<MemberPage, MetricsProbe.Failure>] = [:]
         var pagesAt: Moment?
         /// The other members behind each given endpoint, and the time of that test.
         var balanced: [Endpoint: (others: [EndpointIdentity], at: Moment)] = [:]
-        var excusedUntil: [UInt64: Moment] = [:]
+        var excusedUntil: [MemberID: Moment] = [:]
         /// In the last round every member answered, and every check was decided without a failure.
         var isCalm = false
 
@@ -97,7 +97,7 @@ package final class EvidenceCollector: Sendable {
     }
 
     /// The user is changing the member. It may be slow, restart or disappear for this long.
-    package func excuse(_ member: UInt64, milliseconds: Int64) {
+    package func excuse(_ member: MemberID, milliseconds: Int64) {
         memory.withLock { $0.excusedUntil[member] = access.now.advanced(byMilliseconds: milliseconds) }
     }
 
@@ -188,7 +188,7 @@ package final class EvidenceCollector: Sendable {
             let direct = own.filter { !memory.isBalancer($0.endpoint) }
             if direct.contains(where: { $0.member != nil }) { own = direct }
             memory.found = memory.members.flatMap { member -> [Endpoint] in
-                let places = direct.filter { $0.member == member.id.rawValue }.map(\.endpoint)
+                let places = direct.filter { $0.member == member.id }.map(\.endpoint)
                 if places.contains(where: given.contains) { return [] }
                 return places.isEmpty ? member.clientEndpoints : [places[0]]
             }
@@ -232,10 +232,10 @@ package final class EvidenceCollector: Sendable {
         let now = access.now
         memory.survey.receive(visits.map(\.reply), at: now)
         let started = memory.members.filter { !$0.clientURLs.isEmpty }
-        let ordered = started.sorted { MemberOrder($0.name, $0.id.rawValue) < MemberOrder($1.name, $1.id.rawValue) }
+        let ordered = started.sorted { MemberOrder($0.name, $0.id) < MemberOrder($1.name, $1.id) }
         let before = exchange(&memory.pages, with: [:])
         let sightings = ordered.map { member in
-            let id = member.id.rawValue
+            let id = member.id
             // Some releases do not even name their member without a login.
             let visit =
                 visits.first { $0.member == id }
@@ -255,7 +255,7 @@ package final class EvidenceCollector: Sendable {
         return sightings
     }
 
-    private func excused(_ memory: inout Memory) -> Set<UInt64> {
+    private func excused(_ memory: inout Memory) -> Set<MemberID> {
         memory.excusedUntil = memory.excusedUntil.filter { $0.value > access.now }
         return Set(memory.excusedUntil.keys)
     }
@@ -266,7 +266,7 @@ package final class EvidenceCollector: Sendable {
         var checks = memory.checks
         checks.beginRound(at: access.now, excused: excused(&memory))
         memory.identity.check(sightings, visits, checksStrays: !options.ownsMembers, into: &checks)
-        for id in memory.members.filter(\.clientURLs.isEmpty).map(\.id.rawValue) where checks.excused.contains(id) {
+        for id in memory.members.filter(\.clientURLs.isEmpty).map(\.id) where checks.excused.contains(id) {
             checks.add(.progress, .unchecked, [id], "the member that you have added has not started yet")
         }
         memory.revisions.check(sightings, into: &checks)

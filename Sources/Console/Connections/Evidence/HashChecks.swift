@@ -7,7 +7,7 @@ import QuarterdeckModel
 /// etcd reads its whole database for a hash, and writes may wait for that. So a large store is hashed rarely, and never
 /// by a command that looks only once.
 struct HashChecks: Sendable {
-    typealias Hashes = [UInt64: Result<KeyValueHash, EtcdError>]
+    typealias Hashes = [MemberID: Result<KeyValueHash, EtcdError>]
 
     /// A store up to this size takes about a tenth of a second.
     private static let smallBytes: Int64 = 100 << 20
@@ -23,7 +23,7 @@ struct HashChecks: Sendable {
     private var tries = 0
     private var hasDiffered = false
     /// The voters that were asked last, and have answered in each round since. A restart may bring other data.
-    private var covered: Set<UInt64> = []
+    private var covered: Set<MemberID> = []
     private let start: Moment
 
     init(at now: Moment) { start = now }
@@ -47,10 +47,10 @@ struct HashChecks: Sendable {
 
     var isOpen: Bool { results.contains { $0.state == .open } }
 
-    mutating func forget(_ member: UInt64) { covered.remove(member) }
+    mutating func forget(_ member: MemberID) { covered.remove(member) }
 
     /// - Parameter revision: the one that was asked for. 0: each member's newest.
-    mutating func take(_ hashes: Hashes, revision: Int64, _ sightings: [Sighting], at now: Moment) {
+    mutating func take(_ hashes: Hashes, revision: Revision, _ sightings: [Sighting], at now: Moment) {
         (lastAt, covered, results) = (now, Set(hashes.keys), [])
         var answers: [(sighting: Sighting, hash: KeyValueHash)] = []
         for sighting in sightings {
@@ -77,11 +77,11 @@ struct HashChecks: Sendable {
                 tries < Self.maxTries ? .open : .unchecked, members.ids, "the members have compacted differently")
         }
         let groups = Dictionary(grouping: answers, by: \.hash.hash).values.map { $0.map(\.sighting) }
-        let hashed = Format.count(revision != 0 ? revision : first.header.revision.rawValue)
+        let hashed = Format.count(revision != 0 ? revision : first.header.revision)
         let wasSuspected = exchange(&hasDiffered, with: groups.count > 1)
         guard groups.count > 1 else { return add(.holds, members.ids, "the same hash at revision \(hashed)") }
         // Releases differ in whether they hash a deletion at the compacted revision. (etcd's issue 18089)
-        guard first.compactRevision.rawValue <= 0 || Set(members.compactMap(\.status?.version)).count == 1 else {
+        guard first.compactRevision <= 0 || Set(members.compactMap(\.status?.version)).count == 1 else {
             return add(.unchecked, members.ids, "the members' releases hash differently")
         }
         let odd = sightings.outliers(groups)
@@ -90,7 +90,7 @@ struct HashChecks: Sendable {
         add(wasSuspected ? .fails : .open, odd, "the members' data differ: \(difference) at revision \(hashed)")
     }
 
-    private mutating func add(_ state: Check.State, _ members: [UInt64], _ text: String) {
+    private mutating func add(_ state: Check.State, _ members: [MemberID], _ text: String) {
         results.append(Check(.hashes, state, members, text, at: lastAt ?? start))
     }
 

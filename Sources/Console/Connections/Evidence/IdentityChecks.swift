@@ -10,7 +10,7 @@ struct IdentityChecks: Sendable {
     /// The answers of other clusters that count against it.
     private(set) var strangers: [EndpointIdentity] = []
     /// The member that has answered last at each given endpoint.
-    private var owners: [Endpoint: UInt64] = [:]
+    private var owners: [Endpoint: MemberID] = [:]
 
     init(given: [Endpoint]) { self.given = given }
 
@@ -40,7 +40,7 @@ struct IdentityChecks: Sendable {
         guard let best = clusters.max(by: { rank($0) < rank($1) }) else { return }
         strangers = clusters.filter { $0 != best }.flatMap(\.self)
         home = best
-        for identity in best { owners[identity.endpoint] = identity.memberID.rawValue }
+        for identity in best { owners[identity.endpoint] = identity.memberID }
     }
 
     /// Takes the answers at addresses that only the members advertise.
@@ -66,7 +66,7 @@ struct IdentityChecks: Sendable {
                 checks.suspect(.clusters, displaced.ids, mismatch.description, milliseconds: 1_000)
             }
         } else if let id = home.first?.clusterID, !present.isEmpty {
-            let text = "\(present.subject("answers", "answer")) for cluster \(Format.hex(id.rawValue))"
+            let text = "\(present.subject("answers", "answer")) for cluster \(Format.hex(id))"
             checks.add(.clusters, .holds, present.ids, text)
         }
         for sighting in sightings where sighting.visit?.member == nil {

@@ -14,15 +14,15 @@ struct RestartChecks: Sendable {
     private static let loops: [(starts: Int, milliseconds: Int64)] = [(2, 60_000), (3, 600_000)]
 
     /// The start that each member has reported last, by its own clock.
-    private var reported: [UInt64: Moment] = [:]
+    private var reported: [MemberID: Moment] = [:]
     /// Its recent restarts, by our clock.
-    private var restarts: [UInt64: [Moment]] = [:]
+    private var restarts: [MemberID: [Moment]] = [:]
 
     /// - Returns: the members that have restarted since the last round.
-    mutating func take(_ sightings: [Sighting], excused: Set<UInt64>, at now: Moment) -> [UInt64] {
+    mutating func take(_ sightings: [Sighting], excused: Set<MemberID>, at now: Moment) -> [MemberID] {
         reported = reported.filter { sightings.ids.contains($0.key) }
         restarts = restarts.filter { reported[$0.key] != nil && !excused.contains($0.key) }
-        var restarted: [UInt64] = []
+        var restarted: [MemberID] = []
         for sighting in sightings {
             guard let page = sighting.metrics, let start = page.reading.startMoment,
                 let uptime = page.uptimeMilliseconds
@@ -41,8 +41,8 @@ struct RestartChecks: Sendable {
 
     /// Whether the member has started after the cluster did. Each start of an only member begins a new term.
     private static func isLate(_ sighting: Sighting, _ all: [Sighting]) -> Bool {
-        let firstTerm: UInt64 = sighting.metrics?.reading.isOwnEngine == true ? 1 : 2
-        guard all.count > 1 else { return sighting.status?.raftTerm.rawValue ?? 0 > firstTerm }
+        let firstTerm: Term = sighting.metrics?.reading.isOwnEngine == true ? 1 : 2
+        guard all.count > 1 else { return sighting.status?.raftTerm ?? 0 > firstTerm }
         let longest = all.compactMap(\.metrics?.uptimeMilliseconds).max() ?? 0
         return longest - (sighting.metrics?.uptimeMilliseconds ?? 0) > foundingMilliseconds
     }

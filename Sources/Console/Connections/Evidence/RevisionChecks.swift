@@ -8,7 +8,7 @@ struct RevisionChecks: Sendable {
     /// A comparison of a member that serves no reads counts for this long. Under load it is rarely possible.
     private static let lifeMilliseconds: Int64 = 10 * 60_000
 
-    private var comparedAt: [UInt64: Moment] = [:]
+    private var comparedAt: [MemberID: Moment] = [:]
 
     mutating func check(_ sightings: [Sighting], into checks: inout RoundChecks) {
         guard sightings.count > 1 else {
@@ -53,8 +53,8 @@ struct RevisionChecks: Sendable {
         checks.add(.revisions, .holds, compared.ids, text, at: comparedAt.values.min())
     }
 
-    private static func difference(_ groups: [([Sighting], Int64)], among all: [Sighting]) -> (
-        odd: [UInt64], text: String
+    private static func difference(_ groups: [([Sighting], Revision)], among all: [Sighting]) -> (
+        odd: [MemberID], text: String
     ) {
         let parts = groups.map { "\($0.subject("has", "have")) revision \(Format.count($1))" }
         return (all.outliers(groups.map(\.0)), "the members' data differ: \(parts.joined(separator: ", "))")
@@ -63,18 +63,18 @@ struct RevisionChecks: Sendable {
 
 extension Sighting {
     fileprivate var applied: UInt64 { status?.raftAppliedIndex.rawValue ?? 0 }
-    var statusRevision: Int64 { status?.header.revision.rawValue ?? 0 }
+    var statusRevision: Revision { status?.header.revision ?? 0 }
 
     /// nil: the read failed, or a load balancer has passed it to another member.
-    fileprivate func revision(_ read: KeyPath<Visit, ReadResult?>) -> Int64? {
+    fileprivate func revision(_ read: KeyPath<Visit, ReadResult?>) -> Revision? {
         guard case .served(let header?)? = visit?[keyPath: read], header.memberID == member.id else { return nil }
-        return header.revision.rawValue
+        return header.revision
     }
 }
 
 extension [Sighting] {
     /// The members outside the group that has a majority of these voters. Empty: no group has one.
-    func outliers(_ groups: [[Sighting]]) -> [UInt64] {
+    func outliers(_ groups: [[Sighting]]) -> [MemberID] {
         let voters = count { !$0.member.isLearner }
         guard let majority = groups.first(where: { $0.count { !$0.member.isLearner } > voters / 2 }) else { return [] }
         return groups.joined().map(\.id).filter { !majority.ids.contains($0) }

@@ -6,19 +6,19 @@ struct RoundChecks: Sendable {
     private(set) var list: [Check] = []
     private(set) var now = Moment(milliseconds: 0)
     /// Members that the user has just changed. Their slowness is not trouble of the cluster.
-    private(set) var excused: Set<UInt64> = []
+    private(set) var excused: Set<MemberID> = []
     /// When each suspicion of the last round, and of this one, was first seen.
     private var earlier: [String: Moment] = [:]
     private var current: [String: Moment] = [:]
 
-    mutating func beginRound(at now: Moment, excused: Set<UInt64>) {
+    mutating func beginRound(at now: Moment, excused: Set<MemberID>) {
         (list, earlier, current) = ([], current, [:])
         (self.now, self.excused) = (now, excused)
     }
 
     /// - Parameter at: the time of the evidence, if it is from an earlier round.
     mutating func add(
-        _ topic: Check.Topic, _ state: Check.State, _ members: [UInt64], _ text: String, at: Moment? = nil
+        _ topic: Check.Topic, _ state: Check.State, _ members: [MemberID], _ text: String, at: Moment? = nil
     ) {
         list.append(Check(topic, state, members, text, at: at ?? now))
     }
@@ -26,7 +26,7 @@ struct RoundChecks: Sendable {
     /// Adds an open check, which takes the state `outcome` when it has been seen in each round for some time.
     /// - Parameter key: distinguishes this suspicion from others about the same members.
     mutating func suspect(
-        _ topic: Check.Topic, _ members: [UInt64], _ text: String, milliseconds: Int64, key: String = "",
+        _ topic: Check.Topic, _ members: [MemberID], _ text: String, milliseconds: Int64, key: String = "",
         outcome: Check.State = .fails
     ) {
         let name = "\(topic) \(members) \(key)"
@@ -36,7 +36,7 @@ struct RoundChecks: Sendable {
     }
 
     /// As `suspect`, for a fault that the user's own change may explain.
-    mutating func suspectUnlessExcused(_ topic: Check.Topic, _ members: [UInt64], _ text: String, milliseconds: Int64) {
+    mutating func suspectUnlessExcused(_ topic: Check.Topic, _ members: [MemberID], _ text: String, milliseconds: Int64) {
         guard excused.isDisjoint(with: members) else {
             return add(topic, .unchecked, members, "\(text), after your change")
         }

@@ -20,7 +20,7 @@ package struct Visit: Sendable {
     }
 
     package var status: MemberStatus? { if case .success(.status(let status)) = answer { status } else { nil } }
-    package var member: UInt64? { (try? answer.get())?.member }
+    package var member: MemberID? { (try? answer.get())?.member }
     package var identity: EndpointIdentity? { EndpointIdentity(endpoint, status: status, list: list) }
     package var silence: MemberSilence? { if case .failure(let silence) = answer { silence } else { nil } }
     package var reply: ClusterSurvey.Reply { (endpoint, answer) }
@@ -54,7 +54,7 @@ struct Sighting: Sendable {
     /// Its newest page, which may be from an earlier round.
     var page: Result<MemberPage, MetricsProbe.Failure>?
 
-    var id: UInt64 { member.id.rawValue }
+    var id: MemberID { member.id }
     var name: String { member.name.isEmpty ? Format.hex(id) : member.name }
     var status: MemberStatus? { visit?.status }
     var metrics: MemberPage? { try? page?.get() }
@@ -67,7 +67,7 @@ struct Sighting: Sendable {
 
 extension [Sighting] {
     var names: String { Format.list(map(\.name)) }
-    var ids: [UInt64] { map(\.id) }
+    var ids: [MemberID] { map(\.id) }
 
     /// `m1 has`, `m1 and m2 have`.
     func subject(_ singular: String, _ plural: String) -> String { "\(names) \(count == 1 ? singular : plural)" }

@@ -8,10 +8,10 @@ package struct ClusterSurvey: Sendable {
     package typealias Reply = (endpoint: Endpoint, answer: Result<MemberProbe.Answer, MemberSilence>)
 
     private var tracker: ClusterTracker
-    private var contacts: [UInt64: PeerContacts] = [:]
-    private var advertised: [UInt64: [Endpoint]] = [:]
+    private var contacts: [MemberID: PeerContacts] = [:]
+    private var advertised: [MemberID: [Endpoint]] = [:]
     /// The endpoint at which each member answered last.
-    private(set) package var places: [UInt64: Endpoint] = [:]
+    private(set) package var places: [MemberID: Endpoint] = [:]
     /// Addresses that the person gave. The members advertise the others.
     private let given: Set<Endpoint.Address>
 
@@ -25,10 +25,10 @@ package struct ClusterSurvey: Sendable {
     package mutating func setChecks(_ checks: ClusterChecks) { tracker.setChecks(checks) }
 
     package mutating func learn(_ members: [Member]) {
-        advertised = Dictionary(members.map { ($0.id.rawValue, $0.clientURLs.compactMap { try? Endpoint($0) }) }) { first, _ in first }
-        let ordered = members.sorted { MemberOrder($0.name, $0.id.rawValue) < MemberOrder($1.name, $1.id.rawValue) }
-        tracker.setMembers(ordered.map { ($0.id.rawValue, $0.name, $0.clientURLs.first ?? "no client URL", $0.isLearner) })
-        for member in members { tracker.setURLs(of: member.id.rawValue, peer: member.peerURLs, client: member.clientURLs) }
+        advertised = Dictionary(members.map { ($0.id, $0.clientURLs.compactMap { try? Endpoint($0) }) }) { first, _ in first }
+        let ordered = members.sorted { MemberOrder($0.name, $0.id) < MemberOrder($1.name, $1.id) }
+        tracker.setMembers(ordered.map { ($0.id, $0.name, $0.clientURLs.first ?? "no client URL", $0.isLearner) })
+        for member in members { tracker.setURLs(of: member.id, peer: member.peerURLs, client: member.clientURLs) }
     }
 
     /// The advertised addresses of members that have not answered, without those that were polled already.
@@ -39,7 +39,7 @@ package struct ClusterSurvey: Sendable {
 
     /// Takes the answers of all endpoints from one round.
     package mutating func receive(_ replies: [Reply], at now: Moment) {
-        var answered: Set<UInt64> = []
+        var answered: Set<MemberID> = []
         for reply in replies {
             guard let answer = try? reply.answer.get(), let member = answer.member, answered.insert(member).inserted else { continue }
             places[member] = reply.endpoint
@@ -74,14 +74,14 @@ package struct ClusterSurvey: Sendable {
         var seen: Set<String> = []
         tracker.setAlarms(
             alarms.compactMap { alarm in
-                let (id, kind) = (alarm.member.rawValue, alarm.kind)
+                let (id, kind) = (alarm.member, alarm.kind)
                 return seen.insert("\(id) \(kind)").inserted ? ClusterState.Alarm(member: tracker.name(id), kind: kind, id: id) : nil
             }, at: now)
         _ = tracker.takeEvents()
     }
 
     /// Takes the metrics of a member.
-    package mutating func receive(page: MetricsReading, of member: UInt64, at now: Moment) {
+    package mutating func receive(page: MetricsReading, of member: MemberID, at now: Moment) {
         tracker.receive(nil, of: member, startedAt: page.startMoment, at: now)
         tracker.receive(contacts[member, default: PeerContacts()].read(page, at: now), of: member)
         if let quota = page.quotaBytes { tracker.setQuota(quota, of: member) }
@@ -93,9 +93,9 @@ package struct ClusterSurvey: Sendable {
 /// The order in which members are shown: by name. Members that have not started have no name yet and come last.
 package struct MemberOrder: Comparable, Sendable {
     private let name: String
-    private let id: UInt64
+    private let id: MemberID
 
-    package init(_ name: String, _ id: UInt64) { (self.name, self.id) = (name, id) }
+    package init(_ name: String, _ id: MemberID) { (self.name, self.id) = (name, id) }
 
     package static func < (a: MemberOrder, b: MemberOrder) -> Bool { (a.name.isEmpty ? 1 : 0, a.name, a.id) < (b.name.isEmpty ? 1 : 0, b.name, b.id) }
 }

@@ -7,12 +7,12 @@ import QuarterdeckModel
 package struct ClusterTracker: Sendable {
     /// An answer to Status, from any server.
     package struct StatusAnswer: Hashable, Sendable {
-        var member: UInt64
-        var leader: UInt64
-        var term: UInt64
+        var member: MemberID
+        var leader: MemberID
+        var term: Term
         var raftIndex: UInt64
         var appliedIndex: UInt64
-        package var revision: Int64
+        package var revision: Revision
         var version: String
         var databaseBytes: Int64
         var databaseInUseBytes: Int64
@@ -24,10 +24,10 @@ package struct ClusterTracker: Sendable {
 
         fileprivate var bounded: StatusAnswer {
             var result = self
-            result.term = term.clamped(to: Bounds.index)
+            result.term = term.clamped(to: Bounds.term)
             result.raftIndex = raftIndex.clamped(to: Bounds.index)
             result.appliedIndex = appliedIndex.clamped(to: Bounds.index)
-            result.revision = revision.clamped(to: 0...Int64(Bounds.index.upperBound))
+            result.revision = revision.clamped(to: 0...Bounds.revision.upperBound)
             result.databaseBytes = databaseBytes.clamped(to: 0...Int64(Bounds.bytes.upperBound))
             result.databaseInUseBytes = databaseInUseBytes.clamped(to: 0...Int64(Bounds.bytes.upperBound))
             return result
@@ -47,35 +47,35 @@ package struct ClusterTracker: Sendable {
     /// Events from before the start of the console are not reported.
     private let begin: Moment
     /// Nodes of this console. Their owner reports their processes, which decides whether they are up. Other members may join them.
-    private let hosted: Set<UInt64>
+    private let hosted: Set<MemberID>
     /// Members that push their consensus state, and those that do not support it.
-    private var streaming: Set<UInt64> = []
-    private var silent: Set<UInt64> = []
-    private var brokenAt: [UInt64: Moment] = [:]
+    private var streaming: Set<MemberID> = []
+    private var silent: Set<MemberID> = []
+    private var brokenAt: [MemberID: Moment] = [:]
     /// Recent log writes, for their percentile. Our own nodes push them, others report them in `/metrics`.
-    private var logWrites: [UInt64: RecentLatency] = [:]
+    private var logWrites: [MemberID: RecentLatency] = [:]
     /// The leader, as each member reports it. 0: none.
-    private var reportedLeaders: [UInt64: UInt64] = [:]
+    private var reportedLeaders: [MemberID: MemberID] = [:]
     /// When a member reported its current leader first.
-    private var leaderSince: [UInt64: Moment] = [:]
+    private var leaderSince: [MemberID: Moment] = [:]
     /// Members that have answered in this session.
-    private var known: Set<UInt64> = []
+    private var known: Set<MemberID> = []
 
     /// The newest leadership known.
-    private var leader: (id: UInt64, name: String, term: UInt64, since: Moment)?
+    private var leader: (id: MemberID, name: String, term: Term, since: Moment)?
     /// Since when the leader cannot commit, as far as is known.
     private var lossNoticed: Moment?
     /// Whether an event has reported the loss.
     private var isLossReported = false
     /// Elections whose first commit is awaited, by term.
-    private var awaited: [UInt64: (event: ClusterEvent, gapStart: Moment?)] = [:]
+    private var awaited: [Term: (event: ClusterEvent, gapStart: Moment?)] = [:]
     private var costs = OutageCosts()
-    private var failures: [UInt64: Int] = [:]
-    private var downSince: [UInt64: Moment] = [:]
+    private var failures: [MemberID: Int] = [:]
+    private var downSince: [MemberID: Moment] = [:]
     /// Members that the person has just changed, so that the event names the person as the cause.
-    private var ownDoing: Set<UInt64> = []
+    private var ownDoing: Set<MemberID> = []
     /// Members that refuse our connections while their peers receive data from them.
-    private var firewalled: Set<UInt64> = []
+    private var firewalled: Set<MemberID> = []
 
     package init(_ state: ClusterState, now: Moment) {
         self.state = state
@@ -88,7 +88,7 @@ package struct ClusterTracker: Sendable {
     private static let logWriteSpanMilliseconds: Int64 = 10_000
     private static let metricsSpanMilliseconds: Int64 = 120_000
     /// The value in `reportedLeaders` for a leader whose ID is not reported.
-    private static let unnamedLeader = UInt64.max
+    private static let unnamedLeader = MemberID(.max)
     /// How long the cluster is polled more often after an event.
     private static let unrestMilliseconds: Int64 = 5_000
 
@@ -105,25 +105,25 @@ package struct ClusterTracker: Sendable {
         unstableUntil = max(unstableUntil, at.advanced(byMilliseconds: ClusterTracker.unrestMilliseconds))
     }
 
-    private func index(_ id: UInt64) -> Int? { state.members.firstIndex { $0.id == id } }
-    private func isHosted(_ id: UInt64) -> Bool { hosted.contains(id) }
-    package func name(_ id: UInt64) -> String { index(id).map { state.members[$0].name } ?? String(id, radix: 16) }
+    private func index(_ id: MemberID) -> Int? { state.members.firstIndex { $0.id == id } }
+    private func isHosted(_ id: MemberID) -> Bool { hosted.contains(id) }
+    package func name(_ id: MemberID) -> String { index(id).map { state.members[$0].name } ?? Format.hex(id) }
 
     /// An event that has no other source (workload switched, connection notes).
     package mutating func note(_ kind: ClusterEvent.Kind, at now: Moment) { report(kind, at: now) }
 
-    package mutating func willChange(_ id: UInt64) { ownDoing.insert(id) }
+    package mutating func willChange(_ id: MemberID) { ownDoing.insert(id) }
 
     // MARK: Members
 
     /// Takes the list of members.
     /// - Parameter now: nil: do not report new and removed members as events.
-    package mutating func setMembers(_ members: [(id: UInt64, name: String, endpoint: String, isLearner: Bool)], at now: Moment? = nil) {
+    package mutating func setMembers(_ members: [(id: MemberID, name: String, endpoint: String, isLearner: Bool)], at now: Moment? = nil) {
         let before = state.members
         defer { if let now, !before.isEmpty { reportChanges(from: before, at: now) } }
         state.members = members.map { new in
             var member = index(new.id).map { state.members[$0] } ?? MemberState(id: new.id, name: new.name, endpoint: new.endpoint)
-            member.name = new.name.isEmpty ? String(new.id, radix: 16) : new.name
+            member.name = new.name.isEmpty ? Format.hex(new.id) : new.name
             member.endpoint = new.endpoint
             if new.isLearner { member.role = .learner } else if member.role == .learner { member.role = .follower }
             return member
@@ -140,16 +140,16 @@ package struct ClusterTracker: Sendable {
     }
 
     /// The URLs from the list of members.
-    package mutating func setURLs(of id: UInt64, peer: [String], client: [String]) {
+    package mutating func setURLs(of id: MemberID, peer: [String], client: [String]) {
         guard let index = index(id) else { return }
         state.members[index].peerURLs = peer
         state.members[index].clientURLs = client
     }
 
-    package mutating func setQuota(_ bytes: Int64, of id: UInt64) { if let index = index(id) { state.members[index].quotaBytes = bytes.clamped(to: 0...Int64(Bounds.bytes.upperBound)) } }
+    package mutating func setQuota(_ bytes: Int64, of id: MemberID) { if let index = index(id) { state.members[index].quotaBytes = bytes.clamped(to: 0...Int64(Bounds.bytes.upperBound)) } }
 
     /// - Parameter isRough: the member's own stream has a more exact value, which takes precedence.
-    package mutating func setClock(_ clock: ClockOffset, of id: UInt64, isRough: Bool = false) {
+    package mutating func setClock(_ clock: ClockOffset, of id: MemberID, isRough: Bool = false) {
         if let index = index(id), !isRough || !streaming.contains(id) { state.members[index].clock = clock.bounded }
     }
 
@@ -196,7 +196,7 @@ package struct ClusterTracker: Sendable {
 
     /// Takes a refusal of Status, which proves that the member runs.
     /// - Parameter hasLeader: whether the member reports a leader. nil: not reported.
-    package mutating func refused(_ id: UInt64, reason: String, hasLeader: Bool?, at now: Moment) {
+    package mutating func refused(_ id: MemberID, reason: String, hasLeader: Bool?, at now: Moment) {
         guard let index = index(id) else { return }
         failures[id] = 0
         if !isHosted(id) { isUp(index, at: now) }
@@ -224,7 +224,7 @@ package struct ClusterTracker: Sendable {
     // MARK: Reported leaders
 
     /// Only a leader exchanges data with all others. So an election makes the older state of a member's connections useless.
-    private mutating func setLeader(_ leader: UInt64?, of id: UInt64, at now: Moment) {
+    private mutating func setLeader(_ leader: MemberID?, of id: MemberID, at now: Moment) {
         if reportedLeaders[id] != leader {
             leaderSince[id] = now
             if let index = index(id) { state.members[index].peers = nil }
@@ -233,7 +233,7 @@ package struct ClusterTracker: Sendable {
     }
 
     /// Takes the connections of a member from its metrics.
-    package mutating func receive(_ peers: [PeerContact], of id: UInt64) {
+    package mutating func receive(_ peers: [PeerContact], of id: MemberID) {
         guard let index = index(id), !peers.isEmpty else { return }
         // etcd has no series for a peer that it has never reached.
         let missing = state.members.filter { other in
@@ -249,18 +249,18 @@ package struct ClusterTracker: Sendable {
     }
 
     /// Negative: the history has never been compacted.
-    package mutating func setCompactRevision(_ revision: Int64) { state.compactRevision = max(state.compactRevision ?? revision, revision) }
+    package mutating func setCompactRevision(_ revision: Revision) { state.compactRevision = max(state.compactRevision ?? revision, revision) }
 
     /// The member answers at another of its addresses.
-    package mutating func setEndpoint(_ endpoint: String, of id: UInt64) { if let index = index(id) { state.members[index].endpoint = endpoint } }
+    package mutating func setEndpoint(_ endpoint: String, of id: MemberID) { if let index = index(id) { state.members[index].endpoint = endpoint } }
 
     /// Whether another member still reports the leader. It may know more than one that has lost it.
-    private func isLeaderReported(besides id: UInt64) -> Bool {
+    private func isLeaderReported(besides id: MemberID) -> Bool {
         guard let leader, !isDown(leader.id) else { return false }
         return state.members.contains { $0.id != id && $0.isUp && reportedLeaders[$0.id] == leader.id }
     }
 
-    private func isDown(_ id: UInt64) -> Bool { if let index = index(id), case .down = state.members[index].health { true } else { false } }
+    private func isDown(_ id: MemberID) -> Bool { if let index = index(id), case .down = state.members[index].health { true } else { false } }
 
     /// Updates what each member shows about the leader: whether it reports one, and, for a member that cannot be reached, whether the others follow it.
     private mutating func updateLeaderReports() {
@@ -283,7 +283,7 @@ package struct ClusterTracker: Sendable {
 
     /// Takes a missing answer. `isRefusal` proves that the member does not run, since its own address refuses connections. Any other failure shows only that it
     /// cannot be reached from here, and counts from the second time on.
-    package mutating func missed(_ id: UInt64, reason: String, isRefusal: Bool, at now: Moment) {
+    package mutating func missed(_ id: MemberID, reason: String, isRefusal: Bool, at now: Moment) {
         guard let index = index(id) else { return }
         failures[id, default: 0] += 1
         state.members[index].latencyMicroseconds = nil
@@ -297,7 +297,7 @@ package struct ClusterTracker: Sendable {
         if failures[id]! >= 2 { becameUnreachable(index, reason: reason, at: now) }
     }
 
-    private func isHeardByPeers(_ id: UInt64, since: Moment) -> Bool {
+    private func isHeardByPeers(_ id: MemberID, since: Moment) -> Bool {
         state.members.filter(\.isUp).flatMap { $0.peers ?? [] }.contains { peer in
             let isNew = peer.quietMilliseconds == 0 && peer.comparedWith.map { $0 >= since } == true
             return peer.id == id && peer.isConnected != false && isNew
@@ -365,7 +365,7 @@ package struct ClusterTracker: Sendable {
 
     package mutating func setKeyCount(_ count: Int64) { state.keyCount = count.clamped(to: 0...Int64(Bounds.index.upperBound)) }
     package mutating func setServerVersion(_ version: String) { state.serverVersion = version }
-    package mutating func sawRevision(_ revision: Int64) { state.revision = max(state.revision ?? 0, revision.clamped(to: 0...Int64(Bounds.index.upperBound))) }
+    package mutating func sawRevision(_ revision: Revision) { state.revision = max(state.revision ?? 0, revision.clamped(to: 0...Bounds.revision.upperBound)) }
 
     package mutating func setAlarms(_ alarms: [ClusterState.Alarm], at now: Moment) {
         for alarm in alarms where !state.alarms.contains(alarm) { report(.alarm(member: alarm.member, kind: alarm.kind, isRaised: true), at: now) }
@@ -374,7 +374,7 @@ package struct ClusterTracker: Sendable {
     }
 
     /// Takes the figures of a member's `/metrics` since the last reading. nil: this was the first reading.
-    package mutating func receive(_ sample: MetricsSample?, of id: UInt64, startedAt: Moment?, at now: Moment) {
+    package mutating func receive(_ sample: MetricsSample?, of id: MemberID, startedAt: Moment?, at now: Moment) {
         guard let index = index(id) else { return }
         state.metricsFailure = nil
         if let startedAt, !isHosted(id) { state.members[index].startedAt = startedAt }
@@ -402,7 +402,7 @@ package struct ClusterTracker: Sendable {
     // MARK: Reports of our own nodes
 
     /// The member's stream has delivered its first state.
-    package mutating func streamOpened(_ id: UInt64, at now: Moment) {
+    package mutating func streamOpened(_ id: MemberID, at now: Moment) {
         guard let index = index(id) else { return }
         streaming.insert(id)
         silent.remove(id)
@@ -414,12 +414,12 @@ package struct ClusterTracker: Sendable {
     }
 
     /// The stream broke. It may resume.
-    package mutating func streamEnded(_ id: UInt64, at now: Moment) {
+    package mutating func streamEnded(_ id: MemberID, at now: Moment) {
         if streaming.remove(id) != nil { brokenAt[id] = now }
     }
 
     /// The member does not push its consensus state: real etcd.
-    package mutating func hasNoStream(_ id: UInt64) {
+    package mutating func hasNoStream(_ id: MemberID) {
         streaming.remove(id)
         silent.insert(id)
         state.isPushed = false
@@ -427,7 +427,7 @@ package struct ClusterTracker: Sendable {
     }
 
     /// The member runs Quarterdeck's engine.
-    package mutating func noteOwnEngine(of id: UInt64) { if let index = index(id) { state.members[index].isQuotaOnUsedBytes = true } }
+    package mutating func noteOwnEngine(of id: MemberID) { if let index = index(id) { state.members[index].isQuotaOnUsedBytes = true } }
 
     /// Takes the latest states, one for each member.
     package mutating func receive(_ samples: [NodeSample], at now: Moment) {
@@ -459,14 +459,14 @@ package struct ClusterTracker: Sendable {
         switch event.kind {
         case .roleChanged(let role): raft(index, role: MemberState.Role(role), term: event.term, at: event.at)
         case .leaderChanged(let leader):
-            setLeader(leader.rawValue, of: event.node, at: event.at)
-            follows(event.node, leader: leader.rawValue, term: event.term, at: event.at)
+            setLeader(leader, of: event.node, at: event.at)
+            follows(event.node, leader: leader, term: event.term, at: event.at)
             updateLeaderReports()
         case .firstCommit: firstCommit(event.term, at: event.at)
         case .electionTimeout(let after):
             // The leader has been silent for this long. It may have been paused or hung.
             if let leader, leader.term == event.term { noticeLoss(event.at.advanced(byMilliseconds: -after.milliseconds), isReported: false) }
-        case .leaderConnectionLost(let lost): if let leader, leader.id == lost.rawValue, leader.term == event.term { noticeLoss(event.at, isReported: false) }
+        case .leaderConnectionLost(let lost): if let leader, leader.id == lost, leader.term == event.term { noticeLoss(event.at, isReported: false) }
         // The leader refuses proposals from here on.
         case .transferStarted: if leader?.id == event.node { noticeLoss(event.at, isReported: true) }
         case .transferAborted: if leader?.id == event.node { (lossNoticed, isLossReported) = (nil, false) }
@@ -480,7 +480,7 @@ package struct ClusterTracker: Sendable {
     }
 
     /// A member reports another one as leader. A leader with a stream reports this itself.
-    private mutating func follows(_ id: UInt64, leader known: UInt64, term: UInt64, at now: Moment) {
+    private mutating func follows(_ id: MemberID, leader known: MemberID, term: Term, at now: Moment) {
         guard known != id else { return }
         if known == 0 {
             if let leader, leader.term <= term, !streaming.contains(leader.id) { reportLoss(at: now) }
@@ -545,7 +545,7 @@ package struct ClusterTracker: Sendable {
         }
     }
 
-    private mutating func raft(_ index: Int, role: MemberState.Role, term: UInt64, at now: Moment) {
+    private mutating func raft(_ index: Int, role: MemberState.Role, term: Term, at now: Moment) {
         let member = state.members[index]
         // A member's term never goes back.
         if let known = member.term, term < known { return }
@@ -557,7 +557,7 @@ package struct ClusterTracker: Sendable {
         switch role {
         case .leader: lead(member.id, term: term, at: now, tolerance: nil)
         case .preCandidate, .candidate:
-            if role != member.role { report(.campaign(member: member.name, term: role == .preCandidate ? term + 1 : term, isPreVote: role == .preCandidate), at: now) }
+            if role != member.role { report(.campaign(member: member.name, term: role == .preCandidate ? term.next : term, isPreVote: role == .preCandidate), at: now) }
         case .follower, .learner, .unknown: break
         }
         if member.role == .leader, role != .leader, leader?.id == member.id, leader?.term == member.term { reportLoss(at: now) }
@@ -578,7 +578,7 @@ package struct ClusterTracker: Sendable {
     }
 
     /// - Parameter tolerance: the accuracy of the time. nil: the member reported it itself.
-    private mutating func lead(_ id: UInt64, term: UInt64, at now: Moment, tolerance: Int64?) {
+    private mutating func lead(_ id: MemberID, term: Term, at now: Moment, tolerance: Int64?) {
         if let leader, leader.term >= term { return }
         let previous = leader
         leader = (id, name(id), term, now)
@@ -594,7 +594,7 @@ package struct ClusterTracker: Sendable {
         guard let event = fresh.last else { return }
         if isPushed {
             awaited[term] = (event, gapStart)
-            awaited = awaited.filter { $0.key + 8 > term } // terms that never committed
+            awaited = awaited.filter { $0.key.rawValue + 8 > term.rawValue } // terms that never committed
         } else {
             fresh[fresh.count - 1] = costs.report(event, since: gapStart, until: now)
         }
@@ -607,7 +607,7 @@ package struct ClusterTracker: Sendable {
         if let unexplained { report(.note("no write succeeded for \(Format.span(milliseconds: unexplained.milliseconds))", isBad: true), at: unexplained.until) }
     }
 
-    private mutating func firstCommit(_ term: UInt64, at now: Moment) {
+    private mutating func firstCommit(_ term: Term, at now: Moment) {
         guard let waiting = awaited.removeValue(forKey: term) else { return }
         guard case .elected(let leader, let previous, let fromTerm, let term, _, _) = waiting.event.kind else { return }
         var event = waiting.event

@@ -8,12 +8,12 @@ package struct MemberProbe: Sendable {
     package enum Answer: Sendable {
         case status(MemberStatus)
         /// `member` and `hasLeader` are nil where it does not report them without a login.
-        case refusal(member: UInt64?, reason: String, hasLeader: Bool?)
+        case refusal(member: MemberID?, reason: String, hasLeader: Bool?)
 
         /// nil: not reported.
-        package var member: UInt64? {
+        package var member: MemberID? {
             switch self {
-            case .status(let status): status.header.memberID.rawValue == 0 ? nil : status.header.memberID.rawValue
+            case .status(let status): status.header.memberID == 0 ? nil : status.header.memberID
             case .refusal(let member, _, _): member == 0 ? nil : member
             }
         }
@@ -46,7 +46,7 @@ package struct MemberProbe: Sendable {
             options.requiresLeader = true
             do {
                 let list = try await client.members(isLinearizable: false, options: options)
-                return .refusal(member: list.header.memberID.rawValue, reason: refusal.message, hasLeader: true)
+                return .refusal(member: list.header.memberID, reason: refusal.message, hasLeader: true)
             } catch EtcdError.service(let error) {
                 options.requiresLeader = false
                 let list = try? await client.members(isLinearizable: false, options: options)
@@ -55,7 +55,7 @@ package struct MemberProbe: Sendable {
                     throw MemberSilence(.stranger, "the server there is not etcd: \(refusal.message)")
                 }
                 let hasLeader = error.message == ServiceError.noLeader.message ? false : MemberProbe.isAboutRights(error) ? true : nil
-                return .refusal(member: list?.header.memberID.rawValue, reason: refusal.message, hasLeader: hasLeader)
+                return .refusal(member: list?.header.memberID, reason: refusal.message, hasLeader: hasLeader)
             }
         }
     }
@@ -95,17 +95,17 @@ extension MemberStatus {
         errors.compactMap { text in
             var words: [Substring: Substring] = [:]
             for word in text.split(separator: " ") { if let colon = word.firstIndex(of: ":") { words[word[..<colon]] = word[colon...].dropFirst() } }
-            guard let member = words["memberID"].flatMap({ UInt64($0) }), let alarm = words["alarm"] else { return nil }
-            return (MemberID(member), String(alarm))
+            guard let member = words["memberID"].flatMap({ UInt64($0) }).map(MemberID.init(rawValue:)), let alarm = words["alarm"] else { return nil }
+            return (member, String(alarm))
         }
     }
 }
 
 extension ClusterTracker.StatusAnswer {
-    package init(_ status: MemberStatus, member: UInt64) {
+    package init(_ status: MemberStatus, member: MemberID) {
         self.init(
-            member: member, leader: status.leader.rawValue, term: status.raftTerm.rawValue, raftIndex: status.raftIndex.rawValue,
-            appliedIndex: status.raftAppliedIndex.rawValue, revision: status.header.revision.rawValue, version: status.version, databaseBytes: status.dbSizeBytes,
+            member: member, leader: status.leader, term: status.raftTerm, raftIndex: status.raftIndex.rawValue,
+            appliedIndex: status.raftAppliedIndex.rawValue, revision: status.header.revision, version: status.version, databaseBytes: status.dbSizeBytes,
             databaseInUseBytes: status.dbSizeInUseBytes, isLearner: status.isLearner, latencyMicroseconds: Int(status.latency.nanoseconds / 1_000),
             quotaBytes: status.dbQuotaBytes, errors: status.errors)
     }

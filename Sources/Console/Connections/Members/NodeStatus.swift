@@ -1,11 +1,13 @@
+import QuarterdeckModel
+
 /// The state of a node's process, as its owner reports it.
 package struct NodeStatus: Hashable, Sendable {
-    package var id: UInt64
+    package var id: MemberID
     package var process: NodeProcessState
     /// Wall clock, milliseconds since 1970. 0: the node does not run.
     package var startedAtMilliseconds: Int64
 
-    package init(id: UInt64, process: NodeProcessState, startedAtMilliseconds: Int64) {
+    package init(id: MemberID, process: NodeProcessState, startedAtMilliseconds: Int64) {
         self.id = id
         self.process = process
         self.startedAtMilliseconds = startedAtMilliseconds
@@ -15,12 +17,12 @@ package struct NodeStatus: Hashable, Sendable {
 /// A change of a node's process, with its time.
 package struct NodeEvent: Sendable {
     /// Member ID.
-    package var node: UInt64
+    package var node: MemberID
     /// Wall clock, milliseconds since 1970, at the node.
     package var atMilliseconds: Int64
     package var process: NodeProcessState
 
-    package init(node: UInt64, atMilliseconds: Int64, process: NodeProcessState) {
+    package init(node: MemberID, atMilliseconds: Int64, process: NodeProcessState) {
         self.node = node
         self.atMilliseconds = atMilliseconds
         self.process = process

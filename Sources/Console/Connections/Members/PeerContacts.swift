@@ -5,10 +5,10 @@ struct PeerContacts: Sendable {
     /// With an older page for comparison, new data may have arrived long ago.
     private static let recentMilliseconds: Int64 = 6_000
 
-    private var before: [UInt64: Double] = [:]
+    private var before: [MemberID: Double] = [:]
     private var readAt: Moment?
     /// The last known arrival of data from each peer, or the time of the first page with that peer.
-    private var arrivals: [UInt64: Moment] = [:]
+    private var arrivals: [MemberID: Moment] = [:]
 
     mutating func read(_ page: MetricsReading, at now: Moment) -> [PeerContact] {
         let peers = Set(page.connectedPeers.keys).union(page.receivedBytes.keys).subtracting([page.member].compactMap(\.self))

@@ -10,16 +10,16 @@ package final class MetricsFeed: Sendable {
     package struct Place: Hashable, Sendable {
         package var endpoint: Endpoint
         /// The member whose page is expected there. nil: not known before the page is read.
-        package var member: UInt64?
+        package var member: MemberID?
 
-        package init(endpoint: Endpoint, member: UInt64?) {
+        package init(endpoint: Endpoint, member: MemberID?) {
             self.endpoint = endpoint
             self.member = member
         }
     }
 
     package struct Finding: Sendable {
-        package var member: UInt64
+        package var member: MemberID
         /// The endpoint from which its page was read.
         package var endpoint: Endpoint
         package var startedAt: Moment?
@@ -29,13 +29,13 @@ package final class MetricsFeed: Sendable {
         package var clock: ClockOffset?
         /// Its connections to the other members.
         package var peers: [PeerContact] = []
-        package var compactRevision: Int64?
+        package var compactRevision: Revision?
     }
 
     private struct State {
-        var before: [UInt64: (reading: MetricsReading, at: Int64)] = [:]
-        var clocks: [UInt64: ServerClock] = [:]
-        var contacts: [UInt64: PeerContacts] = [:]
+        var before: [MemberID: (reading: MetricsReading, at: Int64)] = [:]
+        var clocks: [MemberID: ServerClock] = [:]
+        var contacts: [MemberID: PeerContacts] = [:]
         var loop: ChildTask<Void>?
         var periodMilliseconds: Int64?
     }
@@ -106,7 +106,7 @@ package final class MetricsFeed: Sendable {
         }
         guard !Task.isCancelled else { return }
         var failures: [String] = []
-        var found: [UInt64: (MetricsReading, ServerTime?, Endpoint)] = [:]
+        var found: [MemberID: (MetricsReading, ServerTime?, Endpoint)] = [:]
         for (place, page) in pages {
             switch page {
             case .success(let reading):
@@ -123,7 +123,7 @@ package final class MetricsFeed: Sendable {
         report(.success(differences(found)))
     }
 
-    private func differences(_ found: [UInt64: (MetricsReading, ServerTime?, Endpoint)]) -> [Finding] {
+    private func differences(_ found: [MemberID: (MetricsReading, ServerTime?, Endpoint)]) -> [Finding] {
         let now = Clock.monotonicNanoseconds()
         return state.withLock { state in
             found.sorted { $0.key < $1.key }.map { member, page in

@@ -38,13 +38,13 @@ package struct MetricsReading: Sendable {
     /// Seconds since 1970.
     var startedAt = 0.0
     /// The member that the page names.
-    package private(set) var member: UInt64?
+    package private(set) var member: MemberID?
     /// By member. (etcd reports every peer that it has ever had.)
-    private(set) var connectedPeers: [UInt64: Bool] = [:]
-    private(set) var receivedBytes: [UInt64: Double] = [:]
-    private(set) var disconnections: [UInt64: Int] = [:]
+    private(set) var connectedPeers: [MemberID: Bool] = [:]
+    private(set) var receivedBytes: [MemberID: Double] = [:]
+    private(set) var disconnections: [MemberID: Int] = [:]
     /// Negative: the history has never been compacted. nil: not reported.
-    private(set) var compactRevision: Int64?
+    private(set) var compactRevision: Revision?
 
     var startMoment: Moment? {
         guard startedAt > 0 else { return nil }
@@ -97,7 +97,7 @@ package struct MetricsReading: Sendable {
             if let peer = MetricsReading.member("Remote", series) { disconnections[peer] = Bounds.count(value) }
         // Keep-alive messages come from member 0.
         case "etcd_network_peer_received_bytes_total": if let peer = MetricsReading.member("From", series), peer != 0 { receivedBytes[peer, default: 0] += value }
-        case "etcd_debugging_mvcc_compact_revision": compactRevision = value < 0 ? -1 : Int64(Bounds.count(value))
+        case "etcd_debugging_mvcc_compact_revision": compactRevision = Revision(value < 0 ? -1 : Int64(Bounds.count(value)))
         default: break
         }
     }
@@ -126,7 +126,7 @@ package struct MetricsReading: Sendable {
         return ["Unavailable", "ResourceExhausted", "Internal", "DataLoss"].contains(code) || !isRead && ["DeadlineExceeded", "Unknown"].contains(code)
     }
 
-    private static func member(_ name: String, _ series: Substring) -> UInt64? { label(name, series).flatMap { UInt64($0, radix: 16) } }
+    private static func member(_ name: String, _ series: Substring) -> MemberID? { label(name, series).flatMap { UInt64($0, radix: 16) }.map { MemberID($0) } }
 
     /// The `le` label.
     private static func bound(_ series: Substring) -> Double {
@@ -139,7 +139,7 @@ package struct MetricsReading: Sendable {
     }
 
     /// The changes since `before`. A restarted process counts from zero, so that all of its counts are new.
-    func since(_ before: MetricsReading, node: UInt64, at now: Moment, spanMilliseconds: Int64) -> MetricsSample {
+    func since(_ before: MetricsReading, node: MemberID, at now: Moment, spanMilliseconds: Int64) -> MetricsSample {
         let isRestarted = startedAt != before.startedAt || walFsync.counts.last ?? 0 < before.walFsync.counts.last ?? 0
         func grown(_ value: Double, _ old: Double) -> Int { Bounds.count(isRestarted ? value : value - old) }
         var sample = MetricsSample(

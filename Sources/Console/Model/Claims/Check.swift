@@ -28,13 +28,13 @@ package struct Check: Hashable, Codable, Sendable {
     package var topic: Topic
     package var state: State
     /// The members that it concerns. For data that differ: those that differ from a majority, if there is one.
-    package var members: [UInt64]
+    package var members: [MemberID]
     /// The evidence or the cause, as a clause. For `unchecked` and `open`, the reason.
     package var text: String
     /// When the evidence was read.
     package var at: Moment
 
-    package init(_ topic: Topic, _ state: State, _ members: [UInt64], _ text: String, at: Moment) {
+    package init(_ topic: Topic, _ state: State, _ members: [MemberID], _ text: String, at: Moment) {
         self.topic = topic
         self.state = state
         self.members = members
@@ -76,7 +76,7 @@ package struct ClusterChecks: Hashable, Codable, Sendable {
     }
 
     /// These members have come back since the round began, so the next round will check them.
-    package func reopened(for members: Set<UInt64>) -> ClusterChecks {
+    package func reopened(for members: Set<MemberID>) -> ClusterChecks {
         var checks = self
         for place in list.indices
         where list[place].state == .unchecked && !members.isDisjoint(with: list[place].members) {

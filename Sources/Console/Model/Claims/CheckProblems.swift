@@ -27,7 +27,7 @@ struct CheckProblems {
         }
     }
 
-    private func isBehind(_ id: UInt64) -> Bool {
+    private func isBehind(_ id: MemberID) -> Bool {
         cluster.checks?.failures.contains { $0.topic == .progress && $0.members == [id] } == true
     }
 

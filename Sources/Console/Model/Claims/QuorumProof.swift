@@ -1,20 +1,20 @@
 /// The checks' results for the voters. A count of running members does not show that one may fail.
 package struct QuorumProof: Hashable, Sendable {
     /// Voters that are known not to serve, to restart again and again, or to be cut off while they run.
-    package var failing: Set<UInt64> = []
+    package var failing: Set<MemberID> = []
     /// Voters whose reads were not checked.
-    package var unproven: Set<UInt64> = []
+    package var unproven: Set<MemberID> = []
     /// Pairs that lack a connection in one direction or both.
-    package var brokenLinks: Set<Set<UInt64>> = []
+    package var brokenLinks: Set<Set<MemberID>> = []
     /// Voters whose links were not checked.
-    package var unlinked: Set<UInt64> = []
+    package var unlinked: Set<MemberID> = []
     /// No further failure is safe: there are two clusters, different data, an alarm, or an invalid peer certificate.
     package var isBlocked = false
 
     /// This console runs the nodes and their network, so only a failed check adds knowledge.
     let isOwned: Bool
 
-    init(_ checks: [Check], voters: Set<UInt64>, isOwned: Bool) {
+    init(_ checks: [Check], voters: Set<MemberID>, isOwned: Bool) {
         self.isOwned = isOwned
         for check in checks where check.state != .holds && (check.state == .fails || !isOwned) {
             let members = check.members.isEmpty ? voters : voters.intersection(check.members)
@@ -37,9 +37,9 @@ package struct QuorumProof: Hashable, Sendable {
 
 extension Quorum {
     /// The working voters of which each may fail alone, so that writes continue.
-    package var dispensable: Set<UInt64> { working.filter(survives) }
+    package var dispensable: Set<MemberID> { working.filter(survives) }
 
-    private func survives(without lost: UInt64) -> Bool {
+    private func survives(without lost: MemberID) -> Bool {
         guard let proof else { return after { $0.stop(lost) }.facts.holds }
         // A voter that runs with some of its links may campaign forever, and etcd 3.4 has no pre-vote against that.
         guard !proof.isBlocked, isLed != false, proof.failing.subtracting([lost]).isEmpty else { return false }
@@ -47,7 +47,7 @@ extension Quorum {
         guard !proof.unproven.contains(lost) else { return false }
         let rest = working.subtracting([lost])
         let sound = rest.subtracting(proof.unproven)
-        func isLinked(_ a: UInt64, _ b: UInt64) -> Bool { !isCut(a, b) && !proof.brokenLinks.contains([a, b]) }
+        func isLinked(_ a: MemberID, _ b: MemberID) -> Bool { !isCut(a, b) && !proof.brokenLinks.contains([a, b]) }
         if let leader, sound.contains(leader) {
             // A linearizable read through a follower has proven its link to the leader.
             return sound.count { $0 == leader || isLinked(leader, $0) } >= needed

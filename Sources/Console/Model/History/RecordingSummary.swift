@@ -7,8 +7,8 @@ public struct RecordingSummary: Hashable, Codable, Sendable {
         public var bytes: Int64
         public var usedBytes: Int64?
         public var quotaBytes: Int64?
-        public var revision: Int64?
-        public var compactRevision: Int64?
+        public var revision: Revision?
+        public var compactRevision: Revision?
         /// As in `MemberState`.
         public var isQuotaOnUsedBytes: Bool?
 
@@ -27,7 +27,8 @@ public struct RecordingSummary: Hashable, Codable, Sendable {
             func size(_ value: Int64) -> Int64 { value.clamped(to: -1...Int64(Bounds.bytes.upperBound)) }
             var result = self
             (result.at, result.bytes, result.usedBytes, result.quotaBytes) = (at.bounded, size(bytes), usedBytes.map(size), quotaBytes.map(size))
-            (result.revision, result.compactRevision) = (revision.map(size), compactRevision.map(size))
+            result.revision = revision.map { Revision(size($0.rawValue)) }
+            result.compactRevision = compactRevision.map { Revision(size($0.rawValue)) }
             return result
         }
     }

@@ -91,8 +91,8 @@ public struct WriteSample: Hashable, Codable, Sendable {
 public struct StalledRead: Hashable, Codable, Sendable {
     package static let limitMilliseconds: Int64 = 1_000
 
-    public var node: UInt64
+    public var node: MemberID
     public var askedAt: Moment
 
-    package init(node: UInt64, askedAt: Moment) { (self.node, self.askedAt) = (node, askedAt) }
+    package init(node: MemberID, askedAt: Moment) { (self.node, self.askedAt) = (node, askedAt) }
 }

@@ -17,12 +17,12 @@ package struct MemberEvidence: Hashable, Sendable {
         /// nil: not reported.
         package var hasLeader: Bool?
         /// nil: the member does not name its leader.
-        package var leader: UInt64?
-        package var term: UInt64?
+        package var leader: MemberID?
+        package var term: Term?
         /// nil: the source reports each change at once, so that the answer cannot be old.
         package var at: Moment?
 
-        package init(role: MemberState.Role = .unknown, hasLeader: Bool? = nil, leader: UInt64? = nil, term: UInt64? = nil, at: Moment? = nil) {
+        package init(role: MemberState.Role = .unknown, hasLeader: Bool? = nil, leader: MemberID? = nil, term: Term? = nil, at: Moment? = nil) {
             self.role = role
             self.hasLeader = hasLeader
             self.leader = leader
@@ -43,16 +43,16 @@ package struct MemberEvidence: Hashable, Sendable {
 
     /// The connection to this member, as another member's metrics report it.
     package struct Contact: Hashable, Sendable {
-        package var reporter: UInt64
+        package var reporter: MemberID
         package var peer: PeerContact
 
-        package init(reporter: UInt64, _ peer: PeerContact) {
+        package init(reporter: MemberID, _ peer: PeerContact) {
             self.reporter = reporter
             self.peer = peer
         }
     }
 
-    package var id: UInt64
+    package var id: MemberID
     package var name: String
     package var isVoter = true
     /// False: it was added to the cluster and has never run.
@@ -65,7 +65,7 @@ package struct MemberEvidence: Hashable, Sendable {
     /// The start of a process that this console owns.
     package var startedAt: Moment?
 
-    package init(id: UInt64, name: String) {
+    package init(id: MemberID, name: String) {
         self.id = id
         self.name = name
     }
@@ -99,7 +99,7 @@ extension ClusterState {
         return all
     }
 
-    private func evidence(of member: MemberState, leader: UInt64?) -> MemberEvidence {
+    private func evidence(of member: MemberState, leader: MemberID?) -> MemberEvidence {
         var evidence = MemberEvidence(id: member.id, name: member.name)
         evidence.isVoter = member.role != .learner
         evidence.hasStarted = member.hasStarted

@@ -11,23 +11,23 @@ package struct Problem: Hashable, Sendable {
         /// Alarms.
         case corrupt, noSpace, otherAlarm(String)
         /// Down, hung or paused.
-        case down(UInt64)
-        case cutOff(UInt64)
+        case down(MemberID)
+        case cutOff(MemberID)
         /// Members that do not answer here, and no other member reports whether they work.
         case unseen
         /// Works, and only this machine cannot reach it.
-        case unreachable(UInt64)
-        case nearlyFull(UInt64)
-        case behind(UInt64)
+        case unreachable(MemberID)
+        case nearlyFull(MemberID)
+        case behind(MemberID)
         case versions
         case badRelease
         case clocks
         case neverCompacted
         /// A member that was added.
-        case notStarted(UInt64), caughtUp(UInt64)
+        case notStarted(MemberID), caughtUp(MemberID)
         case noRights
         /// A check has failed for these members.
-        case check(Check.Topic, [UInt64])
+        case check(Check.Topic, [MemberID])
         /// Found by a rule over the last minutes.
         case alert(Alert.Rule, String?)
     }

@@ -266,7 +266,8 @@ private struct Inspection {
 
     /// etcd does not report whether automatic compaction is on. Only its absence shows, after some time.
     private var history: Problem? {
-        guard cluster.kind == .attached, let compacted = cluster.compactRevision, compacted <= 0, let revision = cluster.revision, revision >= Inspection.manyRevisions else {
+        guard cluster.kind == .attached, let compacted = cluster.compactRevision, compacted <= 0, let revision = cluster.revision, revision.rawValue >= Inspection.manyRevisions
+        else {
             return nil
         }
         let oldest = cluster.members.compactMap(\.startedAt).min()

@@ -2,30 +2,30 @@
 package struct Quorum: Hashable, Sendable {
     /// A direction in which messages do not arrive.
     package struct Link: Hashable, Sendable {
-        package var from: UInt64
-        package var to: UInt64
+        package var from: MemberID
+        package var to: MemberID
 
-        package init(from: UInt64, to: UInt64) {
+        package init(from: MemberID, to: MemberID) {
             self.from = from
             self.to = to
         }
     }
 
-    package var voters: Set<UInt64> = []
+    package var voters: Set<MemberID> = []
     /// Voters that run and are not cut off.
-    package var working: Set<UInt64> = []
+    package var working: Set<MemberID> = []
     /// Voters that may work or not: they do not answer here, and no other member reports on them.
-    package var unknown: Set<UInt64> = []
+    package var unknown: Set<MemberID> = []
     package var cuts: Set<Link> = []
     /// Members that may not work although they run: their links to all others are cut.
-    private var isolated: Set<UInt64> = []
-    package var leader: UInt64?
+    private var isolated: Set<MemberID> = []
+    package var leader: MemberID?
     /// Whether a leader is in office. nil: not known, or the nodes are this console's own, and all is known about them.
     package var isLed: Bool?
     /// nil: no checks were made, as in a simulation. The voters are then counted.
     package var proof: QuorumProof?
 
-    package init(leader: UInt64? = nil) { self.leader = leader }
+    package init(leader: MemberID? = nil) { self.leader = leader }
 
     /// The most voters that reach one of them both ways, itself included: the followers that a leader could have.
     package var together: Int {
@@ -36,7 +36,7 @@ package struct Quorum: Hashable, Sendable {
 
     var needed: Int { voters.count / 2 + 1 }
 
-    func isCut(_ a: UInt64, _ b: UInt64) -> Bool {
+    func isCut(_ a: MemberID, _ b: MemberID) -> Bool {
         isolated.contains(a) || isolated.contains(b) || cuts.contains(Link(from: a, to: b)) || cuts.contains(Link(from: b, to: a))
     }
 
@@ -56,13 +56,13 @@ package struct Quorum: Hashable, Sendable {
         return result
     }
 
-    package mutating func remove(_ id: UInt64) {
+    package mutating func remove(_ id: MemberID) {
         voters.remove(id)
         stop(id)
     }
 
     /// It answers no calls: stopped, restarted or defragmented.
-    package mutating func stop(_ id: UInt64) {
+    package mutating func stop(_ id: MemberID) {
         working.remove(id)
         unknown.remove(id)
         guard let known = proof else { return }
@@ -75,10 +75,10 @@ package struct Quorum: Hashable, Sendable {
     }
 
     /// A voter counts from the moment at which it is added, long before it works.
-    package mutating func add(_ id: UInt64) { voters.insert(id) }
+    package mutating func add(_ id: MemberID) { voters.insert(id) }
 
     /// - Parameter works: whether the learner works now.
-    package mutating func promote(_ id: UInt64, works: Bool) {
+    package mutating func promote(_ id: MemberID, works: Bool) {
         voters.insert(id)
         if works { working.insert(id) }
     }

@@ -21,7 +21,7 @@ package struct MemberVerdict: Hashable, Sendable {
         case unknown
     }
 
-    package var id: UInt64
+    package var id: MemberID
     package var name: String
     package var isVoter: Bool
     package var state: State
@@ -48,7 +48,7 @@ package struct MemberVerdict: Hashable, Sendable {
 
 /// The leader of a cluster, and who reports it. A missing leader is reported only by members that must know.
 package enum Leadership: Hashable, Sendable {
-    case member(UInt64)
+    case member(MemberID)
     /// These members have a leader and do not name it.
     case unnamed(reportedBy: [String])
     /// These members answer and have no leader. Empty for a playground, whose owner knows.
@@ -75,8 +75,8 @@ package struct ClusterVerdict: Hashable, Sendable {
         quorum = judge.quorum(members)
     }
 
-    package subscript(id: UInt64) -> MemberVerdict? { members.first { $0.id == id } }
-    package var leader: UInt64? { if case .member(let id) = leadership { id } else { nil } }
+    package subscript(id: MemberID) -> MemberVerdict? { members.first { $0.id == id } }
+    package var leader: MemberID? { if case .member(let id) = leadership { id } else { nil } }
 }
 
 extension ClusterState {
@@ -119,7 +119,7 @@ private struct Judge {
 
     /// The claim with the newest term counts: an older leader may not have noticed yet that it was replaced.
     static func leadership(_ evidence: ClusterEvidence, _ now: Moment?) -> Leadership {
-        var best: (id: UInt64, term: UInt64)?
+        var best: (id: MemberID, term: Term)?
         var having: [(name: String, at: Moment?)] = [], lacking: [(name: String, at: Moment?)] = []
         for member in evidence.members {
             guard let status = status(of: member, now) else { continue }
@@ -155,8 +155,8 @@ private struct Judge {
         }
     }
 
-    private var leaderID: UInt64? { if case .member(let id) = leadership { id } else { nil } }
-    private func name(_ id: UInt64) -> String { evidence.members.first { $0.id == id }?.name ?? Format.hex(id) }
+    private var leaderID: MemberID? { if case .member(let id) = leadership { id } else { nil } }
+    private func name(_ id: MemberID) -> String { evidence.members.first { $0.id == id }?.name ?? Format.hex(id) }
 
     // MARK: One member
 
@@ -230,7 +230,7 @@ private struct Judge {
 
     /// Followers send each other no messages that the metrics count. But a connection that outlasts the member's
     /// silence shows that it runs. This decides when the leader does not answer here either.
-    private func connectedFollower(of member: MemberEvidence, since: Moment) -> UInt64? {
+    private func connectedFollower(of member: MemberEvidence, since: Moment) -> MemberID? {
         member.contacts.first { contact in
             let isCurrent = now - contact.peer.at <= ClusterVerdict.contactLifeMilliseconds
             let hasOutlasted = contact.peer.at - since >= Judge.linkTimeoutMilliseconds

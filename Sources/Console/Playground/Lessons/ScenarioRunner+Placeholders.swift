@@ -24,7 +24,7 @@ extension ScenarioRunner {
         return OwnExecutable.calledAs + " ctl --endpoints=\(endpoint)"
     }
 
-    private func listed(_ nodes: [UInt64]) -> String {
+    private func listed(_ nodes: [MemberID]) -> String {
         let names = nodes.map(name).sorted()
         return names.count > 1 ? names.dropLast().joined(separator: ", ") + " and " + names[names.count - 1] : names.joined()
     }
@@ -37,7 +37,7 @@ extension ScenarioRunner {
         case .node(let fact, let selector):
             let id = try await resolve(selector)[0], view = await stage.freshViews().first { $0.id == id && $0.isAnswering }
             switch fact {
-            case .id: return String(id, radix: 16)
+            case .id: return Format.hex(id)
             case .endpoint: return stage.nodes.first { $0.id == id }?.clientEndpoint ?? ""
             case .term: return view.map { "\($0.term)" } ?? "not known"
             case .log: return view.map { "\($0.applied)" } ?? "not known"
@@ -50,7 +50,7 @@ extension ScenarioRunner {
             case .version: return "\(found.summary.version)"
             case .revision: return "\(found.summary.modRevision)"
             case .creation: return "\(found.summary.createRevision)"
-            case .lease: return String(found.summary.lease, radix: 16)
+            case .lease: return Format.hex(found.summary.lease)
             }
         }
     }

@@ -20,7 +20,7 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
         var process = NodeProcessState.starting
         var startedAtMilliseconds: Int64 = 0
     }
-    private let lives: NIOLockedValueBox<[UInt64: Life]>
+    private let lives: NIOLockedValueBox<[MemberID: Life]>
     private let plan = NIOLockedValueBox(FaultPlan())
     private let handler = NIOLockedValueBox<(@Sendable (NodeEvent) -> Void)?>(nil)
 
@@ -29,9 +29,9 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
         self.dataDirectory = dataDirectory
         self.isTemporary = isTemporary
         nodes = cluster.nodes.map {
-            HostedNode(id: $0.id.rawValue, name: $0.name, clientEndpoint: $0.clientURL.authority, peerEndpoint: $0.peerURL.authority)
+            HostedNode(id: $0.id, name: $0.name, clientEndpoint: $0.clientURL.authority, peerEndpoint: $0.peerURL.authority)
         }
-        lives = NIOLockedValueBox(Dictionary(uniqueKeysWithValues: cluster.nodes.map { ($0.id.rawValue, Life()) }))
+        lives = NIOLockedValueBox(Dictionary(uniqueKeysWithValues: cluster.nodes.map { ($0.id, Life()) }))
     }
 
     func observe(_ handler: @escaping @Sendable (NodeEvent) -> Void) { self.handler.withLockedValue { $0 = handler } }
@@ -49,11 +49,11 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
 
     private static func now() -> Int64 { SystemClock().wall().milliseconds }
 
-    private func say(_ node: UInt64, _ process: NodeProcessState) {
+    private func say(_ node: MemberID, _ process: NodeProcessState) {
         handler.withLockedValue { $0 }?(NodeEvent(node: node, atMilliseconds: EmbeddedNodeHost.now(), process: process))
     }
 
-    private func set(_ node: UInt64, _ process: NodeProcessState) {
+    private func set(_ node: MemberID, _ process: NodeProcessState) {
         let changed = lives.withLockedValue { lives in
             guard lives[node]!.process != process else { return false }
             lives[node]!.process = process
@@ -65,13 +65,13 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
         if changed { say(node, process) }
     }
 
-    private func runningState(_ id: UInt64) -> NodeProcessState {
-        plan.withLockedValue { $0 }.isCutOff(id, among: nodes.map(\.id)) ? .isolated : .running
+    private func runningState(_ id: MemberID) -> NodeProcessState {
+        plan.withLockedValue { $0 }.isCutOff(id.rawValue, among: nodes.map(\.id.rawValue)) ? .isolated : .running
     }
 
-    private func hasStarted(_ id: UInt64) {
+    private func hasStarted(_ id: MemberID) {
         set(id, runningState(id))
-        guard let node = cluster.node(MemberID(id)) else { return }
+        guard let node = cluster.node(id) else { return }
         node.ended.whenSuccess { [weak self] error in
             // A killed node has already reported its end. This is for nodes that failed.
             if let error { self?.set(id, .dead(reason: "\(error)")) }
@@ -86,38 +86,38 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
 
     // MARK: Faults
 
-    private func name(_ id: UInt64) -> String { nodes.first { $0.id == id }?.name ?? String(id, radix: 16) }
+    private func name(_ id: MemberID) -> String { nodes.first { $0.id == id }?.name ?? Format.hex(id) }
 
-    private func running(_ id: UInt64) throws -> Node {
-        guard let node = cluster.node(MemberID(id)) else { throw NodeHostError("\(name(id)) does not run: R starts it") }
+    private func running(_ id: MemberID) throws -> Node {
+        guard let node = cluster.node(id) else { throw NodeHostError("\(name(id)) does not run: R starts it") }
         return node
     }
 
-    func kill(_ id: UInt64) async throws {
+    func kill(_ id: MemberID) async throws {
         _ = try running(id)
         set(id, .dead(reason: "killed"))
-        await cluster.kill(MemberID(id))
+        await cluster.kill(id)
     }
 
-    func stop(_ id: UInt64) async throws {
+    func stop(_ id: MemberID) async throws {
         await end(try running(id), id)
         set(id, .dead(reason: "stopped"))
     }
 
-    private func end(_ node: Node, _ id: UInt64) async {
+    private func end(_ node: Node, _ id: MemberID) async {
         // A paused node can neither transfer its leadership nor finish its work.
         await node.setPaused(false)
-        await cluster.stop(MemberID(id))
+        await cluster.stop(id)
     }
 
-    func restart(_ id: UInt64) async throws {
-        if let node = cluster.node(MemberID(id)) {
+    func restart(_ id: MemberID) async throws {
+        if let node = cluster.node(id) {
             await end(node, id)
             set(id, .dead(reason: "stopped"))
         }
         set(id, .starting)
         do {
-            try await cluster.start(MemberID(id))
+            try await cluster.start(id)
         } catch {
             set(id, .dead(reason: "\(error)"))
             throw NodeHostError("\(name(id)): \(error)")
@@ -125,19 +125,19 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
         hasStarted(id)
     }
 
-    func pause(_ id: UInt64) async throws {
+    func pause(_ id: MemberID) async throws {
         let node = try running(id)
         set(id, .paused)
         await node.setPaused(true)
     }
 
-    func resume(_ id: UInt64) async throws {
+    func resume(_ id: MemberID) async throws {
         await (try running(id)).setPaused(false)
         set(id, runningState(id))
     }
 
-    func tearLog(_ id: UInt64) async throws {
-        do { try await cluster.tearLog(MemberID(id)) } catch { throw NodeHostError("\(error)") }
+    func tearLog(_ id: MemberID) async throws {
+        do { try await cluster.tearLog(id) } catch { throw NodeHostError("\(error)") }
     }
 
     var faultSupport: FaultSupport { FaultSupport() }

@@ -15,11 +15,11 @@ struct EtcdProgram: NodeProgram {
     private let dataDirectory: String
     private let nodes: [HostedNode]
     /// The real peer ports of the members. The members advertise other ports, which belong to this process.
-    private let peerPorts: [UInt64: Int]
+    private let peerPorts: [MemberID: Int]
     private let proxy: LinkProxy
     private let processes = SharedProcesses()
 
-    private final class SharedProcesses: Sendable { let pids = Mutex<[UInt64: pid_t]>([:]) }
+    private final class SharedProcesses: Sendable { let pids = Mutex<[MemberID: pid_t]>([:]) }
 
     /// - Throws: `NodeHostError` with one line.
     init(_ etcd: EtcdBinary, wrapper: String, nodes: [HostedNode], options: PlaygroundOptions, dataDirectory: String) throws {
@@ -36,7 +36,7 @@ struct EtcdProgram: NodeProgram {
         self.options = options
         self.dataDirectory = dataDirectory
         let taken = Set(nodes.flatMap { [$0.clientPort, $0.peerPort] })
-        var ports: [UInt64: Int] = [:]
+        var ports: [MemberID: Int] = [:]
         for node in nodes {
             guard let port = (node.peerPort + 1..<min(65_536, node.peerPort + 1_000)).first(where: { port in
                 !taken.contains(port) && !ports.values.contains(port) && LoopbackPort.isFree(port)

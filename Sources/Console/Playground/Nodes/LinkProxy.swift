@@ -18,7 +18,7 @@ final class LinkProxy: @unchecked Sendable {
     // @unchecked: everything that changes is confined to `loop`.
     struct Place: Sendable {
         /// Member ID.
-        var node: UInt64
+        var node: MemberID
         /// The port to which the others connect, and the one on which the member listens. Both on 127.0.0.1.
         var port: Int
         var memberPort: Int
@@ -28,7 +28,7 @@ final class LinkProxy: @unchecked Sendable {
     fileprivate static let headLimitBytes = 16 << 10
 
     private let places: [Place]
-    private let owner: @Sendable (_ from: Int, _ to: Int) -> UInt64?
+    private let owner: @Sendable (_ from: Int, _ to: Int) -> MemberID?
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     private let loop: any EventLoop
     private var plan = FaultPlan()
@@ -36,7 +36,7 @@ final class LinkProxy: @unchecked Sendable {
     private var connections: [ObjectIdentifier: ProxiedConnection] = [:]
 
     /// - Parameter owner: returns the member whose process has the connection between these ports. nil: unknown, and no fault acts on it.
-    init(_ places: [Place], owner: @escaping @Sendable (_ from: Int, _ to: Int) -> UInt64? = { _, _ in nil }) {
+    init(_ places: [Place], owner: @escaping @Sendable (_ from: Int, _ to: Int) -> MemberID? = { _, _ in nil }) {
         self.places = places
         self.owner = owner
         loop = group.next()
@@ -87,15 +87,15 @@ private final class ProxiedConnection: @unchecked Sendable {
     // @unchecked: confined to the loop.
     let connection: LinkConnection
     private let place: LinkProxy.Place
-    private let owner: (Int, Int) -> UInt64?
+    private let owner: (Int, Int) -> MemberID?
     private let plan: () -> FaultPlan
     /// The bytes that have arrived before the links of the connection are known.
     private var head = ByteBuffer()
     /// The link whose messages flow in this direction. nil: none.
-    private var forth: (from: UInt64, to: UInt64)?
-    private var back: (from: UInt64, to: UInt64)?
+    private var forth: (from: MemberID, to: MemberID)?
+    private var back: (from: MemberID, to: MemberID)?
 
-    init(_ connection: LinkConnection, to place: LinkProxy.Place, owner: @escaping (Int, Int) -> UInt64?, plan: @escaping () -> FaultPlan) {
+    init(_ connection: LinkConnection, to place: LinkProxy.Place, owner: @escaping (Int, Int) -> MemberID?, plan: @escaping () -> FaultPlan) {
         self.connection = connection
         self.place = place
         self.owner = owner
@@ -128,13 +128,15 @@ private final class ProxiedConnection: @unchecked Sendable {
     }
 
     func obey(_ plan: FaultPlan) {
-        func conditions(_ link: (from: UInt64, to: UInt64)?) -> LinkConditions { link.map { LinkConditions(plan[from: $0.from, to: $0.to]) } ?? LinkConditions() }
+        func conditions(_ link: (from: MemberID, to: MemberID)?) -> LinkConditions {
+            link.map { LinkConditions(plan[from: $0.from.rawValue, to: $0.to.rawValue]) } ?? LinkConditions()
+        }
         connection.change(forth: conditions(forth), back: conditions(back))
     }
 
     /// The first request of a connection, which determines the links of all later ones: etcd uses separate connections for each purpose.
     private struct RequestHead {
-        var from: UInt64?
+        var from: MemberID?
         var carriesMessagesForth = true
         var carriesMessagesBack = true
 
@@ -148,6 +150,7 @@ private final class ProxiedConnection: @unchecked Sendable {
             for line in lines.dropFirst() {
                 guard let colon = line.firstIndex(of: ":"), line[..<colon].lowercased() == "x-server-from" else { continue }
                 from = Hexadecimal.number(line[line.index(after: colon)...].utf8.drop { $0 == UInt8(ascii: " ") })
+                    .map { MemberID($0) }
             }
         }
     }

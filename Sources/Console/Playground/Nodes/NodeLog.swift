@@ -54,12 +54,12 @@ package struct NodeLogReader: Sendable {
     private static let fieldLimit = 60, fieldCountLimit = 6, textLimit = 400
 
     /// Names by member ID. The nodes write IDs in hexadecimal.
-    package var names: [UInt64: String]
+    package var names: [MemberID: String]
 
-    package init(names: [UInt64: String]) { self.names = names }
+    package init(names: [MemberID: String]) { self.names = names }
 
     /// - Parameter text: a line of a node's standard error: JSON as etcd and `quarterdeck serve` write it, or any text (a crash).
-    package func line(_ text: String, of node: UInt64, at now: Moment) -> LogLine {
+    package func line(_ text: String, of node: MemberID, at now: Moment) -> LogLine {
         guard let fields = FlatJSON.fields(text), let message = fields.first(where: { $0.key == "msg" })?.value else {
             let isCrash = ["panic:", "fatal error:", "Fatal error:", "goroutine ", "SIG"].contains { text.hasPrefix($0) }
             return LogLine(at: now, node: node, level: isCrash ? .critical : .warning, part: "process", text: String(text.prefix(NodeLogReader.textLimit)))
@@ -101,7 +101,7 @@ package struct NodeLogReader: Sendable {
     private func named(_ text: String) -> String {
         var result = "", word = ""
         func finish() {
-            if word.utf8.count >= 12, let id = Hexadecimal.number(word.utf8), let name = names[id] { result += name } else { result += word }
+            if word.utf8.count >= 12, let id = Hexadecimal.number(word.utf8), let name = names[MemberID(id)] { result += name } else { result += word }
             word = ""
         }
         for character in text {
@@ -171,9 +171,9 @@ package struct FunnelLogHandler: LogHandler {
     package var logLevel = Logger.Level.info
     private let funnel: LogFunnel
     private let reader: NodeLogReader
-    private let ids: [String: UInt64]
+    private let ids: [String: MemberID]
 
-    package init(_ funnel: LogFunnel, names: [UInt64: String]) {
+    package init(_ funnel: LogFunnel, names: [MemberID: String]) {
         self.funnel = funnel
         reader = NodeLogReader(names: names)
         ids = Dictionary(names.map { ($0.value, $0.key) }) { first, _ in first }

@@ -44,7 +44,7 @@ final class ProcessNodeHost: NodeHost {
         var endReason: String?
         var lastLine: LogLine?
     }
-    private let lives: Mutex<[UInt64: Life]>
+    private let lives: Mutex<[MemberID: Life]>
     private let plan = Mutex(FaultPlan())
     private let handler = Mutex<(@Sendable (NodeEvent) -> Void)?>(nil)
     private let isOver = Mutex(false)
@@ -133,17 +133,17 @@ final class ProcessNodeHost: NodeHost {
         set(id, runningState(id), from: { $0 == .starting }, life: process)
     }
 
-    private func runningState(_ id: UInt64) -> NodeProcessState {
-        plan.withLock { $0.isCutOff(id, among: nodes.map(\.id)) } ? .isolated : .running
+    private func runningState(_ id: MemberID) -> NodeProcessState {
+        plan.withLock { $0.isCutOff(id.rawValue, among: nodes.map(\.id.rawValue)) } ? .isolated : .running
     }
 
     // MARK: News
 
-    private func say(_ id: UInt64, _ process: NodeProcessState) {
+    private func say(_ id: MemberID, _ process: NodeProcessState) {
         handler.withLock { $0 }?(NodeEvent(node: id, atMilliseconds: Clock.now().milliseconds, process: process))
     }
 
-    private func set(_ id: UInt64, _ state: NodeProcessState, from isExpected: (NodeProcessState) -> Bool = { _ in true }, life process: ChildProcess? = nil) {
+    private func set(_ id: MemberID, _ state: NodeProcessState, from isExpected: (NodeProcessState) -> Bool = { _ in true }, life process: ChildProcess? = nil) {
         let hasChanged = lives.withLock { lives in
             guard lives[id]!.state != state, isExpected(lives[id]!.state), process == nil || lives[id]!.process === process else { return false }
             lives[id]!.state = state
@@ -153,21 +153,21 @@ final class ProcessNodeHost: NodeHost {
         if hasChanged { say(id, state) }
     }
 
-    private func receive(_ text: String, from id: UInt64) {
+    private func receive(_ text: String, from id: MemberID) {
         guard !text.isEmpty else { return }
         let line = reader.line(text, of: id, at: Clock.now())
         if line.level >= .info { funnel.add(line) }
         lives.withLock { $0[id]!.lastLine = line }
     }
 
-    private func ended(_ process: ChildProcess, _ end: ChildProcess.End, _ id: UInt64) {
+    private func ended(_ process: ChildProcess, _ end: ChildProcess.End, _ id: MemberID) {
         guard lives.withLock({ $0[id]!.process === process }) else { return } // The starter reports an end before this.
         let reason = reason(end, id)
         funnel.add(LogLine(at: Clock.now(), node: id, level: .warning, part: "process", text: "process \(process.pid): \(reason)"))
         set(id, .dead(reason: reason), life: process)
     }
 
-    private func reason(_ end: ChildProcess.End, _ id: UInt64) -> String {
+    private func reason(_ end: ChildProcess.End, _ id: MemberID) -> String {
         lives.withLock { lives in
             if let reason = lives[id]!.endReason { return reason }
             if let signal = end.signal { return "killed by signal \(signal)" }
@@ -187,27 +187,27 @@ final class ProcessNodeHost: NodeHost {
     }
 
     /// The process ID of the node, while it runs.
-    func processID(_ id: UInt64) -> pid_t? {
+    func processID(_ id: MemberID) -> pid_t? {
         lives.withLock { $0[id]?.process }.flatMap { $0.end == nil ? $0.pid : nil }
     }
 
     // MARK: Actions on nodes
 
-    private func node(_ id: UInt64) -> HostedNode { nodes.first { $0.id == id }! }
+    private func node(_ id: MemberID) -> HostedNode { nodes.first { $0.id == id }! }
 
-    private func running(_ id: UInt64) throws -> ChildProcess {
+    private func running(_ id: MemberID) throws -> ChildProcess {
         guard let process = lives.withLock({ $0[id]?.process }), process.end == nil else { throw NodeHostError("\(node(id).name) does not run: R starts it") }
         return process
     }
 
-    private func end(_ process: ChildProcess, _ id: UInt64, by signal: Int32, _ reason: String) {
+    private func end(_ process: ChildProcess, _ id: MemberID, by signal: Int32, _ reason: String) {
         lives.withLock { $0[id]!.endReason = reason }
         process.signal(signal)
         // A stopped process does not react to any signal but SIGKILL.
         if signal != SIGKILL { process.signal(SIGCONT) }
     }
 
-    func kill(_ id: UInt64) async throws {
+    func kill(_ id: MemberID) async throws {
         let process = try running(id)
         end(process, id, by: SIGKILL, "killed")
         _ = await process.ended()
@@ -215,7 +215,7 @@ final class ProcessNodeHost: NodeHost {
         set(id, .dead(reason: "killed"), life: process)
     }
 
-    func stop(_ id: UInt64) async throws {
+    func stop(_ id: MemberID) async throws {
         let process = try running(id)
         end(process, id, by: SIGTERM, "stopped")
         if await process.ended(withinMilliseconds: ProcessNodeHost.stopLimitMilliseconds) == nil {
@@ -226,12 +226,12 @@ final class ProcessNodeHost: NodeHost {
         set(id, .dead(reason: lives.withLock { $0[id]!.endReason } ?? "stopped"), life: process)
     }
 
-    func restart(_ id: UInt64) async throws {
+    func restart(_ id: MemberID) async throws {
         if lives.withLock({ $0[id]?.process?.end == nil && $0[id]?.process != nil }) { try await stop(id) }
         try await start(node(id))
     }
 
-    func pause(_ id: UInt64) async throws {
+    func pause(_ id: MemberID) async throws {
         let process = try running(id)
         process.signal(SIGSTOP)
         let deadline = Clock.monotonicNanoseconds() + 1_000_000_000
@@ -239,13 +239,13 @@ final class ProcessNodeHost: NodeHost {
         set(id, .paused, life: process)
     }
 
-    func resume(_ id: UInt64) async throws {
+    func resume(_ id: MemberID) async throws {
         let process = try running(id)
         process.signal(SIGCONT)
         set(id, runningState(id), from: { $0 == .paused }, life: process)
     }
 
-    func tearLog(_ id: UInt64) async throws {
+    func tearLog(_ id: MemberID) async throws {
         guard processID(id) == nil else { throw NodeHostError("\(node(id).name) runs: only a dead node's log can be torn") }
         try program.tearLog(of: node(id))
     }

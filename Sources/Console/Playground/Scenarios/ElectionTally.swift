@@ -4,8 +4,8 @@ import QuarterdeckModel
 /// milliseconds of one wall clock.
 package struct ElectionTally: Sendable {
     package struct Election: Hashable, Sendable {
-        package var term: UInt64
-        package var leader: UInt64
+        package var term: Term
+        package var leader: MemberID
         package var at: Int64
         /// 0: the leadership was transferred without a gap, or no gap was seen.
         package var leaderlessMilliseconds: Int64
@@ -15,14 +15,14 @@ package struct ElectionTally: Sendable {
     package private(set) var elections: [Election] = []
     /// Times without a leader that a majority followed, including those that ended without an election.
     package private(set) var leaderless: [Int64] = []
-    package private(set) var leader: UInt64?
-    private var term: UInt64 = 0
+    package private(set) var leader: MemberID?
+    private var term: Term = 0
     private var lostAt: Int64?
     /// The times at which nodes reported their own election.
-    private var told: [UInt64: Int64] = [:]
+    private var told: [Term: Int64] = [:]
 
     /// Takes the result of a poll. `leader` nil: no majority follows any node.
-    package mutating func saw(leader found: UInt64?, term foundTerm: UInt64, at now: Int64) {
+    package mutating func saw(leader found: MemberID?, term foundTerm: Term, at now: Int64) {
         guard let found else { return lost(at: now) }
         guard foundTerm >= term else { return }
         if term == 0 {
@@ -41,13 +41,13 @@ package struct ElectionTally: Sendable {
     }
 
     /// Takes a node's report of its own election. It is more exact than polls, and covers terms that ended before the next poll.
-    package mutating func elected(_ node: UInt64, term electedTerm: UInt64, at time: Int64) {
+    package mutating func elected(_ node: MemberID, term electedTerm: Term, at time: Int64) {
         guard term > 0, electedTerm > term else { return }
         told[electedTerm] = time
     }
 
     /// Takes the end or pause of a node.
-    package mutating func died(_ node: UInt64, at now: Int64) {
+    package mutating func died(_ node: MemberID, at now: Int64) {
         if node == leader { lost(at: now) }
     }
 

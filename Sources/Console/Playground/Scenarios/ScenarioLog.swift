@@ -68,19 +68,19 @@ package final class ScenarioLog: Sendable {
 package struct NodeView: Hashable, Sendable {
     package enum Process: Hashable, Sendable { case starting, running, paused, down }
 
-    package var id: UInt64
+    package var id: MemberID
     package var process: Process
     /// Whether it has answered recently.
     package var isAnswering: Bool
     /// 0: it does not know a leader.
-    package var leader: UInt64 = 0
-    package var term: UInt64 = 0
+    package var leader: MemberID = 0
+    package var term: Term = 0
     package var commit: UInt64 = 0
     package var applied: UInt64 = 0
-    package var revision: Int64 = 0
+    package var revision: Revision = 0
 
     package init(
-        id: UInt64, process: Process, isAnswering: Bool, leader: UInt64 = 0, term: UInt64 = 0, commit: UInt64 = 0, applied: UInt64 = 0, revision: Int64 = 0
+        id: MemberID, process: Process, isAnswering: Bool, leader: MemberID = 0, term: Term = 0, commit: UInt64 = 0, applied: UInt64 = 0, revision: Revision = 0
     ) {
         self.id = id
         self.process = process
@@ -97,7 +97,7 @@ package struct NodeView: Hashable, Sendable {
 
 extension [NodeView] {
     /// The leader of the newest term that a majority of all nodes follows.
-    package var agreedLeader: (id: UInt64, term: UInt64)? {
+    package var agreedLeader: (id: MemberID, term: Term)? {
         for view in self where view.isUp && view.leader == view.id && view.leader != 0 {
             let followers = self.count { $0.isUp && $0.leader == view.id && $0.term == view.term }
             if followers > self.count / 2 { return (view.id, view.term) }

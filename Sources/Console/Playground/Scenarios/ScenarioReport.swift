@@ -1,3 +1,4 @@
+import QuarterdeckModel
 import QuarterdeckPlatform
 
 /// The result of a scenario. `quarterdeck scenario --json` prints it, so the names must not change.
@@ -24,7 +25,7 @@ package struct ScenarioReport: Codable, Sendable {
     }
 
     package struct Election: Codable, Sendable {
-        package var term: UInt64
+        package var term: Term
         package var leader: String
         package var atSeconds: Double
         package var leaderlessMilliseconds: Int64

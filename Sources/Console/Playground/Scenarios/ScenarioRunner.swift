@@ -32,9 +32,9 @@ package final class ScenarioRunner: Sendable {
         var startedAt: Int64 = 0
         var step = 0
         var caption: String
-        var picked: [String: [UInt64]] = [:]
+        var picked: [String: [MemberID]] = [:]
         /// The time, leader and term of the latest action on the nodes.
-        var mark: (at: Int64, leader: UInt64?, term: UInt64) = (0, nil, 0)
+        var mark: (at: Int64, leader: MemberID?, term: Term) = (0, nil, 0)
         var lastFaults: [Fault] = []
         var steps: [ScenarioReport.Step] = []
         var firstFailure: String?
@@ -224,8 +224,8 @@ package final class ScenarioRunner: Sendable {
         if let view = step.view { reader?.change { $0.view = view } }
     }
 
-    func name(_ node: UInt64) -> String { stage.nodes.first { $0.id == node }?.name ?? String(node, radix: 16) }
-    private func names(_ nodes: [UInt64]) -> String { nodes.map(name).joined(separator: " ") }
+    func name(_ node: MemberID) -> String { stage.nodes.first { $0.id == node }?.name ?? Format.hex(node) }
+    private func names(_ nodes: [MemberID]) -> String { nodes.map(name).joined(separator: " ") }
 
     // MARK: Waiting
 
@@ -270,10 +270,10 @@ package final class ScenarioRunner: Sendable {
 
     // MARK: Nodes
 
-    func resolve(_ selector: Scenario.Selector, without taken: Set<UInt64> = []) async throws -> [UInt64] {
+    func resolve(_ selector: Scenario.Selector, without taken: Set<MemberID> = []) async throws -> [MemberID] {
         let ids = stage.nodes.map(\.id)
-        func leader() async throws -> UInt64 {
-            var found: UInt64?
+        func leader() async throws -> MemberID {
+            var found: MemberID?
             try await until("until there is a leader to be named", 5_000) {
                 found = self.stage.views().agreedLeader?.id
                 return found != nil
@@ -281,7 +281,7 @@ package final class ScenarioRunner: Sendable {
             return found!
         }
         let running = Set(stage.views().filter { $0.process == .running }.map(\.id))
-        let found: [UInt64]
+        let found: [MemberID]
         switch selector {
         case .leader: found = [try await leader()]
         case .followers:
@@ -309,9 +309,9 @@ package final class ScenarioRunner: Sendable {
     }
 
     private func faults(_ form: Scenario.FaultForm) async throws -> [Fault] {
-        func pairs(_ from: Scenario.Selector, _ to: Scenario.Selector, _ isMutual: Bool) async throws -> [(UInt64, UInt64)] {
+        func pairs(_ from: Scenario.Selector, _ to: Scenario.Selector, _ isMutual: Bool) async throws -> [(MemberID, MemberID)] {
             // "all" and "rest" exclude the nodes of the other side.
-            let senders: [UInt64], receivers: [UInt64]
+            let senders: [MemberID], receivers: [MemberID]
             if from == .all || from == .rest {
                 receivers = try await resolve(to)
                 senders = try await resolve(from, without: Set(receivers))
@@ -319,7 +319,7 @@ package final class ScenarioRunner: Sendable {
                 senders = try await resolve(from)
                 receivers = try await resolve(to, without: Set(senders))
             }
-            var pairs: [(UInt64, UInt64)] = []
+            var pairs: [(MemberID, MemberID)] = []
             for from in senders {
                 for to in receivers where from != to {
                     pairs.append((from, to))
@@ -338,8 +338,8 @@ package final class ScenarioRunner: Sendable {
         case .wire(.all, .all, _, let wire): return [.wire(from: nil, to: nil, wire)]
         case .wire(let from, let to, let isMutual, let wire): return try await pairs(from, to, isMutual).map { .wire(from: $0.0, to: $0.1, wire) }
         case .partition(let parts):
-            var groups = [[UInt64]](repeating: [], count: parts.count)
-            var taken: Set<UInt64> = []
+            var groups = [[MemberID]](repeating: [], count: parts.count)
+            var taken: Set<MemberID> = []
             // The rest depends on all other parts, so it comes last.
             for (index, part) in parts.enumerated() where part != .rest {
                 groups[index] = try await resolve(part).filter { !taken.contains($0) }

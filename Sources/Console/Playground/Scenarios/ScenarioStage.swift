@@ -18,8 +18,8 @@ package protocol ScenarioStage: AnyObject, Sendable {
     func heal(_ fault: Fault) async throws
     /// The active faults of this scenario, oldest first. In a lesson, the learner's are among them.
     func faults() async -> [Fault]
-    func restart(_ node: UInt64) async throws
-    func transferLeadership(to node: UInt64) async throws
+    func restart(_ node: MemberID) async throws
+    func transferLeadership(to node: MemberID) async throws
 
     /// nil: stops the load, and returns when everything that it wrote has been read back.
     func setLoad(_ settings: WorkloadSettings?) async throws
@@ -31,9 +31,9 @@ package protocol ScenarioStage: AnyObject, Sendable {
     /// - Returns: the time of the moment, and the command that makes the same recording.
     func record(_ wish: SimulationWish, to path: String) async throws -> (at: Moment, command: String)
     /// Compacts everything up to now. Returns the revision.
-    func compact() async throws -> Int64
+    func compact() async throws -> Revision
     /// Checksums of the whole history up to one revision, from every node that is up.
-    func hashes() async throws -> (revision: Int64, hashes: [UInt64: UInt32])
+    func hashes() async throws -> (revision: Revision, hashes: [MemberID: UInt32])
 
     /// Heals the faults of this scenario, stops its load, and deletes its own keys. Always returns.
     func end() async

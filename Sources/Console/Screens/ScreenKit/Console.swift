@@ -8,7 +8,7 @@ package struct Console: Sendable {
     package var panel: Panel = .nodes
     var isEnlarged = false
     /// The cluster's members. The same one is selected on every screen that lists them.
-    package var members = ListPanel<UInt64>()
+    package var members = ListPanel<MemberID>()
     /// The page of events, newest on top.
     package var events = ListCursor(isPage: true)
     package var member: Int {

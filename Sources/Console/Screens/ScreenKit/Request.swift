@@ -32,7 +32,7 @@ extension Request {
 /// The answer to a request that succeeded.
 package struct Answer: Sendable {
     package var result: CommandResult
-    package var revision: Int64?
+    package var revision: Revision?
     package var detail: String?
     /// The answer was lost, and the cluster shows that it was carried out.
     var isFound = false

@@ -30,7 +30,7 @@ package struct World: Sendable {
     /// Leases that are shown on a screen, in the order of their answers.
     package var leases: [LeaseState] = []
     /// The newest of each node.
-    package var samples: [UInt64: NodeSample] = [:]
+    package var samples: [MemberID: NodeSample] = [:]
     /// Oldest first.
     package var faults: [ActiveFault] = [] { didSet { judge() } }
     package var faultSupport = FaultSupport()
@@ -90,7 +90,7 @@ extension ClusterReader {
     package var rates: RateSeries { world.rates }
     package var workload: WorkloadSeries { world.workload }
     package var leases: [LeaseState] { world.leases }
-    package var samples: [UInt64: NodeSample] { world.samples }
+    package var samples: [MemberID: NodeSample] { world.samples }
     package var faults: [ActiveFault] { world.faults }
     package var faultSupport: FaultSupport { world.faultSupport }
     package var isCanaryOn: Bool { world.isCanaryOn }

@@ -90,7 +90,7 @@ extension Model {
             }
         }
         let term = cluster.members.compactMap(\.term).max()
-        if let term { items.append((4, [Span(isNarrow ? "t" : "term ", ink(.dim)), Span(String(term), ink(.headerText))])) }
+        if let term { items.append((4, [Span(isNarrow ? "t" : "term ", ink(.dim)), Span("\(term)", ink(.headerText))])) }
         if let revision = cluster.revision { items.append((isNarrow ? 7 : 2, [Span("rev ", ink(.dim)), Span(Format.count(revision), ink(.headerText))])) }
         if rect.columns >= 160, let commit = cluster.members.compactMap(\.commit).max() {
             items.append((8, [Span("commit ", ink(.dim)), Span(Format.count(commit), ink(.headerText))]))

@@ -20,8 +20,8 @@ struct AlertWatch: Sendable {
 
     private(set) var window: [AlertSample] = []
     private(set) var cluster: ClusterState?
-    private var growth: [UInt64: Growth] = [:]
-    private var quotas: [UInt64: Int64] = [:]
+    private var growth: [MemberID: Growth] = [:]
+    private var quotas: [MemberID: Int64] = [:]
     /// Faults that this console has enabled.
     private var faults: [Fault] = []
     /// The time since which each problem has existed without a break.
@@ -29,7 +29,7 @@ struct AlertWatch: Sendable {
     private var elections = 0
     /// The last act of the user that may have caused an election, and the highest term at the end of the last row.
     private var actedAt: Moment?
-    private var lastTerm: UInt64?
+    private var lastTerm: Term?
 
     /// An election follows its cause within this time, and the members' metrics report it.
     private static let consequenceMilliseconds: Int64 = 15_000
@@ -129,7 +129,8 @@ struct AlertWatch: Sendable {
         var sample = AlertSample(at: now, spanMilliseconds: max(1, now - rowStart), members: cluster.members.map { member($0) })
         // etcd also counts the first leader after a restart, and one that it has lost and found again.
         let term = cluster.members.compactMap(\.term).max()
-        let newTerms = isUserAtWork(at: now) ? 0 : Int(clamping: (term ?? 0) - min(term ?? 0, lastTerm ?? 0))
+        let newest = term?.rawValue ?? 0
+        let newTerms = isUserAtWork(at: now) ? 0 : Int(clamping: newest - min(newest, lastTerm?.rawValue ?? 0))
         lastTerm = term ?? lastTerm
         for place in sample.members.indices {
             sample.members[place].leaderChanges = min(sample.members[place].leaderChanges, newTerms)

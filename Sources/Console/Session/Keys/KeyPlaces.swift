@@ -18,7 +18,7 @@ actor KeyPlaces {
     /// - Parameter progress: called from another thread while a large file is read.
     func source(of point: KeyPoint, own: any KeySource, progress: @escaping @Sendable (String) -> Void = { _ in }) async throws -> (any KeySource, Revision) {
         switch point {
-        case .revision(let revision): return (own, Revision(revision))
+        case .revision(let revision): return (own, revision)
         case .place(let text):
             let source = try await source(at: text, progress)
             return (source, .zero)

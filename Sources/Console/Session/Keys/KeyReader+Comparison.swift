@@ -91,12 +91,12 @@ extension KeyReader {
     /// Finds the oldest revision that can be read. etcd has no request for it.
     func survey() async {
         do {
-            let newest = try await source.range(RangeQuery(KeyBounds.everything.range, limit: 1, keysOnly: true)).header.revision.rawValue
-            var gone: Int64 = 0, kept = newest
-            while kept - gone > 1 {
-                let middle = gone + (kept - gone) / 2
+            let newest = try await source.range(RangeQuery(KeyBounds.everything.range, limit: 1, keysOnly: true)).header.revision
+            var gone: Revision = 0, kept = newest
+            while kept.since(gone) > 1 {
+                let middle = gone + (kept.since(gone)) / 2
                 do {
-                    _ = try await source.range(RangeQuery(KeyBounds.everything.range, limit: 1, revision: Revision(middle), keysOnly: true))
+                    _ = try await source.range(RangeQuery(KeyBounds.everything.range, limit: 1, revision: middle, keysOnly: true))
                     kept = middle
                 } catch let error as EtcdError where error.isService(.compacted) { gone = middle }
             }

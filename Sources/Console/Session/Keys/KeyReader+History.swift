@@ -6,10 +6,10 @@ import QuarterdeckModel
 extension KeyReader {
     /// Walks back version by version. The version before `modRevision` is the key at the revision below it. Before the creation of the key, an earlier life is
     /// searched, which ended with a deletion: version number 0.
-    func loadHistory(_ id: RequestID, _ key: Key, _ modRevision: Int64, _ limit: Int, isOld: Bool = false) async {
+    func loadHistory(_ id: RequestID, _ key: Key, _ modRevision: Revision, _ limit: Int, isOld: Bool = false) async {
         var versions: [KeyVersion] = []
         var next = modRevision
-        var compacted: Int64?
+        var compacted: Revision?
         var isComplete = false
         do {
             while versions.count < limit, next > 0 {
@@ -18,7 +18,7 @@ extension KeyReader {
                     found = try await version(of: key, at: next, isOld: isOld)
                 } catch let error as EtcdError where error.isService(.compacted) {
                     // The current version can always be read, however old it is.
-                    if versions.isEmpty, let current = try await version(of: key, at: 0, isOld: isOld), current.modRevision.rawValue == modRevision {
+                    if versions.isEmpty, let current = try await version(of: key, at: 0, isOld: isOld), current.modRevision == modRevision {
                         versions.append(keyVersion(current))
                     }
                     compacted = next
@@ -36,7 +36,7 @@ extension KeyReader {
                     continue
                 }
                 versions.append(keyVersion(found))
-                next = max(0, found.modRevision.rawValue) - 1
+                next = max(0, found.modRevision) - 1
             }
             mailbox.post(.history(id, key: key, versions: versions, isComplete: isComplete, compactRevision: compacted, failure: nil))
         } catch is CancellationError {
@@ -47,21 +47,21 @@ extension KeyReader {
     }
 
     private func keyVersion(_ found: Client.KeyValue) -> KeyVersion {
-        let revision = found.modRevision.rawValue
-        return KeyVersion(revision: revision, version: found.version, value: found.value, lease: UInt64(bitPattern: found.lease.rawValue), at: time(revision))
+        let revision = found.modRevision
+        return KeyVersion(revision: revision, version: found.version, value: found.value, lease: found.lease, at: time(revision))
     }
 
-    private func version(of key: Key, at revision: Int64, isOld: Bool, keysOnly: Bool = false) async throws -> Client.KeyValue? {
-        try await source.range(RangeQuery(.single(key), revision: Revision(revision), isSerializable: isOld, keysOnly: keysOnly)).kvs.first
+    private func version(of key: Key, at revision: Revision, isOld: Bool, keysOnly: Bool = false) async throws -> Client.KeyValue? {
+        try await source.range(RangeQuery(.single(key), revision: revision, isSerializable: isOld, keysOnly: keysOnly)).kvs.first
     }
 
     /// The revision at which the key was deleted in an earlier life. nil: none was found. The key does not exist at `revision`.
     ///
     /// etcd has no list of deletions. So the past is sampled, with steps that double each time, all in parallel. A life that lies between two samples is not
     /// found.
-    private func earlierDeletion(of key: Key, before revision: Int64, isOld: Bool) async throws -> Int64? {
-        let steps = (0..<62).map { Int64(1) << Int64($0) }.prefix { $0 < revision }
-        let looks = try await withThrowingTaskGroup(of: (Int64, Bool).self) { group in
+    private func earlierDeletion(of key: Key, before revision: Revision, isOld: Bool) async throws -> Revision? {
+        let steps = (0..<62).map { Int64(1) << Int64($0) }.prefix { $0 < revision.rawValue }
+        let looks = try await withThrowingTaskGroup(of: (Revision, Bool).self) { group in
             for step in steps {
                 group.addTask {
                     // Compacted: the key cannot be read there.
@@ -73,15 +73,15 @@ extension KeyReader {
                     }
                 }
             }
-            var looks: [(Int64, Bool)] = []
+            var looks: [(Revision, Bool)] = []
             for try await look in group { looks.append(look) }
             return looks
         }
         guard var present = looks.filter(\.1).map(\.0).max() else { return nil }
         var absent = looks.filter { !$0.1 && $0.0 > present }.map(\.0).min() ?? revision
         // The deletion is between the two revisions.
-        while absent - present > 1 {
-            let middle = present + (absent - present) / 2
+        while absent.since(present) > 1 {
+            let middle = present + (absent.since(present)) / 2
             if try await version(of: key, at: middle, isOld: isOld, keysOnly: true) == nil { absent = middle } else { present = middle }
         }
         return absent

@@ -13,11 +13,11 @@ extension KeyReader {
         do {
             try await within { access in
                 let parts = access.parts(from: prefix, to: prefix.prefixEnd)
-                var total: Int64 = 0, revision: Int64 = 0
+                var total: Int64 = 0, revision: Revision = 0
                 for part in parts {
                     let answer = try await self.source.range(RangeQuery(part.range, isSerializable: true, countOnly: true))
                     total += answer.count
-                    revision = answer.header.revision.rawValue
+                    revision = answer.header.revision
                 }
                 var census = RegistryCensus(prefix: prefix, total: total, revision: revision)
                 for part in parts { try await self.count(part, &census) }
@@ -42,7 +42,7 @@ extension KeyReader {
             let page = try await source.range(RangeQuery(next.range, limit: limit, isSerializable: true))
             var bytes = 0
             for kv in page.kvs {
-                census.add(Key(kv.key), bytes: kv.value.count, createRevision: kv.createRevision.rawValue)
+                census.add(Key(kv.key), bytes: kv.value.count, createRevision: kv.createRevision)
                 bytes += kv.value.count
             }
             guard page.more, let last = page.kvs.last else { return }

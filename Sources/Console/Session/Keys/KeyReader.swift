@@ -13,11 +13,11 @@ final class KeyReader: Sendable {
     private let scope: KeyScope?
     let places: KeyPlaces
     /// The time at which a revision was created, if known.
-    let time: @Sendable (Int64) -> Moment?
+    let time: @Sendable (Revision) -> Moment?
 
     init(
         _ source: any KeySource, scope: KeyScope?, mailbox: Mailbox, in tasks: TaskTree,
-        time: @escaping @Sendable (Int64) -> Moment? = { _ in nil }
+        time: @escaping @Sendable (Revision) -> Moment? = { _ in nil }
     ) {
         places = KeyPlaces(in: tasks)
         self.source = source
@@ -74,7 +74,7 @@ final class KeyReader: Sendable {
         guard !access.tops(separator: request.separator).isEmpty else { return nil }
         let first = access.keys.intervals[0].range
         let newest = try await source.range(RangeQuery(first, limit: 1, isSerializable: request.mayBeOld, keysOnly: true)).header.revision
-        let revision = request.revision > 0 ? request.revision : newest.rawValue
+        let revision = request.revision > 0 ? request.revision : newest
         return DirectoryPage(request: request, entries: tops.map { .directory(prefix: $0, keyCount: nil) }, isComplete: true, revision: revision)
     }
 
@@ -94,8 +94,8 @@ final class KeyReader: Sendable {
             }
             let limit = request.separator == nil ? min(batch, Int64(request.limit - page.entries.count)) : batch
             // The whole page has one revision.
-            let result = try await source.range(RangeQuery(part.range, limit: limit, revision: Revision(page.revision), isSerializable: request.mayBeOld, keysOnly: true))
-            if page.revision == 0 { page.revision = result.header.revision.rawValue }
+            let result = try await source.range(RangeQuery(part.range, limit: limit, revision: page.revision, isSerializable: request.mayBeOld, keysOnly: true))
+            if page.revision == 0 { page.revision = result.header.revision }
             var lastDirectory: [UInt8]?
             for kv in result.kvs where page.entries.count < request.limit {
                 if let directory = directory(of: kv.key, request) {
@@ -142,11 +142,11 @@ final class KeyReader: Sendable {
             let wanted = Int64(max(32, request.limit - page.entries.count))
             let narrow = try await narrowed(from: part.start, to: part.end, wanted: wanted, revision: &page.revision, isOld: request.mayBeOld)
             var query = RangeQuery(
-                KeyBounds(start: narrow, end: part.end).range, limit: min(Self.pageLimit, wanted), revision: Revision(page.revision),
+                KeyBounds(start: narrow, end: part.end).range, limit: min(Self.pageLimit, wanted), revision: page.revision,
                 isSerializable: request.mayBeOld, keysOnly: true)
             query.order = .descending
             let result = try await source.range(query)
-            if page.revision == 0 { page.revision = result.header.revision.rawValue }
+            if page.revision == 0 { page.revision = result.header.revision }
             let before = page.entries.count
             var skipped = false
             for kv in result.kvs where page.entries.count < request.limit {
@@ -170,15 +170,15 @@ final class KeyReader: Sendable {
 
     /// A lower bound above `low` that leaves at least `wanted` keys, but not many more, before `end`. Found by bisection with count-only requests. Returns
     /// `low` itself if the range is small enough or no better bound is found.
-    private func narrowed(from low: [UInt8], to end: [UInt8]?, wanted: Int64, revision: inout Int64, isOld: Bool) async throws -> [UInt8] {
+    private func narrowed(from low: [UInt8], to end: [UInt8]?, wanted: Int64, revision: inout Revision, isOld: Bool) async throws -> [UInt8] {
         let acceptable = max(5_000, wanted * 4)
-        let all = try await source.range(RangeQuery(KeyBounds(start: low, end: end).range, revision: Revision(revision), isSerializable: isOld, countOnly: true))
-        if revision == 0 { revision = all.header.revision.rawValue }
+        let all = try await source.range(RangeQuery(KeyBounds(start: low, end: end).range, revision: revision, isSerializable: isOld, countOnly: true))
+        if revision == 0 { revision = all.header.revision }
         guard all.count > acceptable else { return low }
         var below = low, above = end ?? [UInt8](repeating: 0xff, count: low.count + 2)
         for _ in 0..<48 {
             guard let middle = Self.midpoint(below, above) else { return below }
-            let count = try await source.range(RangeQuery(KeyBounds(start: middle, end: end).range, revision: Revision(revision), isSerializable: isOld, countOnly: true)).count
+            let count = try await source.range(RangeQuery(KeyBounds(start: middle, end: end).range, revision: revision, isSerializable: isOld, countOnly: true)).count
             if count > acceptable { below = middle } else if count < wanted { above = middle } else { return middle }
         }
         return below
@@ -203,7 +203,7 @@ final class KeyReader: Sendable {
     }
 
     /// Adds to each directory the number of keys below it, with a few count-only requests at a time.
-    private func counted(_ entries: [DirectoryEntry], _ revision: Int64, _ access: KeyAccess) async throws -> [DirectoryEntry] {
+    private func counted(_ entries: [DirectoryEntry], _ revision: Revision, _ access: KeyAccess) async throws -> [DirectoryEntry] {
         var entries = entries
         let directories = entries.indices.compactMap { index -> (Int, Key)? in
             if case .directory(let prefix, nil) = entries[index] { (index, prefix) } else { nil }
@@ -217,7 +217,7 @@ final class KeyReader: Sendable {
                     // The count is optional. If it is refused (compacted, or no permission), the entry has none.
                     var sum: Int64 = 0
                     for part in access.parts(from: prefix, to: prefix.prefixEnd) {
-                        let query = RangeQuery(part.range, revision: Revision(revision), isSerializable: true, countOnly: true)
+                        let query = RangeQuery(part.range, revision: revision, isSerializable: true, countOnly: true)
                         guard let count = try? await source.range(query).count else { return (index, prefix, nil) }
                         sum += count
                     }
@@ -268,14 +268,14 @@ final class KeyReader: Sendable {
     /// The limit for the values in a page.
     private static let pageBytes = 1 << 20
 
-    func search(_ id: RequestID, _ prefix: Key, _ pattern: KeyPattern, _ limit: Int, revision: Int64, isOld: Bool = false) async {
+    func search(_ id: RequestID, _ prefix: Key, _ pattern: KeyPattern, _ limit: Int, revision: Revision, isOld: Bool = false) async {
         do {
             try await within { access in
                 let matcher = try KeyMatcher(pattern)
                 var scanned: Int64 = 0
                 var found = 0
                 for part in access.parts(from: prefix, to: prefix.prefixEnd) {
-                    let query = RangeQuery(part.range, revision: Revision(revision), isSerializable: isOld, keysOnly: !pattern.isInValues)
+                    let query = RangeQuery(part.range, revision: revision, isSerializable: isOld, keysOnly: !pattern.isInValues)
                     var pages = SourcePages(self.source, query, pageSize: pattern.isInValues ? 50 : Self.pageLimit)
                     while let page = try await pages.next() {
                         try Task.checkCancellation()

@@ -72,8 +72,8 @@ package final class SnapshotRunner: CommandRunner {
         cluster.engine = step
         if let keys {
             cluster.connection = .connected
-            cluster.revision = keys.revision.rawValue
-            cluster.compactRevision = max(0, keys.compactRevision.rawValue)
+            cluster.revision = keys.revision
+            cluster.compactRevision = max(0, keys.compactRevision)
             cluster.keyCount = Int64(keys.keyCount)
         }
         mailbox.post(.cluster(cluster))

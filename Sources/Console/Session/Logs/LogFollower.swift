@@ -20,14 +20,14 @@ final class LogFollower: Sendable {
 
     private let funnel: LogFunnel
     /// Names that replace member IDs in the lines.
-    private let names: @Sendable () -> [UInt64: String]
+    private let names: @Sendable () -> [MemberID: String]
     private let state = Mutex(State())
     private let retries: SleepGroup
     private let tasks: TaskTree
 
     /// - Parameter tasks: cancelling them ends the programs.
     init(
-        _ funnel: LogFunnel, retries: SleepGroup, in tasks: TaskTree, names: @escaping @Sendable () -> [UInt64: String]
+        _ funnel: LogFunnel, retries: SleepGroup, in tasks: TaskTree, names: @escaping @Sendable () -> [MemberID: String]
     ) {
         self.tasks = tasks
         self.funnel = funnel

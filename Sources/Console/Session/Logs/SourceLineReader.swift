@@ -24,7 +24,7 @@ package struct SourceLineReader {
     mutating func beginAnew() { known = newest }
 
     /// nil: blank, or a repeated line.
-    package mutating func line(_ text: String, names: [UInt64: String], now: Moment) -> LogLine? {
+    package mutating func line(_ text: String, names: [MemberID: String], now: Moment) -> LogLine? {
         guard text.contains(where: { !$0.isWhitespace }) else { return nil }
         let opened = SourceLineReader.open(text)
         var line = NodeLogReader(names: names).line(opened.text, of: 0, at: .distant)

@@ -11,15 +11,15 @@ struct ReadCheck: Sendable {
     private static let key = Array("quarterdeck/read-check".utf8)
 
     let client: EtcdClient
-    let members: @Sendable () -> [UInt64: Endpoint]
+    let members: @Sendable () -> [MemberID: Endpoint]
     let post: @Sendable ([StalledRead]) -> Void
 
     func run() async {
         while !Task.isCancelled {
             let next = ContinuousClock.now + .milliseconds(StalledRead.limitMilliseconds), askedAt = Clock.now()
-            let stalled = await withTaskGroup(of: UInt64?.self) { group in
+            let stalled = await withTaskGroup(of: MemberID?.self) { group in
                 for (member, endpoint) in members() { group.addTask { await answers(endpoint) ? nil : member } }
-                return await group.reduce(into: [UInt64]()) { if let member = $1 { $0.append(member) } }
+                return await group.reduce(into: [MemberID]()) { if let member = $1 { $0.append(member) } }
             }
             // A pause of this process ends every time limit, and is not the members' fault.
             let isSound = Clock.now() - askedAt < 2 * StalledRead.limitMilliseconds

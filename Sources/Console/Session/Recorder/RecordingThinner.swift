@@ -31,7 +31,7 @@ struct RecordingThinner {
     private var written: (state: ClusterState, verdicts: [MemberVerdict.State], at: Moment)?
     private var alerts: [Alert] = []
     /// The newest state of each of our own nodes, with the latencies since the last one that was written.
-    private var samples: [UInt64: NodeSample] = [:]
+    private var samples: [MemberID: NodeSample] = [:]
     private var states = Allowance(burst: 600, intervalMilliseconds: 10_000)
     private var consensus = Allowance(burst: 2_000, intervalMilliseconds: 1_000)
     private var logs = Allowance(burst: 300, intervalMilliseconds: 2_000)

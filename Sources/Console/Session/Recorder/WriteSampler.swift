@@ -72,7 +72,7 @@ struct WriteSampler: Sendable {
     let post: @Sendable (WriteSample) -> Void
 
     func run() async {
-        var last: (revision: Int64, at: Int64)?, wanted: Int64 = 20
+        var last: (revision: Revision, at: Int64)?, wanted: Int64 = 20
         while !Task.isCancelled {
             var sample = WriteSample()
             do {
@@ -80,7 +80,7 @@ struct WriteSampler: Sendable {
                 last = (revision, now)
                 if let before {
                     // A restored cluster has lower revisions.
-                    sample = try await read(access, revisions: max(0, revision - before.revision), upTo: revision, wanted: &wanted)
+                    sample = try await read(access, revisions: max(0, revision.since(before.revision)), upTo: revision, wanted: &wanted)
                     sample.spanMilliseconds = (now - before.at) / 1_000_000
                 }
                 if !access.isAll { sample.failure = "this user may read only \(Format.list(access.keys.intervals.prefix(3).map(\.text)))" }
@@ -95,22 +95,22 @@ struct WriteSampler: Sendable {
     private struct NoKeys: Error, CustomStringConvertible { let description = "this user may read no key" }
 
     /// The keys that may be read, and the newest revision.
-    private func position() async throws -> (KeyAccess, Int64) {
+    private func position() async throws -> (KeyAccess, Revision) {
         // The permissions may have changed.
         let access = scope.mayBeLimited ? try await scope.learn(insteadOf: scope.access) : scope.access
         guard let first = access.keys.intervals.first else { throw NoKeys() }
         let answer = try await client.range(RangeQuery(.single(Key(first.start.isEmpty ? [0] : first.start)), isSerializable: true, countOnly: true))
-        return (access, answer.header.revision.rawValue)
+        return (access, answer.header.revision)
     }
 
     /// - Parameter wanted: the number of revisions to read. It is set for the next round, by the size of these.
-    private func read(_ access: KeyAccess, revisions: Int64, upTo end: Int64, wanted: inout Int64) async throws -> WriteSample {
+    private func read(_ access: KeyAccess, revisions: Int64, upTo end: Revision, wanted: inout Int64) async throws -> WriteSample {
         var count = min(revisions, wanted), tally = WriteTally()
         guard count > 0 else { return WriteSample() }
         do {
             try await add(access, end - count + 1...end, to: &tally)
-        } catch EtcdError.compacted(let revision) where revision.rawValue < end {
-            (count, tally) = (min(count, end - revision.rawValue), WriteTally())
+        } catch EtcdError.compacted(let revision) where revision < end {
+            (count, tally) = (min(count, end.since(revision)), WriteTally())
             try await add(access, end - count + 1...end, to: &tally)
         }
         let byEvents = count * WriteSampler.eventLimit / Int64(max(1, tally.events)), byBytes = count * WriteSampler.byteLimit / Int64(max(1, tally.bytes))
@@ -118,8 +118,8 @@ struct WriteSampler: Sendable {
         return tally.sample(read: count, of: revisions)
     }
 
-    private func add(_ access: KeyAccess, _ revisions: ClosedRange<Int64>, to tally: inout WriteTally) async throws {
-        let streams = access.keys.intervals.prefix(WriteSampler.rangeLimit).map { client.watch(WatchQuery($0.range, startRevision: Revision(revisions.lowerBound))) }
+    private func add(_ access: KeyAccess, _ revisions: ClosedRange<Revision>, to tally: inout WriteTally) async throws {
+        let streams = access.keys.intervals.prefix(WriteSampler.rangeLimit).map { client.watch(WatchQuery($0.range, startRevision: revisions.lowerBound)) }
         // The last revision may have changed no key of a range, so only the time ends its watch.
         async let _ = {
             guard (try? await Task.sleep(for: WriteSampler.patience)) != nil else { return }
@@ -131,17 +131,17 @@ struct WriteSampler: Sendable {
             return try await group.reduce(into: []) { $0 += $1 }
         }
         // Every revision changes a key.
-        if access.isAll, events.last?.kv.modRevision.rawValue != revisions.upperBound { throw TooSlow() }
+        if access.isAll, events.last?.kv.modRevision != revisions.upperBound { throw TooSlow() }
         for event in events { tally.add(key: event.kv.key, valueBytes: event.kind == .put ? event.kv.value.count : nil, isNew: event.isCreation) }
     }
 
     private struct TooSlow: Error, CustomStringConvertible { let description = "the watch did not deliver them in time" }
 
-    private static func events(of stream: WatchStream, upTo end: Int64) async throws -> [Client.WatchEvent] {
+    private static func events(of stream: WatchStream, upTo end: Revision) async throws -> [Client.WatchEvent] {
         var events: [Client.WatchEvent] = []
         for try await batch in stream {
-            events += batch.events.prefix { $0.kv.modRevision.rawValue <= end }
-            if batch.events.last?.kv.modRevision.rawValue ?? 0 >= end { break }
+            events += batch.events.prefix { $0.kv.modRevision <= end }
+            if batch.events.last?.kv.modRevision ?? 0 >= end { break }
         }
         return events
     }

@@ -224,7 +224,7 @@ package final class ReplayRunner: CommandRunner {
     private func load(_ recording: Recording) {
         let decoder = JSONDecoder()
         var index = 0
-        var terms: Set<UInt64> = []
+        var terms: Set<Term> = []
         while index < recording.lines.count {
             let end = min(index + ReplayRunner.pieceLines, recording.lines.count)
             var piece: [RecordedEvent] = []
@@ -312,7 +312,7 @@ package final class ReplayRunner: CommandRunner {
     }
 
     /// The time of an election, by its first report. The leader at the start of a session does not count as elected.
-    private static func elections(_ event: RecordedEvent, _ terms: inout Set<UInt64>) -> [Moment] {
+    private static func elections(_ event: RecordedEvent, _ terms: inout Set<Term>) -> [Moment] {
         switch event.event {
         case .raft(let events):
             events.compactMap { event in

@@ -18,10 +18,10 @@ final class SessionRecorder: Sendable {
         var faultSupport: FaultSupport?
         var isCanaryOn = false
         var scenario: ScenarioProgress?
-        var samples: [UInt64: NodeSample] = [:]
+        var samples: [MemberID: NodeSample] = [:]
         // The last written states, to skip updates without news.
         var writtenCluster: (state: ClusterState, at: Moment)?
-        var writtenSamples: [UInt64: NodeSample] = [:]
+        var writtenSamples: [MemberID: NodeSample] = [:]
     }
 
     /// Confined to `queue`.

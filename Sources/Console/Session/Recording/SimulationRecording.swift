@@ -28,13 +28,13 @@ package final class SimulationRecording {
     private var tracker: ClusterTracker?
     private var events: [RecordedEvent] = []
     private var now = SimulationRecording.origin
-    private var names: [UInt64: String] = [:]
+    private var names: [MemberID: String] = [:]
     private var faults: [ActiveFault] = []
     private var lastFault = 0
-    private var sampledAt: [UInt64: Moment] = [:]
+    private var sampledAt: [MemberID: Moment] = [:]
     private var stateAt = SimulationRecording.origin
     /// By term: the time of the first campaign, and the number of candidates. A term with a winner is removed.
-    private var campaigns: [UInt64: (at: Moment, candidates: Int)] = [:]
+    private var campaigns: [Term: (at: Moment, candidates: Int)] = [:]
 
     /// Simulates the run. With `wanted`, it ends soon after that moment.
     package init(seed: UInt64, profile: Profile, simulated span: TimeSpan, until limit: UInt64? = nil, wanted: SimulationWish.Moment? = nil) {
@@ -86,8 +86,8 @@ package final class SimulationRecording {
     private func take(_ event: SimulationEvent, microseconds: Int64) {
         now = Moment(milliseconds: microseconds / 1_000)
         if case .started(let id, let name, _) = event {
-            names[id.rawValue] = name
-            guard tracker != nil else { return founding.members.append(MemberState(id: id.rawValue, name: name, endpoint: "\(name):2379")) }
+            names[id] = name
+            guard tracker != nil else { return founding.members.append(MemberState(id: id, name: name, endpoint: "\(name):2379")) }
         }
         if tracker == nil {
             tracker = ClusterTracker(founding, now: now)
@@ -96,28 +96,30 @@ package final class SimulationRecording {
         var isNews = true
         switch event {
         case .started(let id, let name, let lost):
-            if tracker?.state.members.contains(where: { $0.id == id.rawValue && $0.name == name }) == false { setMembers(Set(memberIDs).union([id.rawValue]).sorted()) }
-            start(id.rawValue)
+            if tracker?.state.members.contains(where: { $0.id == id && $0.name == name }) == false { setMembers(Set(memberIDs).union([id]).sorted()) }
+            start(id)
             if let lost { noteLoss(lost, of: name) }
         case .ended(let id, let reason):
-            set(id.rawValue, .dead(reason: reason))
-            setFaults(faults.map(\.fault).filter { $0 != .pause(id.rawValue) } + [.kill(id.rawValue)])
+            set(id, .dead(reason: reason))
+            setFaults(faults.map(\.fault).filter { $0 != .pause(id) } + [.kill(id)])
         case .paused(let id, let isPaused):
-            set(id.rawValue, isPaused ? .paused : .running)
-            setFaults(faults.map(\.fault).filter { $0 != .pause(id.rawValue) } + (isPaused ? [.pause(id.rawValue)] : []))
+            set(id, isPaused ? .paused : .running)
+            setFaults(faults.map(\.fault).filter { $0 != .pause(id) } + (isPaused ? [.pause(id)] : []))
         case .turned(let id, let notes, let status, let time):
             isNews = !notes.isEmpty
-            guard isNews || now - (sampledAt[id.rawValue] ?? Self.origin) >= Self.figuresMilliseconds else { return }
+            guard isNews || now - (sampledAt[id] ?? Self.origin) >= Self.figuresMilliseconds else { return }
             let status = status()
-            tracker?.sawRevision(status.revision.rawValue)
+            tracker?.sawRevision(status.revision)
             report(MemberObservation(ObserverMessage.response(member: id, notes: notes, status: status, at: time, wallMicroseconds: microseconds)))
-        case .membersChanged(let ids): setMembers(ids.map(\.rawValue))
-        case .cut(let links): setCuts(links.map { .cut(from: $0.from.rawValue, to: $0.to.rawValue) })
+        case .membersChanged(let ids): setMembers(ids)
+        case .cut(let links): setCuts(links.map { .cut(from: $0.from, to: $0.to) })
         case .fault(let text): tracker?.note(.note("simulator: \(text)", isBad: false), at: now)
         case .put(let began, let revision):
             let due = Self.origin.milliseconds * 1_000 + began / 1_000
             return add(
-                .canary([CanaryWrite(dueMicroseconds: due, tookMicroseconds: microseconds - due, outcome: revision == nil ? .failed : .acknowledged, revision: revision ?? 0)]))
+                .canary([
+                    CanaryWrite(dueMicroseconds: due, tookMicroseconds: microseconds - due, outcome: revision == nil ? .failed : .acknowledged, revision: Revision(revision ?? 0))
+                ]))
         }
         if let fresh = tracker?.takeEvents(), !fresh.isEmpty { add(.events(fresh)) }
         guard let state = tracker?.state, isNews || now - stateAt >= Self.figuresMilliseconds else { return }
@@ -126,7 +128,7 @@ package final class SimulationRecording {
     }
 
     private func report(_ observation: MemberObservation) {
-        let node = observation.member.rawValue, reports = observation.events.map { QuarterdeckModel.RaftEvent($0, node: node, correction: 0) }
+        let node = observation.member, reports = observation.events.map { QuarterdeckModel.RaftEvent($0, node: node, correction: 0) }
         sampledAt[node] = now
         if !reports.isEmpty { add(.raft(reports)) }
         for report in reports {
@@ -134,7 +136,11 @@ package final class SimulationRecording {
             if case .voteAsked = report.kind { campaigns[report.term, default: (now, 0)].candidates += 1 }
             guard case .elected = report.kind else { continue }
             campaigns[report.term] = nil
-            if wanted == .splitVote, found == nil, let split = campaigns[report.term - 1], split.candidates > 1, report.term > 2 { found = split.at }
+            if wanted == .splitVote, found == nil, let split = campaigns[Term(report.term.rawValue - 1)],
+                split.candidates > 1, report.term > 2
+            {
+                found = split.at
+            }
         }
         guard let sample = observation.state.map({ NodeSample($0, node: node, correction: 0) }) else { return }
         add(.samples([sample]))
@@ -149,17 +155,17 @@ package final class SimulationRecording {
 
     // MARK: Members and faults
 
-    private var memberIDs: [UInt64] { tracker?.state.members.map(\.id) ?? [] }
+    private var memberIDs: [MemberID] { tracker?.state.members.map(\.id) ?? [] }
 
-    private func setMembers(_ ids: [UInt64]) {
+    private func setMembers(_ ids: [MemberID]) {
         let learners = tracker?.state.members.filter { $0.role == .learner }.map(\.id) ?? []
         tracker?.setMembers(ids.map { id in (id, names[id] ?? "", names[id].map { "\($0):2379" } ?? "", learners.contains(id)) }, at: now)
         setFaults(faults.map(\.fault).filter { $0.nodes.allSatisfy(ids.contains) })
     }
 
-    private func set(_ id: UInt64, _ process: NodeProcessState) { tracker?.receive(NodeEvent(node: id, atMilliseconds: now.milliseconds, process: process)) }
+    private func set(_ id: MemberID, _ process: NodeProcessState) { tracker?.receive(NodeEvent(node: id, atMilliseconds: now.milliseconds, process: process)) }
 
-    private func start(_ id: UInt64) {
+    private func start(_ id: MemberID) {
         set(id, .running)
         tracker?.streamOpened(id, at: now)
         setFaults(faults.map(\.fault).filter { $0 != .kill(id) })

@@ -170,10 +170,10 @@ final class Canary: Sendable {
         outages.ended(due, succeeded: answer != nil)
         let took = Clock.microseconds(since: due)
         let write = CanaryWrite(dueMicroseconds: dueWall, tookMicroseconds: Int64(took), outcome: answer == nil ? .failed : attempts.withLock { $0 } > 1 ? .retried : .acknowledged,
-                                revision: answer?.header.revision.rawValue ?? 0)
+                                revision: answer?.header.revision ?? 0)
         state.withLock { state in
             if number >= state.firstWrite { state.writes[number - state.firstWrite] = write }
-            if let answer { state.ledger.acknowledge(answer.header.revision.rawValue) }
+            if let answer { state.ledger.acknowledge(answer.header.revision) }
             if answer == nil || took > Canary.troubleMicroseconds, state.armedUntil > 0 {
                 state.armedUntil = max(state.armedUntil, Clock.monotonicNanoseconds() + quietNanoseconds)
             }
@@ -201,10 +201,10 @@ final class Canary: Sendable {
         await firstAnswer.wait()
         guard let start = state.withLock({ $0.ledger.start }) else { return }
         do {
-            for try await batch in client.watch(WatchQuery(.single(Key(key)), startRevision: Revision(start))) {
-                let revisions = batch.events.filter { $0.kind == .put }.map(\.kv.modRevision.rawValue)
+            for try await batch in client.watch(WatchQuery(.single(Key(key)), startRevision: start)) {
+                let revisions = batch.events.filter { $0.kind == .put }.map(\.kv.modRevision)
                 // A progress report covers everything up to its revision. Events cover all up to the last of them.
-                let end = batch.isProgress ? batch.header.revision.rawValue : revisions.last ?? 0
+                let end = batch.isProgress ? batch.header.revision : revisions.last ?? 0
                 state.withLock { $0.ledger.saw(revisions, upTo: end) }
             }
         } catch {

@@ -3,18 +3,18 @@ import QuarterdeckModel
 /// Checks that each acknowledged canary write is in the key's history. It compares the acknowledged revisions with those of a watch. A watch receives
 /// everything in order, so an acknowledged revision that it has passed without an event is lost.
 struct CanaryLedger: Sendable {
-    private var acknowledged: Set<Int64> = []
-    private var seen: Set<Int64> = []
+    private var acknowledged: Set<Revision> = []
+    private var seen: Set<Revision> = []
     /// The watch has received every event up to this revision.
-    private var watched: Int64 = 0
+    private var watched: Revision = 0
     /// The start revision of the watch. nil: no write has been acknowledged yet.
-    private(set) var start: Int64?
+    private(set) var start: Revision?
     private(set) var check = CanaryCheck()
 
     /// Further lost revisions are only counted.
     static let namedLimit = 20
 
-    mutating func acknowledge(_ revision: Int64) {
+    mutating func acknowledge(_ revision: Revision) {
         if start == nil { start = revision }
         // Acknowledged out of order, before the start of the watch: this cannot be checked.
         guard revision >= start! else { return }
@@ -23,7 +23,7 @@ struct CanaryLedger: Sendable {
         settle(revision)
     }
 
-    mutating func saw(_ revisions: [Int64], upTo revision: Int64) {
+    mutating func saw(_ revisions: [Revision], upTo revision: Revision) {
         for revision in revisions {
             seen.insert(revision)
             settle(revision)
@@ -34,7 +34,7 @@ struct CanaryLedger: Sendable {
         if seen.count > 8_192 { seen = seen.filter { $0 > watched - 4_096 } }
     }
 
-    private mutating func settle(_ revision: Int64) {
+    private mutating func settle(_ revision: Revision) {
         guard acknowledged.contains(revision) else { return }
         if seen.remove(revision) != nil {
             check.confirmed += 1

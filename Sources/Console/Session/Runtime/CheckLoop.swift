@@ -21,13 +21,13 @@ final class CheckLoop: Sendable {
 
     /// The facts about a member whose change makes the last round obsolete.
     private struct Outline: Equatable {
-        var id: UInt64
+        var id: MemberID
         var isUp: Bool
         var isRunning: Bool
         var role: MemberState.Role
         var hearsLeader: Bool?
         var refusal: String?
-        var lostPeers: [UInt64]
+        var lostPeers: [MemberID]
     }
 
     /// - Parameter isUnattended: no person looks at the result, so a calm cluster is checked less often.

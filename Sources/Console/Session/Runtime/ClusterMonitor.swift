@@ -16,30 +16,30 @@ final class ClusterMonitor: ObserverSink {
         /// The state that was sent to the screen last.
         var published: ClusterState?
         /// The endpoint at which each member is polled.
-        var endpoints: [UInt64: Endpoint] = [:]
-        var addresses: [UInt64: MemberAddress] = [:]
+        var endpoints: [MemberID: Endpoint] = [:]
+        var addresses: [MemberID: MemberAddress] = [:]
         /// The member that answers at each of the given endpoints.
-        var places: [Endpoint: UInt64] = [:]
-        var pollers: [UInt64: ChildTask<Void>] = [:]
-        var followers: [UInt64: ChildTask<Void>] = [:]
+        var places: [Endpoint: MemberID] = [:]
+        var pollers: [MemberID: ChildTask<Void>] = [:]
+        var followers: [MemberID: ChildTask<Void>] = [:]
         var lastAnswer: Moment?
         var revisions = RevisionClock()
         var lastFailure = ClusterMonitor.noFailure
         /// The cluster answers, but does not accept the login. Until it does, no call returns data.
         var loginRefusal: (since: Moment, reason: String)?
-        var lostAt: [UInt64: Moment] = [:]
+        var lostAt: [MemberID: Moment] = [:]
         /// Members that refuse connections.
-        var refused: Set<UInt64> = []
-        var countedAtRevision: Int64?
+        var refused: Set<MemberID> = []
+        var countedAtRevision: Revision?
         var countDue = Moment(milliseconds: 0)
         /// The next time to read the list of members, and the one for alarms.
         var membersDue = Moment(milliseconds: 0)
         var alarmsDue = Moment(milliseconds: 0)
         var isMetricsWatched = false
         /// Members whose `/metrics` are at one of the given addresses.
-        var namedPages: Set<UInt64> = []
+        var namedPages: Set<MemberID> = []
         /// Where the collector has found each member's page. A load balancer would return any member's.
-        var pagePlaces: [UInt64: Endpoint] = [:]
+        var pagePlaces: [MemberID: Endpoint] = [:]
         var isPublishing = false
         var hasToldPolling = false
         /// The cluster whose members are shown. nil: no list of members has arrived yet.
@@ -47,11 +47,11 @@ final class ClusterMonitor: ObserverSink {
         /// The answers of other clusters in the collector's last round.
         var mismatch: ClusterMismatch?
         /// Members at whose address another cluster answers. Its stream may have the same member ID.
-        var displaced: Set<UInt64> = []
+        var displaced: Set<MemberID> = []
         /// Members that have come back, with the number of rounds that must still end before one has seen them.
-        var returned: [UInt64: Int] = [:]
+        var returned: [MemberID: Int] = [:]
         /// The result of the last linearizable read.
-        var readRevision: Int64?
+        var readRevision: Revision?
 
         /// Whether an answer comes from another cluster. `--force-new-cluster` keeps the ID, so the member counts, too.
         func isForeign(_ header: ResponseHeader) -> Bool {
@@ -155,33 +155,33 @@ final class ClusterMonitor: ObserverSink {
     }
 
     /// The user is changing the member, so it may be slow or gone for this long.
-    func excuse(_ member: UInt64, seconds: Int64) { checks.collector.excuse(member, milliseconds: seconds * 1_000) }
+    func excuse(_ member: MemberID, seconds: Int64) { checks.collector.excuse(member, milliseconds: seconds * 1_000) }
     /// nil: the endpoints lead to one cluster, as far as is known.
     var mismatch: ClusterMismatch? { state.withLock { $0.mismatch } }
 
-    func receive(hashes: [UInt64: KeyValueHash], revision: Int64) {
+    func receive(hashes: [MemberID: KeyValueHash], revision: Revision) {
         checks.collector.take(hashes: hashes, revision: revision)
         checks.wake()
     }
 
-    func name(of member: UInt64) -> String { state.withLock { $0.tracker.name(member) } }
-    func memberNames() -> [UInt64: String] { state.withLock { Dictionary($0.tracker.state.members.map { ($0.id, $0.name) }) { first, _ in first } } }
+    func name(of member: MemberID) -> String { state.withLock { $0.tracker.name(member) } }
+    func memberNames() -> [MemberID: String] { state.withLock { Dictionary($0.tracker.state.members.map { ($0.id, $0.name) }) { first, _ in first } } }
     func leaderName() -> String? { state.withLock { $0.tracker.state.leader?.name } }
-    func lostAt(_ member: UInt64) -> Moment? { state.withLock { $0.lostAt[member] } }
+    func lostAt(_ member: MemberID) -> Moment? { state.withLock { $0.lostAt[member] } }
 
     /// The endpoint of another member that answers, for a call that the member itself might not survive. nil: there is none.
-    func endpoint(besides member: UInt64) -> Endpoint? {
+    func endpoint(besides member: MemberID) -> Endpoint? {
         if let leader = leaderEndpoint(), leader != endpoint(of: member) { return leader }
         return state.withLock { state in state.tracker.state.members.first { $0.id != member && $0.isUp && $0.role != .learner }.flatMap { state.endpoints[$0.id] } }
     }
 
     /// The endpoints of the members that answer.
-    func reachable() -> [UInt64: Endpoint] {
+    func reachable() -> [MemberID: Endpoint] {
         state.withLock { state in Dictionary(uniqueKeysWithValues: state.tracker.state.members.filter(\.isUp).compactMap { member in state.endpoints[member.id].map { (member.id, $0) } }) }
     }
 
     /// The endpoints of the voters that have answered at some time.
-    func voters() -> [UInt64: Endpoint] {
+    func voters() -> [MemberID: Endpoint] {
         state.withLock { state in
             state.endpoints.filter { member, _ in state.addresses[member]?.hasAnswered == true && state.tracker.state.members.contains { $0.id == member && $0.role != .learner } }
         }
@@ -195,10 +195,10 @@ final class ClusterMonitor: ObserverSink {
     }
 
     /// The time at which a revision was created, if this console observed it.
-    func time(of revision: Int64) -> Moment? { state.withLock { $0.revisions.time(of: revision) } }
+    func time(of revision: Revision) -> Moment? { state.withLock { $0.revisions.time(of: revision) } }
 
     /// The newest revision at a time, and the time of the first observation.
-    func revision(at moment: Moment) -> (revision: Int64?, since: Moment?) { state.withLock { ($0.revisions.revision(at: moment), $0.revisions.since) } }
+    func revision(at moment: Moment) -> (revision: Revision?, since: Moment?) { state.withLock { ($0.revisions.revision(at: moment), $0.revisions.since) } }
 
     /// Reads the list of members out of turn. A member that has ended may have been removed, and then it does not count for the quorum.
     func checkMembership() {
@@ -258,7 +258,7 @@ final class ClusterMonitor: ObserverSink {
     }
 
     /// The time until the next poll, which is at the same moment for all members. Figures from different moments could not be compared.
-    private func untilNextBeat(of member: UInt64) -> Int64 {
+    private func untilNextBeat(of member: MemberID) -> Int64 {
         let period = period()
         let isLeader = state.withLock { $0.tracker.state.leader?.id == member }
         let now = Clock.monotonicNanoseconds() / 1_000_000 - (isLeader ? ClusterMonitor.leaderDelayMilliseconds : 0)
@@ -337,7 +337,7 @@ final class ClusterMonitor: ObserverSink {
     }
 
     /// nil: the cluster is the same as before, and has not gone back in time.
-    private static func replacement(_ look: EvidenceCollector.Look, of id: ClusterID?, at revision: Int64?) -> String? {
+    private static func replacement(_ look: EvidenceCollector.Look, of id: ClusterID?, at revision: Revision?) -> String? {
         guard let id, let new = look.list?.header.clusterID else { return nil }
         if new != id { return "another cluster answers now, with ID \(Format.hex(new.rawValue))" }
         // One member with old data is a problem of its own.
@@ -414,19 +414,19 @@ final class ClusterMonitor: ObserverSink {
         guard isOwn else { return checks.wake() }
         guard !list.members.isEmpty else { return }
         let hosted = Dictionary(uniqueKeysWithValues: (host?.nodes ?? []).map { ($0.id, $0) })
-        let ids = Set(list.members.map(\.id.rawValue))
-        var found: [UInt64: Endpoint] = hosted.filter { ids.contains($0.key) }.compactMapValues { try? Endpoint($0.clientEndpoint) }
-        await withTaskGroup(of: (UInt64, Endpoint)?.self) { group in
+        let ids = Set(list.members.map(\.id))
+        var found: [MemberID: Endpoint] = hosted.filter { ids.contains($0.key) }.compactMapValues { try? Endpoint($0.clientEndpoint) }
+        await withTaskGroup(of: (MemberID, Endpoint)?.self) { group in
             for endpoint in client.configuration.endpoints where host == nil {
                 group.addTask { await self.member(at: endpoint).map { ($0, endpoint) } }
             }
             for await case let (member, endpoint)? in group { found[member] = endpoint }
         }
         let places = Dictionary(found.map { ($0.value, $0.key) }, uniquingKeysWith: { first, _ in first })
-        var addresses: [UInt64: MemberAddress] = [:]
+        var addresses: [MemberID: MemberAddress] = [:]
         let given = Set(client.configuration.endpoints.map(\.address))
-        let members = list.members.map { member -> (id: UInt64, name: String, endpoint: String, isLearner: Bool) in
-            let id = member.id.rawValue
+        let members = list.members.map { member -> (id: MemberID, name: String, endpoint: String, isLearner: Bool) in
+            let id = member.id
             let advertised = member.clientURLs.compactMap { try? Endpoint($0) }
             let known = state.withLock { $0.addresses[id] }
             // For a member that does not answer at any given endpoint, use the address that it advertises.
@@ -448,8 +448,8 @@ final class ClusterMonitor: ObserverSink {
             state.addresses = addresses
             state.places.merge(places) { $1 }
             state.tracker.setMembers(members, at: Clock.now())
-            for member in list.members where hosted[member.id.rawValue] == nil || !member.clientURLs.isEmpty {
-                state.tracker.setURLs(of: member.id.rawValue, peer: member.peerURLs, client: member.clientURLs)
+            for member in list.members where hosted[member.id] == nil || !member.clientURLs.isEmpty {
+                state.tracker.setURLs(of: member.id, peer: member.peerURLs, client: member.clientURLs)
             }
             publish(&state)
         }
@@ -457,7 +457,7 @@ final class ClusterMonitor: ObserverSink {
     }
 
     /// The member that answers at an endpoint.
-    private func member(at endpoint: Endpoint) async -> UInt64? {
+    private func member(at endpoint: Endpoint) async -> MemberID? {
         guard let answer = try? await ask(endpoint) else { return nil }
         return answer.member
     }
@@ -477,7 +477,7 @@ final class ClusterMonitor: ObserverSink {
         state.withLock { state in
             if let alarms {
                 state.tracker.setAlarms(alarms.map { alarm in
-                    ClusterState.Alarm(member: state.tracker.name(alarm.member.rawValue), kind: ClusterMonitor.name(of: alarm.kind), id: alarm.member.rawValue)
+                    ClusterState.Alarm(member: state.tracker.name(alarm.member), kind: ClusterMonitor.name(of: alarm.kind), id: alarm.member)
                 }, at: Clock.now())
             }
             publish(&state)
@@ -534,9 +534,9 @@ final class ClusterMonitor: ObserverSink {
 
     // MARK: Streams of members
 
-    func endpoint(of member: UInt64) -> Endpoint? { state.withLock { $0.endpoints[member] } }
+    func endpoint(of member: MemberID) -> Endpoint? { state.withLock { $0.endpoints[member] } }
 
-    func streamOpened(_ member: UInt64) {
+    func streamOpened(_ member: MemberID) {
         let now = Clock.now()
         state.withLock { state in
             guard !state.displaced.contains(member) else { return }
@@ -548,7 +548,7 @@ final class ClusterMonitor: ObserverSink {
         }
     }
 
-    func streamEnded(_ member: UInt64, _ error: any Error) {
+    func streamEnded(_ member: MemberID, _ error: any Error) {
         let now = Clock.now()
         if (error as? EtcdError)?.isUnimplemented == true {
             state.withLock { state in
@@ -567,7 +567,7 @@ final class ClusterMonitor: ObserverSink {
         if silence.cause == .refused { isLost(member, silence) }
     }
 
-    func receiveClock(of member: UInt64, _ offset: ClockOffset) {
+    func receiveClock(of member: MemberID, _ offset: ClockOffset) {
         state.withLock { state in
             guard state.tracker.state.members.first(where: { $0.id == member })?.clock != offset else { return }
             state.tracker.setClock(offset, of: member)
@@ -591,18 +591,18 @@ final class ClusterMonitor: ObserverSink {
         }
     }
 
-    private func poll(_ member: UInt64) async {
+    private func poll(_ member: MemberID) async {
         while !Task.isCancelled, await look(at: member) { await pauses.sleep(milliseconds: untilNextBeat(of: member)) }
     }
 
     /// Polls the member. Returns after its new figures were sent.
-    func lookNow(at member: UInt64) async {
+    func lookNow(at member: MemberID) async {
         _ = await look(at: member)
         state.withLock { publish(&$0) }
     }
 
     /// Polls a member. Returns false if it has no address any more.
-    private func look(at member: UInt64) async -> Bool {
+    private func look(at member: MemberID) async -> Bool {
         guard let endpoint = state.withLock({ $0.endpoints[member] }) else { return false }
         do throws(MemberSilence) {
             let answer = try await ask(endpoint)
@@ -621,7 +621,7 @@ final class ClusterMonitor: ObserverSink {
     }
 
     /// Tries the other advertised addresses of a member in parallel. Later polls use the one that answers.
-    private func findElsewhere(_ member: UInt64, besides endpoint: Endpoint) async -> Bool {
+    private func findElsewhere(_ member: MemberID, besides endpoint: Endpoint) async -> Bool {
         let others = state.withLock { state in (state.addresses[member]?.advertised ?? []).filter { $0.address != endpoint.address } }
         guard host == nil, !others.isEmpty else { return false }
         let found = await withTaskGroup(of: (endpoint: Endpoint, answer: MemberProbe.Answer)?.self) { group in
@@ -648,7 +648,7 @@ final class ClusterMonitor: ObserverSink {
         return true
     }
 
-    private func receive(_ answer: MemberProbe.Answer, of member: UInt64) {
+    private func receive(_ answer: MemberProbe.Answer, of member: MemberID) {
         // (Another cluster's member does not matter here.)
         guard state.withLock({ $0.endpoints[member] != nil }) else { return }
         switch answer {
@@ -658,7 +658,7 @@ final class ClusterMonitor: ObserverSink {
     }
 
     /// Handles a member that did not answer. Reports a refused connection once to those who wait for the member.
-    private func isLost(_ member: UInt64, _ silence: MemberSilence) {
+    private func isLost(_ member: MemberID, _ silence: MemberSilence) {
         let isRefusal = silence.cause == .refused, reason = silence.reason
         let isNews = state.withLock { state in
             // The reason for a lost cluster comes from the endpoints that the person gave.
@@ -676,7 +676,7 @@ final class ClusterMonitor: ObserverSink {
         if isNews { mailbox.publish(.memberLost(member)) }
     }
 
-    private func hasAnswered(_ member: UInt64, _ state: inout State, at now: Moment) {
+    private func hasAnswered(_ member: MemberID, _ state: inout State, at now: Moment) {
         state.lastAnswer = now
         state.loginRefusal = nil
         state.refused.remove(member)
@@ -685,7 +685,7 @@ final class ClusterMonitor: ObserverSink {
         state.tracker.setConnected(true, reason: "", at: now)
     }
 
-    private func wasRefused(_ member: UInt64, _ reason: String, _ hasLeader: Bool?) {
+    private func wasRefused(_ member: MemberID, _ reason: String, _ hasLeader: Bool?) {
         let now = Clock.now()
         state.withLock { state in
             hasAnswered(member, &state, at: now)
@@ -694,7 +694,7 @@ final class ClusterMonitor: ObserverSink {
         }
     }
 
-    private func receive(_ status: MemberStatus, _ member: UInt64) {
+    private func receive(_ status: MemberStatus, _ member: MemberID) {
         let now = Clock.now()
         let answer = ClusterTracker.StatusAnswer(status, member: member)
         let tolerance = period()

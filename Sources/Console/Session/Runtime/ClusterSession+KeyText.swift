@@ -94,24 +94,24 @@ extension ClusterSession {
 
     private func write(_ edits: [KeyEdit], _ id: RequestID, since start: Int64) async {
         var undo: [KeyEdit] = []
-        var revision: Int64?
+        var revision: Revision?
         do {
             for chunk in Self.chunks(edits) {
                 let result = try await txn(
                     id,
                     Transaction(
                         if: chunk.map { edit in
-                            Comparison(.single(edit.key), .equal, edit.old.map { .modRevision(Revision($0.summary.modRevision)) } ?? .version(0))
+                            Comparison(.single(edit.key), .equal, edit.old.map { .modRevision($0.summary.modRevision) } ?? .version(0))
                         },
                         then: chunk.map { edit in
                             guard let value = edit.value else { return .delete(DeleteCommand(.single(edit.key))) }
-                            return .put(PutCommand(edit.key.bytes, value, lease: LeaseID(Int64(bitPattern: edit.lease))))
+                            return .put(PutCommand(edit.key.bytes, value, lease: edit.lease))
                         }, else: chunk.map { .range(RangeQuery(.single($0.key), keysOnly: true)) }))
                 guard result.succeeded else {
                     let reason = "\(Self.overtaken(chunk, result)) has changed"
                     return finish(id, undo.isEmpty ? .failed(reason + ": nothing was written") : .done(revision: revision, detail: reason), since: start, keyText: .undo(undo))
                 }
-                revision = result.header.revision.rawValue
+                revision = result.header.revision
                 undo += chunk.map { edit in
                     let written = edit.value.map { value in
                         QuarterdeckModel.KeyValue(summary: KeySummary(key: edit.key, createRevision: 0, modRevision: revision!, version: 0, lease: edit.lease), value: value)
@@ -129,8 +129,8 @@ extension ClusterSession {
 
     /// The first key that has changed.
     private static func overtaken(_ edits: ArraySlice<KeyEdit>, _ result: TransactionResult) -> String {
-        var now: [Int64?] = []
-        for case .range(let range) in result.outcomes { now.append(range.kvs.first?.modRevision.rawValue) }
+        var now: [Revision?] = []
+        for case .range(let range) in result.outcomes { now.append(range.kvs.first?.modRevision) }
         let edit = zip(edits, now).first { $0.old?.summary.modRevision != $1 }?.0
         return edit.map { Format.text($0.key) } ?? "a key"
     }

@@ -39,7 +39,7 @@ extension ClusterSession {
         let start = Clock.monotonicNanoseconds()
         do {
             let (ids, source) = try await allLeases()
-            let list = ids.prefix(LeaseList.limit).map { UInt64(bitPattern: $0.rawValue) }
+            let list = Array(ids.prefix(LeaseList.limit))
             tell(.list(LeaseList(ids: list, count: ids.count, source: source, tookMilliseconds: Int64(Clock.microseconds(since: start) / 1_000))))
         } catch is CancellationError {
             return
@@ -68,11 +68,11 @@ extension ClusterSession {
     private func listLeasesOfKeys(_ refusal: String, since start: Int64) async {
         do {
             let (found, scanned, isComplete) = try await scope.within { access in
-                var found: Set<UInt64> = []
+                var found: Set<LeaseID> = []
                 var scanned: Int64 = 0
                 for part in access.parts(from: Key([]), to: nil) {
                     for try await page in self.client.pages(RangeQuery(part.range, isSerializable: true, keysOnly: true), pageSize: 1_000) {
-                        for kv in page.kvs where kv.lease != .none { found.insert(UInt64(bitPattern: kv.lease.rawValue)) }
+                        for kv in page.kvs where kv.lease != .none { found.insert(kv.lease) }
                         scanned += Int64(page.kvs.count)
                         if scanned >= Self.scanLimit { return (found, scanned, false) }
                     }
@@ -106,7 +106,7 @@ extension ClusterSession {
     }
 
     private func reading(_ question: LeaseQuestion) async -> LeaseReading {
-        let lease = LeaseID(Int64(bitPattern: question.id))
+        let lease = question.id
         do {
             guard let names = question.names else { return LeaseReading(id: question.id, state: LeaseState(try await client.lease(lease))) }
             do {
@@ -123,7 +123,7 @@ extension ClusterSession {
         }
     }
 
-    private func examineLease(_ id: RequestID, _ lease: UInt64) async {
+    private func examineLease(_ id: RequestID, _ lease: LeaseID) async {
         let reading = await reading(LeaseQuestion(id: lease, names: 1_000))
         var obstacle: String?
         if let keys = reading.keys, keys.refusal == nil {
@@ -158,7 +158,7 @@ extension ClusterSession {
     private func grant(_ id: RequestID, _ seconds: Int64, _ lease: LeaseID) async throws -> LeaseState {
         try await write(id) {
             let grant = try await client.grantLease(ttlSeconds: seconds, id: lease)
-            return LeaseState(id: UInt64(bitPattern: grant.id.rawValue), grantedSeconds: grant.ttlSeconds, leftSeconds: grant.ttlSeconds, sampledAt: Clock.now())
+            return LeaseState(id: grant.id, grantedSeconds: grant.ttlSeconds, leftSeconds: grant.ttlSeconds, sampledAt: Clock.now())
         } found: {
             let info = try await client.lease(lease)
             return info.remainingSeconds < 0 ? .unchanged : .done(LeaseState(info))
@@ -166,8 +166,8 @@ extension ClusterSession {
     }
 
     /// Throws `leaseExpired` if there is no such lease.
-    private func renewOnce(_ id: RequestID, _ lease: UInt64) async throws -> Int64 {
-        let start = ContinuousClock.now, target = LeaseID(Int64(bitPattern: lease))
+    private func renewOnce(_ id: RequestID, _ lease: LeaseID) async throws -> Int64 {
+        let start = ContinuousClock.now, target = lease
         let seconds = try await write(id, { try await client.keepLeaseAliveOnce(target).ttlSeconds }) {
             let info = try await client.lease(target)
             if info.remainingSeconds < 0 { throw EtcdError.leaseExpired(target) }
@@ -178,7 +178,7 @@ extension ClusterSession {
         return seconds
     }
 
-    private func renewLease(_ id: RequestID, _ lease: UInt64) async {
+    private func renewLease(_ id: RequestID, _ lease: LeaseID) async {
         let start = Clock.monotonicNanoseconds()
         do {
             let seconds = try await renewOnce(id, lease)
@@ -188,7 +188,7 @@ extension ClusterSession {
         }
     }
 
-    private func keepRenewing(_ id: RequestID, _ lease: UInt64, _ isOn: Bool) async {
+    private func keepRenewing(_ id: RequestID, _ lease: LeaseID, _ isOn: Bool) async {
         let start = Clock.monotonicNanoseconds()
         let name = EtcdctlText.lease(lease)
         do {
@@ -210,11 +210,11 @@ extension ClusterSession {
         }
     }
 
-    private func revokeLease(_ id: RequestID, _ lease: UInt64, _ undoLimit: Int) async {
+    private func revokeLease(_ id: RequestID, _ lease: LeaseID, _ undoLimit: Int) async {
         let start = Clock.monotonicNanoseconds()
         do {
             let keys = await reading(LeaseQuestion(id: lease, names: undoLimit)).keys
-            let revision = try await revoke(id, LeaseID(Int64(bitPattern: lease)))
+            let revision = try await revoke(id, lease)
             // The renewal would stop by itself, but report an expired lease.
             if renewals.leases.contains(lease) {
                 renewals.stop(lease)
@@ -239,22 +239,22 @@ extension ClusterSession {
     }
 
     /// - Returns: the revision at which its keys were deleted. If the answer was lost, a later one.
-    private func revoke(_ id: RequestID, _ lease: LeaseID) async throws -> Int64 {
+    private func revoke(_ id: RequestID, _ lease: LeaseID) async throws -> Revision {
         let before = try await client.lease(lease).header.revision
-        return try await write(id, { try await client.revokeLease(lease).revision.rawValue }) {
+        return try await write(id, { try await client.revokeLease(lease).revision }) {
             // The values are read from the revision before the returned one.
-            try await client.lease(lease).remainingSeconds < 0 ? .done(before.rawValue + 1) : .unchanged
+            try await client.lease(lease).remainingSeconds < 0 ? .done(before + 1) : .unchanged
         }
     }
 
     /// All keys of a lease are deleted at one revision, so that the revision before it still has all of them.
-    private func values(of keys: [Key], under lease: UInt64, at revision: Int64) async throws -> [QuarterdeckModel.KeyValue] {
+    private func values(of keys: [Key], under lease: LeaseID, at revision: Revision) async throws -> [QuarterdeckModel.KeyValue] {
         var found: [QuarterdeckModel.KeyValue] = []
         var bytes = 0
         for batch in keys.chunks(ofCount: Self.batchValues) {
-            let result = try await client.txn(Transaction(then: batch.map { .range(RangeQuery(.single($0), revision: Revision(revision))) }))
+            let result = try await client.txn(Transaction(then: batch.map { .range(RangeQuery(.single($0), revision: revision)) }))
             for case .range(let range) in result.outcomes {
-                for kv in range.kvs where UInt64(bitPattern: kv.lease.rawValue) == lease {
+                for kv in range.kvs where kv.lease == lease {
                     bytes += kv.value.count
                     found.append(QuarterdeckModel.KeyValue(kv))
                 }
@@ -268,7 +268,7 @@ extension ClusterSession {
         let start = Clock.monotonicNanoseconds()
         do {
             do {
-                _ = try await grant(id, lease.grantedSeconds, LeaseID(Int64(bitPattern: lease.id)))
+                _ = try await grant(id, lease.grantedSeconds, lease.id)
             } catch let error as EtcdError where error.isService(.leaseExist) {
                 // Another client has granted this lease again.
             }
@@ -279,22 +279,22 @@ extension ClusterSession {
     }
 
     /// - Parameter former: the expected lease of the key. nil: any.
-    private func attach(_ id: RequestID, _ key: Key, _ target: LeaseTarget, insteadOf former: UInt64?) async {
+    private func attach(_ id: RequestID, _ key: Key, _ target: LeaseTarget, insteadOf former: LeaseID?) async {
         let start = Clock.monotonicNanoseconds()
         do {
-            let lease: UInt64 =
+            let lease: LeaseID =
                 switch target {
                 case .none: 0
                 case .lease(let id): id
                 case .new(let seconds): try await newLease(id, seconds).id
                 }
-            let put = PutCommand(key.bytes, [], lease: LeaseID(Int64(bitPattern: lease)), wantsPrevious: true, ignoresValue: true)
-            let guards = former.map { [Comparison(.single(key), .equal, .lease(LeaseID(Int64(bitPattern: $0))))] } ?? []
+            let put = PutCommand(key.bytes, [], lease: lease, wantsPrevious: true, ignoresValue: true)
+            let guards = former.map { [Comparison(.single(key), .equal, .lease($0))] } ?? []
             let result = try await txn(id, Transaction(if: guards, then: [.put(put)], else: [.range(RangeQuery(.single(key)))]))
             guard result.succeeded else { return finish(id, .conflict(current: current(result)), since: start) }
             var before: [QuarterdeckModel.KeyValue] = []
             for case .put(let put) in result.outcomes { before += put.previous.map { [QuarterdeckModel.KeyValue($0)] } ?? [] }
-            finish(id, .done(revision: result.header.revision.rawValue, detail: nil), since: start, removed: before)
+            finish(id, .done(revision: result.header.revision, detail: nil), since: start, removed: before)
         } catch {
             finish(id, Self.outcome(of: error), since: start)
         }
@@ -304,7 +304,7 @@ extension ClusterSession {
 extension LeaseState {
     init(_ info: LeaseInfo) {
         self.init(
-            id: UInt64(bitPattern: info.id.rawValue), grantedSeconds: info.grantedSeconds.clamped(to: 0...Int64(Bounds.count.upperBound)),
+            id: info.id, grantedSeconds: info.grantedSeconds.clamped(to: 0...Int64(Bounds.count.upperBound)),
             leftSeconds: info.remainingSeconds.clamped(to: -1...Int64(Bounds.count.upperBound)), sampledAt: Clock.now())
     }
 }

@@ -44,7 +44,7 @@ extension ClusterSession {
             } isDone: {
                 $0.contains(where: isNew)
             }
-            let added = list.members.first(where: isNew)?.id.rawValue
+            let added = list.members.first(where: isNew)?.id
             // It has to be started, and to get all the data.
             if let added { monitor.excuse(added, seconds: 600) }
             return added.map(Format.hex)
@@ -55,9 +55,9 @@ extension ClusterSession {
             let options = CallOptions(endpoint: monitor.endpoint(besides: member))
             do {
                 try await changeMembers(id) {
-                    try await client.removeMember(MemberID(member), options: options)
+                    try await client.removeMember(member, options: options)
                 } isDone: {
-                    !$0.contains { $0.id.rawValue == member }
+                    !$0.contains { $0.id == member }
                 }
             } catch {
                 monitor.excuse(member, seconds: 0)
@@ -65,18 +65,18 @@ extension ClusterSession {
             }
         case .promote(let member):
             try await changeMembers(id) {
-                try await client.promoteMember(MemberID(member))
+                try await client.promoteMember(member)
             } isDone: {
-                $0.contains { $0.id.rawValue == member && !$0.isLearner }
+                $0.contains { $0.id == member && !$0.isLearner }
             }
         case .changePeerURLs(let member, let urls):
             try await changeMembers(id) {
-                try await client.updateMember(MemberID(member), peerURLs: urls)
+                try await client.updateMember(member, peerURLs: urls)
             } isDone: {
-                $0.contains { $0.id.rawValue == member && Set($0.peerURLs) == Set(urls) }
+                $0.contains { $0.id == member && Set($0.peerURLs) == Set(urls) }
             }
         case .compact(let revision):
-            do { try await compact(id, Revision(revision)) } catch let error as EtcdError where error.isService(.compacted) { return "it was compacted that far before" }
+            do { try await compact(id, revision) } catch let error as EtcdError where error.isService(.compacted) { return "it was compacted that far before" }
             for member in monitor.reachable().keys { await monitor.lookNow(at: member) }
         case .defragment(let member, _): return try await defragment(member, id)
         case .disarm(let kind):
@@ -106,7 +106,7 @@ extension ClusterSession {
     private func compact(_ id: RequestID, _ revision: Revision) async throws {
         try await write(id, { _ = try await client.compact(revision, isPhysical: true, options: CallOptions(timeout: Self.longLimit)) }) {
             // A compaction keeps its own revision, but not the one before.
-            let before = RangeQuery(.single(Key([0])), revision: Revision(revision.rawValue - 1))
+            let before = RangeQuery(.single(Key([0])), revision: revision - 1)
             do { _ = try await client.range(before) } catch let error as EtcdError where error.isService(.compacted) { return .done(()) }
             return .unchanged
         }
@@ -114,7 +114,7 @@ extension ClusterSession {
 
     // MARK: Files
 
-    private func defragment(_ member: UInt64, _ id: RequestID) async throws -> String? {
+    private func defragment(_ member: MemberID, _ id: RequestID) async throws -> String? {
         guard let endpoint = monitor.endpoint(of: member) else { throw NodeHostError("there is no way to \(monitor.name(of: member)) from here") }
         func size() async -> Int64? { try? await client.status(of: endpoint, options: CallOptions(timeout: .seconds(5))).dbSizeBytes }
         let before = await size()
@@ -131,7 +131,7 @@ extension ClusterSession {
         return "\(Format.bytes(Int(before))) → \(Format.bytes(Int(after)))"
     }
 
-    private func saveSnapshot(_ id: RequestID, of member: UInt64, to path: String) {
+    private func saveSnapshot(_ id: RequestID, of member: MemberID, to path: String) {
         let start = Clock.monotonicNanoseconds()
         let full = Paths.expanded(path)
         let isFree = startUnlessRunning(.snapshot) {
@@ -149,7 +149,7 @@ extension ClusterSession {
         if !isFree { finish(id, .failed("another snapshot is being saved"), since: start) }
     }
 
-    private func receiveSnapshot(_ id: RequestID, of member: UInt64, to path: String) async throws -> String {
+    private func receiveSnapshot(_ id: RequestID, of member: MemberID, to path: String) async throws -> String {
         guard let endpoint = monitor.endpoint(of: member) else { throw NodeHostError("there is no way to \(monitor.name(of: member)) from here") }
         var reportedAt: Int64 = 0
         let size = try await SnapshotSave.run(client, of: endpoint, to: path, replaces: false, timeout: nil) { done, total in
@@ -171,14 +171,14 @@ extension ClusterSession {
         // Compare a revision that all members have reached.
         var revision = Revision(Int64.max)
         for place in places { revision = min(revision, try await client.status(of: place.value).header.revision) }
-        var hashes: [UInt64: KeyValueHash] = [:]
+        var hashes: [MemberID: KeyValueHash] = [:]
         func hash(at revision: Revision) async throws {
             // Writes may wait for a member that hashes, so only one does at a time.
             for (member, endpoint) in places {
                 let limit = CallOptions(timeout: Self.checksumLimit)
                 hashes[member] = try await client.hashKV(of: endpoint, revision: revision, options: limit)
             }
-            monitor.receive(hashes: hashes, revision: revision.rawValue)
+            monitor.receive(hashes: hashes, revision: revision)
         }
         do { try await hash(at: revision) } catch let error as EtcdError where error.isService(.compacted) {
             // Earlier releases refuse the compacted revision itself.
@@ -188,8 +188,8 @@ extension ClusterSession {
             }
         }
         let checksums = hashes.sorted { $0.key < $1.key }.map { member, hash in
-            HistoryComparison.Checksum(member: member, hash: hash.hash, compactRevision: hash.compactRevision.rawValue)
+            HistoryComparison.Checksum(member: member, hash: hash.hash, compactRevision: hash.compactRevision)
         }
-        return HistoryComparison(revision: revision.rawValue, checksums: checksums)
+        return HistoryComparison(revision: revision, checksums: checksums)
     }
 }

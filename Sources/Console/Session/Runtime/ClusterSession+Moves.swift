@@ -8,7 +8,7 @@ extension ClusterSession {
     func move(_ id: RequestID, _ move: KeyMove) async {
         let start = Clock.monotonicNanoseconds()
         var moved = 0, taken = 0, changed = 0
-        var revision: Int64?
+        var revision: Revision?
         do {
             let range = move.isPrefix ? KeyRange.prefix(move.from) : KeyRange.single(move.from)
             // All pages have the revision of the start. Keys that are written later stay where they are.
@@ -26,7 +26,7 @@ extension ClusterSession {
                                 else: [.range(RangeQuery(.single(Key(name)), keysOnly: true))]))
                     }
                     let result = try await txn(id, Transaction(then: each))
-                    revision = result.header.revision.rawValue
+                    revision = result.header.revision
                     for case .transaction(let nested) in result.outcomes {
                         if nested.succeeded { moved += 1 } else if current(nested) != nil { taken += 1 } else { changed += 1 }
                     }

@@ -17,7 +17,7 @@ extension ClusterSession {
     }
 
     func txn(_ id: RequestID, _ transaction: Transaction) async throws -> TransactionResult {
-        let trace = TransactionTrace(client: client, transaction: transaction, since: Revision(monitor.revision(at: Clock.now()).revision ?? 0))
+        let trace = TransactionTrace(client: client, transaction: transaction, since: monitor.revision(at: Clock.now()).revision ?? 0)
         return try await write(id, { try await client.txn(transaction) }, found: { try await trace.look() })
     }
 

@@ -11,7 +11,7 @@ extension ClusterSession {
     func bringBack(_ id: RequestID, _ choice: KeyChoice, _ from: KeyPoint) async {
         let start = Clock.monotonicNanoseconds()
         var written = 0, same = 0, changed = 0
-        var revision: Int64?
+        var revision: Revision?
         do {
             let (source, then) = try await keys.places.source(of: from, own: keys.source)
             var pages = ChosenPages(source, choice, then, pageSize: Self.keysInTransaction)
@@ -30,7 +30,7 @@ extension ClusterSession {
                         return Transaction.Operation.transaction(Transaction(if: [guardian], then: [.put(PutCommand(old.key, old.value))]))
                     }
                     let result = try await txn(id, Transaction(then: each))
-                    revision = result.header.revision.rawValue
+                    revision = result.header.revision
                     for case .transaction(let nested) in result.outcomes { if nested.succeeded { written += 1 } else { changed += 1 } }
                 }
             }

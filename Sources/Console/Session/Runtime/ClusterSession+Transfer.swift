@@ -74,7 +74,7 @@ extension ClusterSession {
         return .done(revision: nil, detail: "\(Format.plural(Int64(report.keys), "key")) exported to \(Paths.abbreviated(path)) (\(Format.bytes(report.bytes))\(mixed))")
     }
 
-    private func write(_ file: TransferFile, _ client: EtcdClient, isRehearsal: Bool, mayLose: Bool = true) async throws -> (preview: TransferPreview, revision: Int64?) {
+    private func write(_ file: TransferFile, _ client: EtcdClient, isRehearsal: Bool, mayLose: Bool = true) async throws -> (preview: TransferPreview, revision: Revision?) {
         var order = ClusterWriter.Order()
         order.onlyAdds = !mayLose
         order.isRehearsal = isRehearsal
@@ -91,7 +91,7 @@ extension ClusterSession {
         var preview = TransferPreview()
         (preview.added, preview.changed, preview.same, preview.unleased) = (writer.tally.added, writer.tally.changed, writer.tally.same, writer.tally.unleased)
         preview.examples = Array((changed + added).prefix(4))
-        return (preview, writer.tally.revision > 0 ? writer.tally.revision : nil)
+        return (preview, writer.tally.revision > 0 ? Revision(writer.tally.revision) : nil)
     }
 }
 

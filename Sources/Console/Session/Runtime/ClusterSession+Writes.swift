@@ -7,7 +7,7 @@ import QuarterdeckModel
 extension ClusterSession {
     private func comparison(_ key: Key, _ expecting: Expectation) -> [Comparison] {
         switch expecting {
-        case .modRevision(let revision): [Comparison(.single(key), .equal, .modRevision(Revision(revision)))]
+        case .modRevision(let revision): [Comparison(.single(key), .equal, .modRevision(revision))]
         case .absent: [Comparison(.single(key), .equal, .version(0))]
         case .none: []
         }
@@ -19,15 +19,15 @@ extension ClusterSession {
         return nil
     }
 
-    func put(_ id: RequestID, _ key: Key, _ value: [UInt8], _ lease: UInt64, _ expecting: Expectation) async {
+    func put(_ id: RequestID, _ key: Key, _ value: [UInt8], _ lease: LeaseID, _ expecting: Expectation) async {
         let start = Clock.monotonicNanoseconds()
-        let command = PutCommand(key.bytes, value, lease: LeaseID(Int64(bitPattern: lease)), wantsPrevious: true)
+        let command = PutCommand(key.bytes, value, lease: lease, wantsPrevious: true)
         do {
             let result = try await txn(id, Transaction(if: comparison(key, expecting), then: [.put(command)], else: [.range(RangeQuery(.single(key)))]))
             guard result.succeeded else { return finish(id, .conflict(current: current(result)), since: start) }
             var removed: [QuarterdeckModel.KeyValue] = []
             for case .put(let put) in result.outcomes { removed += put.previous.map { [QuarterdeckModel.KeyValue($0)] } ?? [] }
-            finish(id, .done(revision: result.header.revision.rawValue, detail: nil), since: start, removed: removed)
+            finish(id, .done(revision: result.header.revision, detail: nil), since: start, removed: removed)
         } catch {
             // The limit is a setting of the server (--max-request-bytes), so show its answer together with the size.
             let size = Self.isAboutSize(error) ? " (the value has \(value.count) bytes)" : ""
@@ -55,7 +55,7 @@ extension ClusterSession {
             guard result.succeeded else { return finish(id, .conflict(current: current(result)), since: start) }
             var removed: [QuarterdeckModel.KeyValue] = []
             for case .delete(let delete) in result.outcomes { removed += delete.previous.map { QuarterdeckModel.KeyValue($0) } }
-            finish(id, .done(revision: result.header.revision.rawValue, detail: nil), since: start, removed: removed, removedCount: Int64(removed.count))
+            finish(id, .done(revision: result.header.revision, detail: nil), since: start, removed: removed, removedCount: Int64(removed.count))
         } catch {
             endDeletion(id, error, since: start)
         }
@@ -66,19 +66,19 @@ extension ClusterSession {
     func deleteUnguarded(_ id: RequestID, _ keys: [KeySummary]) async {
         let start = Clock.monotonicNanoseconds()
         var removed: [QuarterdeckModel.KeyValue] = []
-        var revision: Int64?
+        var revision: Revision?
         var changedBefore = 0, changedBetween = 0
         do {
             for seen in keys {
                 let found = try await client.range(RangeQuery(.single(seen.key)))
                 let current = found.kvs.first
-                if let current, seen.modRevision > 0, current.modRevision.rawValue != seen.modRevision {
+                if let current, seen.modRevision > 0, current.modRevision != seen.modRevision {
                     if keys.count == 1 { return finish(id, .conflict(current: QuarterdeckModel.KeyValue(current)), since: start) }
                     changedBefore += 1
                     continue
                 }
                 let result = try await delete(id, DeleteCommand(.single(seen.key), wantsPrevious: true), seenAt: found.header.revision, count: found.count)
-                revision = result.header.revision.rawValue
+                revision = result.header.revision
                 changedBetween += result.previous.count { $0.modRevision != current?.modRevision }
                 removed += result.previous.map { QuarterdeckModel.KeyValue($0) }
             }
@@ -92,18 +92,18 @@ extension ClusterSession {
         }
     }
 
-    func rename(_ id: RequestID, _ from: Key, _ to: Key, _ value: [UInt8], _ lease: UInt64, _ modRevision: Int64) async {
+    func rename(_ id: RequestID, _ from: Key, _ to: Key, _ value: [UInt8], _ lease: LeaseID, _ modRevision: Revision) async {
         let start = Clock.monotonicNanoseconds()
         guard from != to else { return finish(id, .failed("the new name is the old one"), since: start) }
         do {
             let result = try await txn(id, Transaction(
                 if: comparison(from, .modRevision(modRevision)) + comparison(to, .absent),
-                then: [.delete(DeleteCommand(.single(from), wantsPrevious: true)), .put(PutCommand(to.bytes, value, lease: LeaseID(Int64(bitPattern: lease))))],
+                then: [.delete(DeleteCommand(.single(from), wantsPrevious: true)), .put(PutCommand(to.bytes, value, lease: lease))],
                 else: [.range(RangeQuery(.single(from)))]))
             guard result.succeeded else { return finish(id, .conflict(current: current(result)), since: start) }
             var removed: [QuarterdeckModel.KeyValue] = []
             for case .delete(let delete) in result.outcomes { removed += delete.previous.map { QuarterdeckModel.KeyValue($0) } }
-            finish(id, .done(revision: result.header.revision.rawValue, detail: nil), since: start, removed: removed)
+            finish(id, .done(revision: result.header.revision, detail: nil), since: start, removed: removed)
         } catch {
             finish(id, Self.outcome(of: error), since: start)
         }
@@ -113,7 +113,7 @@ extension ClusterSession {
     func deleteKeys(_ id: RequestID, _ keys: [KeySummary]) async {
         let start = Clock.monotonicNanoseconds()
         var removed: [QuarterdeckModel.KeyValue] = []
-        var revision: Int64?
+        var revision: Revision?
         var refused = 0
         do {
             // Nested transactions: one request for up to 50 keys, each with its own condition, and all at one revision. (etcd allows
@@ -125,7 +125,7 @@ extension ClusterSession {
                         then: [.delete(DeleteCommand(.single(summary.key), wantsPrevious: true))]))
                 }
                 let result = try await txn(id, Transaction(then: each))
-                revision = result.header.revision.rawValue
+                revision = result.header.revision
                 for case .transaction(let nested) in result.outcomes {
                     if !nested.succeeded { refused += 1 }
                     for case .delete(let delete) in nested.outcomes { removed += delete.previous.map { QuarterdeckModel.KeyValue($0) } }
@@ -145,7 +145,7 @@ extension ClusterSession {
             let found = try await client.range(RangeQuery(.prefix(prefix), countOnly: true))
             let command = DeleteCommand(.prefix(prefix), wantsPrevious: found.count <= Int64(undoLimit))
             let result = try await delete(id, command, seenAt: found.header.revision, count: found.count)
-            finish(id, .done(revision: result.header.revision.rawValue, detail: nil), since: start, removed: result.previous.map { QuarterdeckModel.KeyValue($0) },
+            finish(id, .done(revision: result.header.revision, detail: nil), since: start, removed: result.previous.map { QuarterdeckModel.KeyValue($0) },
                    removedCount: result.deleted)
         } catch {
             finish(id, Self.outcome(of: error), since: start)
@@ -154,13 +154,13 @@ extension ClusterSession {
 
     func restore(_ id: RequestID, _ keys: [QuarterdeckModel.KeyValue]) async {
         let start = Clock.monotonicNanoseconds()
-        var revision: Int64?
+        var revision: Revision?
         var restored = 0, existing = 0, withoutLease = 0
         do {
             for key in keys {
-                func attempt(_ lease: UInt64) async throws -> TransactionResult {
+                func attempt(_ lease: LeaseID) async throws -> TransactionResult {
                     try await txn(id, Transaction(if: comparison(key.key, .absent),
-                                                     then: [.put(PutCommand(key.key.bytes, key.value, lease: LeaseID(Int64(bitPattern: lease))))]))
+                                                     then: [.put(PutCommand(key.key.bytes, key.value, lease: lease))]))
                 }
                 let result: TransactionResult
                 do {
@@ -169,7 +169,7 @@ extension ClusterSession {
                     result = try await attempt(0)
                     withoutLease += 1
                 }
-                revision = result.header.revision.rawValue
+                revision = result.header.revision
                 if result.succeeded { restored += 1 } else { existing += 1 }
             }
             guard existing == 0 || restored > 0 else { return finish(id, .conflict(current: nil), since: start) }

@@ -299,14 +299,14 @@ package final class ClusterSession: CommandRunner {
         finish(id, .failed("etcd does not record times, and \(age): give a revision"), since: start)
     }
 
-    func loadLease(_ id: UInt64) async {
-        guard let info = try? await client.lease(LeaseID(Int64(bitPattern: id))) else { return } // the next look at the key asks again
+    func loadLease(_ id: LeaseID) async {
+        guard let info = try? await client.lease(id) else { return } // the next look at the key asks again
         mailbox.post(.lease(LeaseState(id: id, grantedSeconds: info.grantedSeconds, leftSeconds: info.remainingSeconds.clamped(to: -1...Int64(Bounds.count.upperBound)), sampledAt: Clock.now())))
     }
 
     // MARK: Watches
 
-    private func openWatch(_ id: WatchID, _ target: WatchTarget, _ revision: Int64?) {
+    private func openWatch(_ id: WatchID, _ target: WatchTarget, _ revision: Revision?) {
         let pump = WatchPump(
             id: id, target: target, fromRevision: revision, client: client, mailbox: mailbox, monitor: monitor,
             retries: retries, tasks: tasks)
@@ -319,7 +319,7 @@ package final class ClusterSession: CommandRunner {
         end(.watch(id))
     }
 
-    private func memberLost(_ member: UInt64) {
+    private func memberLost(_ member: MemberID) {
         for pump in state.withLock({ Array($0.watches.values) }) { pump.memberLost(member) }
     }
 
@@ -373,13 +373,13 @@ package final class ClusterSession: CommandRunner {
         }
     }
 
-    private func transferLeadership(_ id: RequestID, to member: UInt64) async {
+    private func transferLeadership(_ id: RequestID, to member: MemberID) async {
         let start = Clock.monotonicNanoseconds()
         mailbox.publish(.event(.transferRequested(from: monitor.leaderName(), to: monitor.name(of: member))))
         do {
             guard let endpoint = monitor.leaderEndpoint() else { throw NodeHostError("no leader is known to ask") }
-            try await write(id, { try await client.moveLeader(to: MemberID(member), options: CallOptions(endpoint: endpoint)) }) {
-                try await client.status().leader.rawValue == member ? .done(()) : .unchanged
+            try await write(id, { try await client.moveLeader(to: member, options: CallOptions(endpoint: endpoint)) }) {
+                try await client.status().leader == member ? .done(()) : .unchanged
             }
             finish(id, .done(revision: nil, detail: "\(monitor.name(of: member)) leads"), since: start)
         } catch {
@@ -461,7 +461,7 @@ extension QuarterdeckModel.KeyValue {
 
 extension KeySummary {
     init(_ kv: Client.KeyValue, valueSize: Int?) {
-        self.init(key: Key(kv.key), createRevision: kv.createRevision.rawValue, modRevision: kv.modRevision.rawValue, version: kv.version,
-                  lease: UInt64(bitPattern: kv.lease.rawValue), valueSizeBytes: valueSize)
+        self.init(key: Key(kv.key), createRevision: kv.createRevision, modRevision: kv.modRevision, version: kv.version,
+                  lease: kv.lease, valueSizeBytes: valueSize)
     }
 }

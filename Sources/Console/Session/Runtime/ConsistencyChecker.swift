@@ -13,7 +13,7 @@ import QuarterdeckModel
 /// Memory is bounded: completed history beyond `historyLimit` writes is dropped and not checked any more.
 struct ConsistencyChecker: Sendable {
     enum WriteOutcome: Hashable, Sendable {
-        case acknowledged(revision: Int64)
+        case acknowledged(revision: Revision)
         /// The write may have been carried out, or may still be.
         case unknown
         /// The write was never sent, or was refused.
@@ -24,7 +24,7 @@ struct ConsistencyChecker: Sendable {
     struct Found: Hashable, Sendable {
         /// nil: this workload never writes such a value.
         var write: UInt64?
-        var revision: Int64
+        var revision: Revision
         /// The number of writes since the key was created. nil: not reported.
         var version: Int64?
     }
@@ -39,7 +39,7 @@ struct ConsistencyChecker: Sendable {
 
     /// The oldest valid result, with the reason.
     fileprivate struct Floor: Hashable, Sendable {
-        var revision: Int64 = 0
+        var revision: Revision = 0
         var at: Int64 = 0
         var isRead = false
         var key = 0
@@ -49,7 +49,7 @@ struct ConsistencyChecker: Sendable {
         enum State {
             case pending, unknown, refused
             /// Acknowledged, or read.
-            case happened(revision: Int64)
+            case happened(revision: Revision)
         }
         var key: Int
         var start: Int64
@@ -62,15 +62,15 @@ struct ConsistencyChecker: Sendable {
     private struct KeyState {
         var floor = Floor()
         /// The newest write that is known to have happened.
-        var newest: (write: UInt64, revision: Int64)?
+        var newest: (write: UInt64, revision: Revision)?
         /// Revisions of writes that happened, ascending, at most `ConsistencyChecker.recentLimit`. `olderCount` is the number of older ones.
-        var recent: [Int64] = []
+        var recent: [Revision] = []
         var olderCount: Int64 = 0
         /// The number of writes without an answer, as far as they have not been read.
         var open = 0
         /// Acknowledged revisions that no read has confirmed yet, ascending, each with the number of writes that it represents.
-        var unconfirmed: [(revision: Int64, count: Int)] = []
-        var confirmedUpTo: Int64 = 0
+        var unconfirmed: [(revision: Revision, count: Int)] = []
+        var confirmedUpTo: Revision = 0
         /// Reports the same fault of a key only once, until an answer is valid again.
         var isFaulty = false
     }
@@ -85,7 +85,7 @@ struct ConsistencyChecker: Sendable {
     private var writes: [Write] = []
     private var firstWrite: UInt64 = 1
     private var keys: [Int: KeyState] = [:]
-    private var byRevision: [Int64: UInt64] = [:]
+    private var byRevision: [Revision: UInt64] = [:]
     private var newestFloor = Floor()
     private(set) var verdict = ConsistencyVerdict()
     /// Includes violations whose text is not kept.
@@ -143,7 +143,7 @@ struct ConsistencyChecker: Sendable {
     }
 
     /// Records the revision of a write that has happened.
-    private mutating func happened(_ number: UInt64, _ index: Int, at revision: Int64) {
+    private mutating func happened(_ number: UInt64, _ index: Int, at revision: Revision) {
         let key = writes[index].key
         writes[index].state = .happened(revision: revision)
         keys[key]!.open -= 1
@@ -164,7 +164,7 @@ struct ConsistencyChecker: Sendable {
     }
 
     /// Adds an acknowledged write that a read has to confirm.
-    private mutating func expect(_ key: Int, _ revision: Int64) {
+    private mutating func expect(_ key: Int, _ revision: Revision) {
         if revision <= keys[key]!.confirmedUpTo {
             verdict.confirmedWrites += 1
             return
@@ -274,7 +274,7 @@ struct ConsistencyChecker: Sendable {
         return true
     }
 
-    private mutating func confirm(_ key: Int, upTo revision: Int64) {
+    private mutating func confirm(_ key: Int, upTo revision: Revision) {
         guard var state = keys[key] else { return }
         var done = 0
         while done < state.unconfirmed.count, state.unconfirmed[done].revision <= revision {

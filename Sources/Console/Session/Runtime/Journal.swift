@@ -9,7 +9,7 @@ final class Journal: Sendable {
     private struct Entry {
         var title: String
         var key: Key?
-        var etcdctl: @Sendable (Int64?) -> String?
+        var etcdctl: @Sendable (Revision?) -> String?
     }
 
     private let pending = Mutex<[RequestID: Entry]>([:])
@@ -33,7 +33,7 @@ final class Journal: Sendable {
         guard let entry = pending.withLock({ $0.removeValue(forKey: id) }) else { return }
         var level = LogLine.Level.info
         var facts: [String] = []
-        var written: Int64?
+        var written: Revision?
         switch outcome {
         case .done(let revision, let detail):
             written = revision

@@ -11,25 +11,25 @@ import Synchronization
 final class LastingWatch: Sendable {
     enum News: Sendable {
         /// A server has accepted the watch. Changes after `revision` will be reported.
-        case live(revision: Int64)
+        case live(revision: Revision)
         /// The member does not respond. Another one may take over.
-        case interrupted(after: Int64, reason: String)
+        case interrupted(after: Revision, reason: String)
         /// The watch continues, and nothing was missed.
-        case resumed(after: Int64, member: UInt64, milliseconds: Int64)
+        case resumed(after: Revision, member: MemberID, milliseconds: Int64)
         /// The events after revision `after`, up to `through`, are compacted. The watch continues after them.
-        case lost(after: Int64, through: Int64)
+        case lost(after: Revision, through: Revision)
         case stopped(reason: String, isRefusal: Bool, nextTry: Moment)
     }
 
     private struct State {
         var stream: WatchStream?
         /// The first revision that has not been reported. 0: start with the next change.
-        var next: Int64
+        var next: Revision
         /// The member that sent the last message.
-        var member: UInt64?
+        var member: MemberID?
         var interruptedAt: Moment?
         /// The lost revisions, to be reported when the watch continues.
-        var lost: (after: Int64, through: Int64)?
+        var lost: (after: Revision, through: Revision)?
         /// The time of the last message, and whether the server answers progress requests at all.
         var lastMessageAt: Int64 = 0
         var isAnswering = false
@@ -51,7 +51,7 @@ final class LastingWatch: Sendable {
     /// Ends the pause before the next attempt. All watches share it, for a person who does not want to wait.
     private let retries: SleepGroup
     /// The time at which a member was lost, to compute the length of an interruption.
-    private let lostAt: @Sendable (UInt64) -> Moment?
+    private let lostAt: @Sendable (MemberID) -> Moment?
     private let report: @Sendable (News) -> Void
     private let deliver: @Sendable (WatchBatch) async -> Void
     private let pulse = SleepGroup()
@@ -59,7 +59,8 @@ final class LastingWatch: Sendable {
 
     /// - Parameter from: the first revision to report. nil: start with the next change.
     init(
-        client: EtcdClient, range: KeyRange, from: Int64? = nil, wantsPrevious: Bool = false, retries: SleepGroup, lostAt: @escaping @Sendable (UInt64) -> Moment? = { _ in nil },
+        client: EtcdClient, range: KeyRange, from: Revision? = nil, wantsPrevious: Bool = false, retries: SleepGroup,
+        lostAt: @escaping @Sendable (MemberID) -> Moment? = { _ in nil },
         report: @escaping @Sendable (News) -> Void, deliver: @escaping @Sendable (WatchBatch) async -> Void
     ) {
         self.client = client
@@ -86,8 +87,8 @@ final class LastingWatch: Sendable {
                 } catch EtcdError.compacted(let revision) {
                     // At the compacted revision itself, deletions are lost, too.
                     state.withLock { state in
-                        state.lost = (state.lost?.after ?? max(0, state.next - 1), revision.rawValue)
-                        state.next = revision.rawValue + 1
+                        state.lost = (state.lost?.after ?? max(0, state.next - 1), revision)
+                        state.next = revision + 1
                     }
                 } catch {
                     guard !Task.isCancelled, !(error is CancellationError), error as? EtcdError != .closed else { return }
@@ -123,13 +124,13 @@ final class LastingWatch: Sendable {
 
     private func follow() async throws {
         let start = state.withLock { $0.next }
-        let stream = client.watch(WatchQuery(range, startRevision: Revision(start), wantsPrevious: wantsPrevious, wantsProgress: true))
+        let stream = client.watch(WatchQuery(range, startRevision: start, wantsPrevious: wantsPrevious, wantsProgress: true))
         state.withLock { state in
             state.stream = stream
             state.isAnswering = false
         }
-        let revision = try await stream.started().rawValue
-        let lost = state.withLock { state -> (after: Int64, through: Int64)? in
+        let revision = try await stream.started()
+        let lost = state.withLock { state -> (after: Revision, through: Revision)? in
             if state.next == 0 { state.next = revision + 1 }
             state.lastMessageAt = Clock.monotonicNanoseconds()
             guard let lost = state.lost else { return nil }
@@ -148,8 +149,8 @@ final class LastingWatch: Sendable {
     }
 
     private func received(_ batch: WatchBatch) async {
-        let member = batch.header.memberID.rawValue
-        let (interruption, last) = state.withLock { state -> (Moment?, Int64) in
+        let member = batch.header.memberID
+        let (interruption, last) = state.withLock { state -> (Moment?, Revision) in
             state.isDelivering = true
             if batch.isProgress { state.isAnswering = true }
             let moved = state.member.flatMap { $0 == member ? nil : lostAt($0) ?? Clock.now() }
@@ -174,16 +175,16 @@ final class LastingWatch: Sendable {
         await deliver(batch)
         state.withLock { state in
             state.member = member
-            state.next = max(state.next, (batch.events.last?.kv.modRevision.rawValue ?? batch.header.revision.rawValue) + 1)
+            state.next = max(state.next, (batch.events.last?.kv.modRevision ?? batch.header.revision) + 1)
             state.lastMessageAt = Clock.monotonicNanoseconds()
             state.isDelivering = false
         }
     }
 
     /// Whether the changes from `revision` on can still be read.
-    private func isThere(_ revision: Int64) async -> Bool {
+    private func isThere(_ revision: Revision) async -> Bool {
         do {
-            _ = try await client.range(RangeQuery(.single(range.start), revision: Revision(revision), isSerializable: true, countOnly: true))
+            _ = try await client.range(RangeQuery(.single(range.start), revision: revision, isSerializable: true, countOnly: true))
         } catch let error as EtcdError where error.isService(.compacted) {
             return false
         } catch {
@@ -207,12 +208,12 @@ final class LastingWatch: Sendable {
     }
 
     /// Called when a member is lost. If this watch uses it, requests progress from the next member, and does not wait for an event.
-    func memberLost(_ member: UInt64, _ name: String) {
+    func memberLost(_ member: MemberID, _ name: String) {
         if state.withLock({ $0.member == member }) { interrupt("lost \(name)") }
     }
 
     private func interrupt(_ reason: String) {
-        let last = state.withLock { state -> Int64? in
+        let last = state.withLock { state -> Revision? in
             guard state.interruptedAt == nil, state.stream != nil else { return nil }
             state.interruptedAt = Clock.now()
             return state.next - 1

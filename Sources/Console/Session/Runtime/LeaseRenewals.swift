@@ -6,16 +6,16 @@ import Synchronization
 
 /// The leases that this console renews, until the person stops it, the lease ends, or the console ends.
 final class LeaseRenewals: Sendable {
-    private let streams = Mutex<[UInt64: LeaseKeepAlive]>([:])
+    private let streams = Mutex<[LeaseID: LeaseKeepAlive]>([:])
 
     /// Ascending.
-    var leases: [UInt64] { streams.withLock { $0.keys.sorted() } }
+    var leases: [LeaseID] { streams.withLock { $0.keys.sorted() } }
 
     /// - Parameter onEnd: called with the reason if the renewal ends by itself.
-    func start(_ lease: UInt64, client: EtcdClient, in tasks: TaskTree, onEnd: @escaping @Sendable (any Error) -> Void) {
+    func start(_ lease: LeaseID, client: EtcdClient, in tasks: TaskTree, onEnd: @escaping @Sendable (any Error) -> Void) {
         let stream = streams.withLock { streams -> LeaseKeepAlive? in
             guard streams[lease] == nil else { return nil }
-            let stream = client.renewLease(LeaseID(Int64(bitPattern: lease)))
+            let stream = client.renewLease(lease)
             streams[lease] = stream
             return stream
         }
@@ -32,5 +32,5 @@ final class LeaseRenewals: Sendable {
     }
 
     /// The lease then expires unless another client renews it.
-    func stop(_ lease: UInt64) { streams.withLock { $0.removeValue(forKey: lease) }?.cancel() }
+    func stop(_ lease: LeaseID) { streams.withLock { $0.removeValue(forKey: lease) }?.cancel() }
 }

@@ -9,14 +9,14 @@ import Synchronization
 /// Receives the reports of `ObserverFeed`.
 protocol ObserverSink: AnyObject, Sendable {
     /// The current endpoint of the member. nil: it has none any more.
-    func endpoint(of member: UInt64) -> Endpoint?
-    func streamOpened(_ member: UInt64)
-    func streamEnded(_ member: UInt64, _ error: any Error)
+    func endpoint(of member: MemberID) -> Endpoint?
+    func streamOpened(_ member: MemberID)
+    func streamEnded(_ member: MemberID, _ error: any Error)
     /// Called at once, in order for each member.
     func receive(_ events: [RaftEvent])
     /// Called several times a second with the latest state of each member.
     func receive(_ samples: [NodeSample])
-    func receiveClock(of member: UInt64, _ offset: ClockOffset)
+    func receiveClock(of member: MemberID, _ offset: ClockOffset)
 }
 
 /// Follows the consensus reports of our own nodes, with one stream for each member, which is opened again after it breaks. Events are passed on at once, and
@@ -44,7 +44,7 @@ final class ObserverFeed: Sendable {
     }
 
     /// Follows one member until it has no endpoint, reports that it does not support this, or the task is cancelled.
-    func follow(_ member: UInt64, for sink: any ObserverSink) async {
+    func follow(_ member: MemberID, for sink: any ObserverSink) async {
         var position: ObserverPosition?
         var wait = ObserverFeed.shortestWaitMilliseconds
         while !Task.isCancelled, let endpoint = sink.endpoint(of: member) {
@@ -53,7 +53,7 @@ final class ObserverFeed: Sendable {
             do {
                 for try await update in client.observe(endpoint, after: position) {
                     // Another member uses this address now. It has its own stream.
-                    guard update.member.rawValue == member else { break }
+                    guard update.member == member else { break }
                     position = update.position
                     if !isOpen {
                         isOpen = true
@@ -74,13 +74,13 @@ final class ObserverFeed: Sendable {
     }
 
     private func take(_ update: MemberObservation, _ clock: inout ClockCorrection, _ sink: any ObserverSink) {
-        let node = update.member.rawValue
+        let node = update.member
         var correction: Int64 = 0
         if let time = update.state?.time ?? update.events.last?.time { correction = clock.correction(of: time, receivedMicroseconds: Clock.nowMicroseconds()) }
         var events = update.events.map { RaftEvent($0, node: node, correction: correction) }
         if update.missed > 0 {
             let at = events.first?.atMicroseconds ?? Clock.nowMicroseconds()
-            let term = events.first?.term ?? update.state?.term.rawValue ?? 0
+            let term = events.first?.term ?? update.state?.term ?? 0
             events.insert(RaftEvent(node: node, atMicroseconds: at, term: term, kind: nil, missed: update.missed), at: 0)
         }
         if !events.isEmpty {
@@ -163,16 +163,16 @@ struct ClockCorrection {
 // MARK: From the client's types to the UI's
 
 extension RaftEvent {
-    init(_ event: ObservedEvent, node: UInt64, correction: Int64) {
+    init(_ event: ObservedEvent, node: MemberID, correction: Int64) {
         self = RaftEvent(
-            node: node, atMicroseconds: event.time.wallMicroseconds.clamped(to: Bounds.microseconds) + correction, term: event.term.rawValue, kind: event.kind).bounded
+            node: node, atMicroseconds: event.time.wallMicroseconds.clamped(to: Bounds.microseconds) + correction, term: event.term, kind: event.kind).bounded
     }
 }
 
 extension NodeSample {
-    init(_ state: ObservedState, node: UInt64, correction: Int64) {
-        self = NodeSample(node: node, atMicroseconds: state.time.wallMicroseconds.clamped(to: Bounds.microseconds) + correction, role: MemberState.Role(state.role), term: state.term.rawValue,
-                  vote: state.vote.rawValue, leader: state.leader.rawValue, commit: state.commit.rawValue, applied: state.applied.rawValue,
+    init(_ state: ObservedState, node: MemberID, correction: Int64) {
+        self = NodeSample(node: node, atMicroseconds: state.time.wallMicroseconds.clamped(to: Bounds.microseconds) + correction, role: MemberState.Role(state.role), term: state.term,
+                  vote: state.vote, leader: state.leader, commit: state.commit.rawValue, applied: state.applied.rawValue,
                   lastIndex: state.last.rawValue, durable: state.durable.rawValue, timerLeftMicroseconds: state.timerLeft.map { $0.nanoseconds / 1_000 },
                   timerLengthMicroseconds: state.timerLength.map { $0.nanoseconds / 1_000 }, uncommittedBytes: state.uncommittedBytes,
                   unapplied: state.unappliedEntries, diskQueue: state.diskQueue, pendingRequests: state.pendingRequests,
@@ -201,7 +201,7 @@ extension NodeSample.Peer {
         case .replicate: .replicate
         case .snapshot: .snapshot
         }
-        self.init(id: peer.id.rawValue, phase: phase, match: peer.match.rawValue, next: peer.next.rawValue, inFlightMessages: peer.inFlightMessages,
+        self.init(id: peer.id, phase: phase, match: peer.match.rawValue, next: peer.next.rawValue, inFlightMessages: peer.inFlightMessages,
                   inFlightBytes: peer.inFlightBytes, roundTripMicroseconds: peer.roundTrip.map { Int($0.nanoseconds / 1_000) }, isActive: peer.isActive)
     }
 }

@@ -9,8 +9,8 @@ enum SessionNews: Sendable {
     /// The process of a playground's node has changed its state.
     case node(NodeEvent)
     /// This node will end, at a request.
-    case nodeWillEnd(UInt64)
+    case nodeWillEnd(MemberID)
     /// The member's process has ended, or it refuses connections.
-    case memberLost(UInt64)
+    case memberLost(MemberID)
     case outage(OutageNews)
 }

@@ -60,7 +60,7 @@ final class WatchPump: Sendable {
     private let monitor: ClusterMonitor
 
     init(
-        id: WatchID, target: WatchTarget, fromRevision: Int64?, client: EtcdClient, mailbox: Mailbox,
+        id: WatchID, target: WatchTarget, fromRevision: Revision?, client: EtcdClient, mailbox: Mailbox,
         monitor: ClusterMonitor, retries: SleepGroup, tasks: TaskTree
     ) {
         self.monitor = monitor
@@ -83,20 +83,20 @@ final class WatchPump: Sendable {
         } deliver: { batch in
             if batch.isProgress {
                 batcher.flush()
-                mailbox.post(.watch(id, .progress(revision: batch.header.revision.rawValue)))
+                mailbox.post(.watch(id, .progress(revision: batch.header.revision)))
                 return
             }
             let now = Clock.now()
             batcher.add(batch.events.map { event in
-                QuarterdeckModel.WatchEvent(at: now, revision: event.kv.modRevision.rawValue, isDelete: event.kind == .delete, key: Key(event.kv.key), value: event.kv.value,
-                              previousValue: event.previous?.value, version: event.kv.version, lease: UInt64(bitPattern: event.kv.lease.rawValue))
+                QuarterdeckModel.WatchEvent(at: now, revision: event.kv.modRevision, isDelete: event.kind == .delete, key: Key(event.kv.key), value: event.kv.value,
+                              previousValue: event.previous?.value, version: event.kv.version, lease: event.kv.lease)
             })
             await mailbox.room()
         }
     }
 
     func run() async { await watch.run() }
-    func memberLost(_ member: UInt64) { watch.memberLost(member, monitor.name(of: member)) }
+    func memberLost(_ member: MemberID) { watch.memberLost(member, monitor.name(of: member)) }
 }
 
 // MARK: Saving
@@ -127,7 +127,7 @@ enum EventLines {
             raw(",")
             JSONText.field("value", event.value, &text)
             raw(",\"version\":\(event.version)")
-            if event.lease != 0 { raw(",\"lease\":\"\(String(event.lease, radix: 16))\"") }
+            if event.lease != 0 { raw(",\"lease\":\"\(Format.hex(event.lease))\"") }
         }
         if let previous = event.previousValue {
             raw(",")

@@ -207,7 +207,7 @@ final class Workload: Sendable {
             do {
                 let (result, attempts) = try await attempt(turn, left) { try await self.client.put(command, options: $0) }
                 outages.ended(since, succeeded: true)
-                state.withLock { $0.checker.endWrite(number, .acknowledged(revision: result.header.revision.rawValue), at: now()) }
+                state.withLock { $0.checker.endWrite(number, .acknowledged(revision: result.header.revision), at: now()) }
                 finish(turn, since, attempts: attempts, failure: nil)
             } catch {
                 outages.ended(since, succeeded: false)

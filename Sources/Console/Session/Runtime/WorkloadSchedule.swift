@@ -103,6 +103,6 @@ enum WorkloadValue {
     }
 
     static func found(_ kv: Client.KeyValue) -> ConsistencyChecker.Found {
-        ConsistencyChecker.Found(write: number(kv.value), revision: kv.modRevision.rawValue, version: kv.version)
+        ConsistencyChecker.Found(write: number(kv.value), revision: kv.modRevision, version: kv.version)
     }
 }

@@ -13,7 +13,7 @@ package final class SessionStage: ScenarioStage {
     private let session: ClusterSession
     private let board: FaultBoard
     private let host: any NodeHost
-    private let endpoints: [UInt64: Endpoint]
+    private let endpoints: [MemberID: Endpoint]
     private let name: String
     /// The nodes are deleted afterwards, so that those that are down need not start again.
     private let isOwner: Bool
@@ -22,7 +22,7 @@ package final class SessionStage: ScenarioStage {
     private let state = Mutex(State())
 
     private struct State {
-        var answers: [UInt64: Answer] = [:]
+        var answers: [MemberID: Answer] = [:]
         var tasks: [ChildTask<Void>] = []
         var isLoading = false
         var hasWritten = false
@@ -92,7 +92,7 @@ package final class SessionStage: ScenarioStage {
         state.withLock { $0.tasks = tasks }
     }
 
-    private func ask(_ node: UInt64) async {
+    private func ask(_ node: MemberID) async {
         let options = CallOptions(timeout: .milliseconds(SessionStage.askTimeoutMilliseconds))
         let began = Clock.monotonicNanoseconds()
         let status = try? await session.client.status(of: endpoints[node]!, options: options)
@@ -110,11 +110,11 @@ package final class SessionStage: ScenarioStage {
             case .paused: .paused
             case .dead: .down
             }
-            guard let last = answers[status.id], now - last.at < SessionStage.staleNanoseconds, last.status.header.memberID.rawValue == status.id else {
+            guard let last = answers[status.id], now - last.at < SessionStage.staleNanoseconds, last.status.header.memberID == status.id else {
                 return NodeView(id: status.id, process: process, isAnswering: false)
             }
-            return NodeView(id: status.id, process: process, isAnswering: true, leader: last.status.leader.rawValue, term: last.status.raftTerm.rawValue, commit: last.status.raftIndex.rawValue,
-                            applied: last.status.raftAppliedIndex.rawValue, revision: last.status.header.revision.rawValue)
+            return NodeView(id: status.id, process: process, isAnswering: true, leader: last.status.leader, term: last.status.raftTerm, commit: last.status.raftIndex.rawValue,
+                            applied: last.status.raftAppliedIndex.rawValue, revision: last.status.header.revision)
         }
     }
 
@@ -137,15 +137,15 @@ package final class SessionStage: ScenarioStage {
     package func heal(_ fault: Fault) async throws { try await board.heal(fault) }
     package func faults() async -> [Fault] { await board.active.filter { isLesson || $0.by == name }.map(\.fault) }
 
-    package func restart(_ node: UInt64) async throws {
+    package func restart(_ node: MemberID) async throws {
         armCanary()
         try await board.restart(node)
     }
 
-    package func transferLeadership(to node: UInt64) async throws {
+    package func transferLeadership(to node: MemberID) async throws {
         guard let leader = views().agreedLeader, let endpoint = endpoints[leader.id] else { throw NodeHostError("no leader is known to ask") }
         guard leader.id != node else { return }
-        try await session.client.moveLeader(to: MemberID(node), options: CallOptions(timeout: .seconds(10), endpoint: endpoint))
+        try await session.client.moveLeader(to: node, options: CallOptions(timeout: .seconds(10), endpoint: endpoint))
     }
 
     package func setLoad(_ settings: WorkloadSettings?) async throws {
@@ -181,21 +181,21 @@ package final class SessionStage: ScenarioStage {
 
     package func record(_ wish: SimulationWish, to path: String) async throws -> (at: Moment, command: String) { try await SimulationRecording.record(wish, to: path) }
 
-    package func compact() async throws -> Int64 {
+    package func compact() async throws -> Revision {
         guard let revision = views().map(\.revision).max(), revision > 0 else { throw NodeHostError("no revision is known") }
-        _ = try await session.client.compact(Revision(revision))
+        _ = try await session.client.compact(revision)
         return revision
     }
 
-    package func hashes() async throws -> (revision: Int64, hashes: [UInt64: UInt32]) {
+    package func hashes() async throws -> (revision: Revision, hashes: [MemberID: UInt32]) {
         let options = CallOptions(timeout: .seconds(2))
         // The newest revision that all of them have, so that the comparison does not wait for members that keep up.
-        var revision = Int64.max
+        var revision = Revision(.max)
         for (node, endpoint) in endpoints where host.statuses().contains(where: { $0.id == node && [.running, .isolated].contains($0.process) }) {
-            revision = min(revision, try await session.client.status(of: endpoint, options: options).header.revision.rawValue)
+            revision = min(revision, try await session.client.status(of: endpoint, options: options).header.revision)
         }
-        var hashes: [UInt64: UInt32] = [:]
-        for (node, endpoint) in endpoints { hashes[node] = try? await session.client.hashKV(of: endpoint, revision: Revision(revision), options: options).hash }
+        var hashes: [MemberID: UInt32] = [:]
+        for (node, endpoint) in endpoints { hashes[node] = try? await session.client.hashKV(of: endpoint, revision: revision, options: options).hash }
         return (revision, hashes)
     }
 

@@ -18,7 +18,7 @@ package enum ApplyStep: Hashable, Sendable {
     /// Stops a member if it runs, and puts its data aside.
     case setAside(String)
     /// By its ID: it may have no name yet.
-    case remove(UInt64, name: String)
+    case remove(MemberID, name: String)
     case handOver(to: String)
     case restart(String)
     /// Saves a snapshot before the first member runs this minor release, and proves it.

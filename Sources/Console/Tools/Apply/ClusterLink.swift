@@ -18,7 +18,7 @@ struct ClusterLink: Sendable {
     private let login = Login()
 
     private final class Login: Sendable { let isDone = Mutex(false) }
-    private final class Places: Sendable { let byMember = Mutex<[UInt64: Endpoint]>([:]) }
+    private final class Places: Sendable { let byMember = Mutex<[MemberID: Endpoint]>([:]) }
 
     private static let statusLimit = CallOptions(timeout: .seconds(1))
     private static let callLimit = CallOptions(timeout: .seconds(5))
@@ -71,15 +71,15 @@ struct ClusterLink: Sendable {
         guard let first else { return nil }
         let list: MemberList
         do { list = try await members(at: first.key) } catch { return nil }
-        let found = Dictionary(answers.map { ($0.value.header.memberID.rawValue, $0.key) }) { $0.text <= $1.text ? $0 : $1 }
+        let found = Dictionary(answers.map { ($0.value.header.memberID, $0.key) }) { $0.text <= $1.text ? $0 : $1 }
         places.byMember.withLock { $0 = found }
         let byID = Dictionary(answers.values.map { ($0.header.memberID, $0) }, uniquingKeysWith: { first, _ in first })
         let members = list.members.map { member in
             Findings.Listed(
-                id: member.id.rawValue, name: member.name, peerURLs: member.peerURLs, clientURLs: member.clientURLs, isLearner: member.isLearner,
+                id: member.id, name: member.name, peerURLs: member.peerURLs, clientURLs: member.clientURLs, isLearner: member.isLearner,
                 answer: byID[member.id].map { status in
                     var answer = Findings.Answer(
-                        version: status.version, leader: status.leader.rawValue, applied: status.raftAppliedIndex.rawValue, newest: status.raftIndex.rawValue)
+                        version: status.version, leader: status.leader, applied: status.raftAppliedIndex.rawValue, newest: status.raftIndex.rawValue)
                     answer.storage = status.storageVersion
                     answer.downgradeTarget = status.downgradeTarget
                     return answer
@@ -173,18 +173,18 @@ struct ClusterLink: Sendable {
     // MARK: Members
 
     func add(_ member: Blueprint.Member) async throws { _ = try await client.addMember(peerURLs: member.peerURLs, isLearner: true, options: ClusterLink.callLimit) }
-    func promote(_ id: UInt64) async throws { try await client.promoteMember(MemberID(id), options: ClusterLink.callLimit) }
-    func move(_ id: UInt64, to peerURLs: [String]) async throws { try await client.updateMember(MemberID(id), peerURLs: peerURLs, options: ClusterLink.callLimit) }
+    func promote(_ id: MemberID) async throws { try await client.promoteMember(id, options: ClusterLink.callLimit) }
+    func move(_ id: MemberID, to peerURLs: [String]) async throws { try await client.updateMember(id, peerURLs: peerURLs, options: ClusterLink.callLimit) }
 
     /// Asked of another member: this one may be gone before its answer has left.
-    func remove(_ id: UInt64, _ cluster: Findings.Cluster) async throws {
+    func remove(_ id: MemberID, _ cluster: Findings.Cluster) async throws {
         let other = cluster.members.first { $0.id != id && $0.works && !$0.isLearner }.flatMap { endpoint(of: $0) }
-        try await client.removeMember(MemberID(id), options: CallOptions(timeout: .seconds(5), endpoint: other))
+        try await client.removeMember(id, options: CallOptions(timeout: .seconds(5), endpoint: other))
     }
 
     /// Has to be asked of the leader.
-    func handOver(from leader: Findings.Listed, to heir: UInt64) async throws {
-        try await client.moveLeader(to: MemberID(heir), options: CallOptions(timeout: .seconds(10), endpoint: endpoint(of: leader)))
+    func handOver(from leader: Findings.Listed, to heir: MemberID) async throws {
+        try await client.moveLeader(to: heir, options: CallOptions(timeout: .seconds(10), endpoint: endpoint(of: leader)))
     }
 
     private func endpoint(of member: Findings.Listed) -> Endpoint? { places.byMember.withLock { $0[member.id] } ?? member.clientURLs.first.flatMap { try? Endpoint($0) } }

@@ -42,7 +42,7 @@ package struct Findings: Hashable, Sendable {
 
     /// A member as the cluster lists it.
     package struct Listed: Hashable, Sendable {
-        package var id: UInt64
+        package var id: MemberID
         package var name: String
         package var peerURLs: [String]
         package var clientURLs: [String]
@@ -50,7 +50,7 @@ package struct Findings: Hashable, Sendable {
         /// nil: it does not answer.
         package var answer: Answer?
 
-        package init(id: UInt64, name: String, peerURLs: [String], clientURLs: [String], isLearner: Bool = false, answer: Answer? = nil) {
+        package init(id: MemberID, name: String, peerURLs: [String], clientURLs: [String], isLearner: Bool = false, answer: Answer? = nil) {
             self.id = id
             self.name = name
             self.peerURLs = peerURLs
@@ -85,7 +85,7 @@ package struct Findings: Hashable, Sendable {
     package struct Answer: Hashable, Sendable {
         package var version: String
         /// 0: it knows none.
-        package var leader: UInt64
+        package var leader: MemberID
         package var applied: UInt64
         package var newest: UInt64
         /// The release whose form its data have. Empty before etcd 3.6.
@@ -93,7 +93,7 @@ package struct Findings: Hashable, Sendable {
         /// The release to which the cluster is going back. Empty: none.
         package var downgradeTarget = ""
 
-        package init(version: String, leader: UInt64, applied: UInt64 = 0, newest: UInt64 = 0) {
+        package init(version: String, leader: MemberID, applied: UInt64 = 0, newest: UInt64 = 0) {
             self.version = version
             self.leader = leader
             self.applied = applied

@@ -412,7 +412,7 @@ package struct Planner: Sendable {
             for name in names { run(name) }
             if world.findings.cluster == nil {
                 let members = blueprint.members.enumerated().map { index, member in
-                    Findings.Listed(id: UInt64(index + 1), name: member.name, peerURLs: member.peerURLs, clientURLs: member.clientURLs)
+                    Findings.Listed(id: MemberID(UInt64(index + 1)), name: member.name, peerURLs: member.peerURLs, clientURLs: member.clientURLs)
                 }
                 world.findings.cluster = Findings.Cluster(id: 0, members: members)
                 world.findings.record.cluster = nil
@@ -428,7 +428,7 @@ package struct Planner: Sendable {
             world.findings.record.phase = .founded
         case .add(let name):
             guard let member = blueprint.member(name) else { return }
-            let id = (world.findings.cluster?.members.map(\.id).max() ?? 0) &+ 1
+            let id = MemberID((world.findings.cluster?.members.map(\.id.rawValue).max() ?? 0) &+ 1)
             world.findings.cluster?.members.append(Findings.Listed(id: id, name: "", peerURLs: member.peerURLs, clientURLs: [], isLearner: true))
         case .join(let name):
             run(name)

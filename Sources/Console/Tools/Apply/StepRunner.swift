@@ -279,7 +279,7 @@ struct StepRunner: Sendable {
         }
     }
 
-    private func remove(_ id: UInt64, _ name: String, _ cluster: Findings.Cluster) async throws -> String? {
+    private func remove(_ id: MemberID, _ name: String, _ cluster: Findings.Cluster) async throws -> String? {
         _ = try await whilePassing {
             do { try await link.remove(id, cluster) } catch let error as EtcdError where error.isService(.memberNotFound) {}
         }

@@ -16,10 +16,12 @@ package enum BackupMetrics {
         let last = [state.full?.at, state.changes?.at].compactMap(\.self).max()
         add("last_success_timestamp_seconds", "gauge", "Up to when the cluster is backed up.", last.map(seconds))
         add("age_seconds", "gauge", "How long ago that was.", last.map { Double(max(0, now - $0)) / 1_000 })
-        add("revision", "gauge", "Up to which revision the cluster is backed up.", [state.full?.revision, state.changes?.revision].compactMap(\.self).max().map(Double.init))
+        add(
+            "revision", "gauge", "Up to which revision the cluster is backed up.",
+            [state.full?.revision, state.changes?.revision].compactMap(\.self).max().map { Double($0.rawValue) })
         add("full_timestamp_seconds", "gauge", "When the last full backup was made.", state.full.map { seconds($0.at) })
         add("full_bytes", "gauge", "Its size on the target.", state.full.map { Double($0.bytes) })
-        add("full_revision", "gauge", "Its revision.", state.full.map { Double($0.revision) })
+        add("full_revision", "gauge", "Its revision.", state.full.map { Double($0.revision.rawValue) })
         add("proven", "gauge", "1: the last full backup was read back, restored and equal to the cluster.", state.full.map { $0.proof == .proven ? 1 : 0 })
         add("proof_failed", "gauge", "1: it could not be restored, or was not equal.", state.full.map { $0.proof == .failed || state.deltasProof == .failed ? 1 : 0 })
         add("deltas_proven", "gauge", "1: the same was done with the deltas.", state.deltasProof.map { $0 == .proven ? 1 : 0 })

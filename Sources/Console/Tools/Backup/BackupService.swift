@@ -70,7 +70,8 @@ package final class BackupService: Sendable {
         board.update { figures in
             if proof == nil { figures.writtenBytes += made.note.storedBytes }
             figures.state.full = BackupState.Full(
-                at: Moment(milliseconds: Int64(made.note.takenAt.timeIntervalSince1970 * 1_000)), revision: made.note.revision, bytes: made.note.storedBytes, proof: proof?.result,
+                at: Moment(milliseconds: Int64(made.note.takenAt.timeIntervalSince1970 * 1_000)), revision: Revision(made.note.revision), bytes: made.note.storedBytes,
+                proof: proof?.result,
                 reason: proof?.reason)
         }
     }
@@ -216,7 +217,7 @@ package final class BackupService: Sendable {
                 let reach = follower.reach
                 // All that was heard of is there: quiet times are backed up, too.
                 if follower.isEmpty, let changes = figures.state.changes ?? figures.state.full.map({ BackupState.Reach(revision: $0.revision, at: $0.at) }),
-                    changes.revision >= reach.next - 1
+                    changes.revision.rawValue >= reach.next - 1
                 {
                     figures.state.changes = BackupState.Reach(revision: changes.revision, at: max(changes.at, reach.at))
                 }

@@ -20,19 +20,19 @@ struct DeltaDraft: Sendable {
     /// - Parameter quietAt: a moment when `next` had not happened yet.
     init(_ timeline: Timeline, from next: Int64, quietAt: Moment) {
         (self.timeline, self.next, start) = (timeline, next, next)
-        marks = [BackupState.Reach(revision: next - 1, at: quietAt)]
+        marks = [BackupState.Reach(revision: Revision(next - 1), at: quietAt)]
     }
 
     /// The last moment that is known to be before everything newer than a revision.
-    private func quiet(after revision: Int64) -> Moment { marks.last { $0.revision <= revision }?.at ?? marks[0].at }
+    private func quiet(after revision: Int64) -> Moment { marks.last { $0.revision.rawValue <= revision }?.at ?? marks[0].at }
 
     /// Until when everything that happened was heard of.
     var quietAt: Moment { quiet(after: next - 1) }
 
     /// - Parameter moment: before the cluster was asked.
     mutating func said(_ revision: Int64, at moment: Moment) {
-        guard let last = marks.last, moment > last.at, revision >= last.revision else { return }
-        if revision == last.revision { marks[marks.count - 1].at = moment } else { marks.append(BackupState.Reach(revision: revision, at: moment)) }
+        guard let last = marks.last, moment > last.at, revision >= last.revision.rawValue else { return }
+        if revision == last.revision.rawValue { marks[marks.count - 1].at = moment } else { marks.append(BackupState.Reach(revision: Revision(revision), at: moment)) }
         if marks.count > DeltaDraft.markLimit { marks.remove(at: marks.count / 2) }
     }
 
@@ -78,7 +78,7 @@ struct DeltaDraft: Sendable {
         defer { start = through + 1 }
         let delta = Delta(timeline: timeline, from: start, through: through, until: quiet(after: through), arrivals: taken)
         // Only those from here on are asked for again.
-        if let known = marks.lastIndex(where: { $0.revision <= through }) { marks.removeFirst(known) }
+        if let known = marks.lastIndex(where: { $0.revision.rawValue <= through }) { marks.removeFirst(known) }
         return delta
     }
 

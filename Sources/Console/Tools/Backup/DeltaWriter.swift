@@ -79,7 +79,7 @@ actor DeltaWriter {
             pending = nil
             board.update { figures in
                 figures.writtenBytes += stored.bytes
-                figures.state.changes = BackupState.Reach(revision: delta.through, at: max(delta.until, name.at))
+                figures.state.changes = BackupState.Reach(revision: Revision(delta.through), at: max(delta.until, name.at))
             }
             if let last = parts.last?.name, last.timeline != name.timeline || last.through + 1 != delta.from { parts = [] }
             parts.append((name, content))

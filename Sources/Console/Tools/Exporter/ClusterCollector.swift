@@ -88,7 +88,7 @@ package final class ClusterCollector: Sendable {
             memory.cluster = look.list?.header.clusterID.rawValue ?? memory.cluster
             for visit in look.visits {
                 // An endpoint that has never answered belongs to the member that advertises it.
-                let owner = visit.member.map { MemberID($0) } ?? memory.owners[visit.endpoint]
+                let owner = visit.member ?? memory.owners[visit.endpoint]
                 memory.owners[visit.endpoint] = owner ?? members.first { $0.advertises(visit.endpoint) }?.id
             }
         }
@@ -125,7 +125,7 @@ package final class ClusterCollector: Sendable {
 
     static func name(of member: MemberID, _ members: [Member]) -> String {
         let name = members.first { $0.id == member }?.name ?? ""
-        return name.isEmpty ? String(member.rawValue, radix: 16) : name
+        return name.isEmpty ? Format.hex(member) : name
     }
 
     // MARK: Telling
@@ -138,7 +138,7 @@ package final class ClusterCollector: Sendable {
         var listsAlarms = false
         // Those that answer first: a member that is reached by one of two ways is up.
         for answer in answers.sorted(by: { ($0.member == nil ? 1 : 0, $0.endpoint.text) < ($1.member == nil ? 1 : 0, $1.endpoint.text) }) {
-            let owner = answer.member.map { MemberID($0) } ?? owners[answer.endpoint]
+            let owner = answer.member ?? owners[answer.endpoint]
             let reason = answer.refusal ?? answer.silence?.reason ?? "no answer"
             let own = (try? answer.page?.get()).map { MetricsPage($0.text, reserved: ["member", "endpoint"]) }
             if let owner, !told.insert(owner).inserted { continue }

@@ -8,7 +8,7 @@ enum MemberFigures {
         gauge("etcd_server_has_leader", "Whether or not a leader exists. 1 is existence, 0 is not.", status.leader == .none ? 0 : 1)
         gauge("etcd_server_is_leader", "Whether or not this member is a leader. 1 if is, 0 otherwise.", status.leader == member ? 1 : 0)
         gauge("etcd_server_is_learner", "Whether or not this member is a learner. 1 if is, 0 otherwise.", status.isLearner ? 1 : 0)
-        gauge("etcd_server_id", "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.", 1, [("server_id", String(member.rawValue, radix: 16))])
+        gauge("etcd_server_id", "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.", 1, [("server_id", member.description)])
         gauge("etcd_server_version", "Which version is running. 1 for 'server_version' label with current version.", 1, [("server_version", status.version)])
         gauge("etcd_server_proposals_committed_total", "The total number of consensus proposals committed.", Double(status.raftIndex.rawValue))
         gauge("etcd_server_proposals_applied_total", "The total number of consensus proposals applied.", Double(status.raftAppliedIndex.rawValue))

@@ -1,9 +1,10 @@
+import QuarterdeckModel
 import QuarterdeckScreenKit
 
 /// The state of the Chaos screen. The row of the matrix is the console's selected node.
 struct ChaosState: Hashable, Sendable {
     /// The ID of the node at the other end of the selected link. nil: the node of the row is selected, and not one of its links.
-    var peer: UInt64?
+    var peer: MemberID?
     /// The list of `FaultAct.allCases`.
     var acts = ListCursor()
     /// The active faults, by ID.

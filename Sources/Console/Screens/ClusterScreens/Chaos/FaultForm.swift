@@ -68,7 +68,7 @@ struct FaultForm: FormContent {
     // MARK: The expected effect
 
     func faults() throws(Refusal) -> [Fault] {
-        func member(_ field: FormField) -> UInt64? { members.indices.contains(field.choice) ? members[field.choice].id : nil }
+        func member(_ field: FormField) -> MemberID? { members.indices.contains(field.choice) ? members[field.choice].id : nil }
         let sender = member(from), receiver = member(to), isBothWays = way.choice == 0
         guard let target = member(node) else { throw Refusal("no node yet") }
         if act == .cut || act == .flaky, let sender, sender == receiver { throw to.refusal("a node has no link to itself") }
@@ -111,8 +111,8 @@ struct FaultForm: FormContent {
     }
 
     /// `n1 n2 | n3`.
-    static func groups(_ text: String, _ members: [MemberState]) throws(Refusal) -> [[UInt64]] {
-        var seen: Set<UInt64> = []
+    static func groups(_ text: String, _ members: [MemberState]) throws(Refusal) -> [[MemberID]] {
+        var seen: Set<MemberID> = []
         let names = members.map(\.name), groups = text.split(separator: "|", omittingEmptySubsequences: false).map { $0.split { $0 == " " || $0 == "," } }
         for word in groups.joined() {
             guard let member = members.first(where: { $0.name == word }) else { throw Refusal("\(word) is not a node; nodes are \(names.joined(separator: " "))") }

@@ -20,7 +20,7 @@ struct FaultPhrase: Sendable {
     var places: [Place]
     var detail: String
     /// Member ids in order of the places (nil: all), and the figures typed. A text is what is wrong.
-    var make: @Sendable ([UInt64?], [String], [MemberState]) -> Result<[Fault], Refusal>
+    var make: @Sendable ([MemberID?], [String], [MemberState]) -> Result<[Fault], Refusal>
 
     private static func fault(_ text: String, _ figure: Figure, _ make: (Double) -> Fault) -> Result<[Fault], Refusal> {
         figure.read(text).map { .success([make($0)]) } ?? .failure(Refusal(figure.accepted))
@@ -59,7 +59,7 @@ struct FaultPhrase: Sendable {
 
 extension Model {
     /// Names a node can be called by in a phrase.
-    private func member(called word: String) -> UInt64? {
+    private func member(called word: String) -> MemberID? {
         switch word {
         case "leader": cluster.leader?.id
         case "follower": cluster.members.first { $0.role == .follower && $0.isUp }?.id
@@ -83,7 +83,7 @@ extension Model {
         // The last word is still being typed unless a blank follows it.
         let isOpen = text.last != " "
         words.removeFirst()
-        var ids: [UInt64?] = [], figures: [String] = [], done = head
+        var ids: [MemberID?] = [], figures: [String] = [], done = head
         func offers(_ list: [String], _ typed: String, more: Bool) -> [PaletteItem] {
             list.filter { typed.isEmpty || $0.hasPrefix(typed) }.map { word in
                 let line = "\(done) \(word)"
@@ -129,7 +129,7 @@ extension Model {
     }
 
     /// A complete phrase, with its effect or its mistake.
-    private func finished(_ phrase: FaultPhrase, _ ids: [UInt64?], _ figures: [String], _ rest: [String], _ text: String) -> PaletteItem {
+    private func finished(_ phrase: FaultPhrase, _ ids: [MemberID?], _ figures: [String], _ rest: [String], _ text: String) -> PaletteItem {
         var item = PaletteItem(title: text.trimmed, detail: phrase.detail, completion: text.trimmed)
         var milliseconds: Int64?
         if let first = rest.first {

@@ -4,7 +4,7 @@ import QuarterdeckScreenKit
 /// The node or the log that a line comes from.
 package enum LogOrigin: Hashable, Sendable {
     case console
-    case node(UInt64)
+    case node(MemberID)
     /// A log that a person named.
     case source(String)
 }

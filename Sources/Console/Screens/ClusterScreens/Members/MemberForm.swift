@@ -65,7 +65,7 @@ struct MemberForm: FormContent {
     private func outlook(_ world: World) -> QuorumOutlook {
         QuorumOutlook(world, "Until it runs") { quorum in
             if let replaced { quorum.remove(replaced.id) }
-            if !isLearner { quorum.add(.max) }
+            if !isLearner { quorum.add(MemberID(.max)) }
         }
     }
 
@@ -117,7 +117,7 @@ struct BeginProcedure: Question {
 }
 
 extension Procedure.Job {
-    func text(_ name: (UInt64) -> String) -> String {
+    func text(_ name: (MemberID) -> String) -> String {
         switch self {
         case .compact(let revision): "compact to rev \(Format.count(revision))"
         case .defragment(let member): "defragment \(name(member))"

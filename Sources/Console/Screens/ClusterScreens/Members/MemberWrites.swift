@@ -91,7 +91,7 @@ private struct MemberRequest: Request {
 }
 
 struct RemoveMember: Question {
-    var member: UInt64
+    var member: MemberID
     var name: String
 
     func outlook(_ world: World) -> QuorumOutlook { QuorumOutlook(world) { $0.remove(member) } }
@@ -111,7 +111,7 @@ struct RemoveMember: Question {
 }
 
 struct PromoteMember: Question {
-    var member: UInt64
+    var member: MemberID
     var name: String
 
     func text(_ model: Model) -> QuestionText {
@@ -123,7 +123,7 @@ struct PromoteMember: Question {
 }
 
 struct DefragmentMember: Question {
-    var member: UInt64
+    var member: MemberID
     var name: String
     var endpoint: String
 
@@ -169,7 +169,7 @@ struct DisarmAlarms: Question {
 }
 
 struct MoveLeader: Question, Request {
-    var member: UInt64
+    var member: MemberID
     var name: String
     var before: MemberState?
 
@@ -212,7 +212,7 @@ struct PeerURLForm: FormContent {
 
 extension FormField {
     /// Refuses what the servers would refuse too, and what they should. (etcd accepts a text that is not a URL, and its members stop.)
-    func peerURLs(in cluster: ClusterState, of own: UInt64?) throws(Refusal) -> [String] {
+    func peerURLs(in cluster: ClusterState, of own: MemberID?) throws(Refusal) -> [String] {
         let urls = text.split(whereSeparator: { $0 == "," || $0 == " " }).map(String.init)
         if urls.isEmpty { throw refusal("a URL is missing, such as http://10.0.0.1:2380") }
         for url in urls {
@@ -275,7 +275,7 @@ struct UndoMemberChange: Question {
 }
 
 struct SaveSnapshot: Request {
-    var member: UInt64
+    var member: MemberID
     var endpoint: String
     var path: String
 

@@ -16,7 +16,7 @@ struct MembersState: Sendable {
     /// The progress of `quarterdeck apply` on this cluster, until it is closed.
     var deployment: DeploymentProgress?
     var undoSteps: [MemberUndo] = []
-    var learners: [UInt64: CatchUp] = [:]
+    var learners: [MemberID: CatchUp] = [:]
     /// Members that were added here. The cluster knows their names only after they have started.
     var added: [NewMember] = []
 
@@ -37,8 +37,8 @@ struct SnapshotUnderWay: Hashable, Sendable {
 /// Undoes an act on the members. Removals and promotions cannot be undone.
 enum MemberUndo: Hashable, Sendable {
     case added(NewMember)
-    case changedURLs(UInt64, name: String, before: [String])
-    case led(before: UInt64, name: String)
+    case changedURLs(MemberID, name: String, before: [String])
+    case led(before: MemberID, name: String)
 
     var title: String {
         switch self {

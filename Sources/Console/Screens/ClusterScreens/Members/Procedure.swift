@@ -6,13 +6,13 @@ import QuarterdeckModel
 /// that are done stay on the screen.
 package struct Procedure: Hashable, Sendable {
     enum Job: Hashable, Sendable {
-        case compact(Int64)
+        case compact(Revision)
         /// Never while another member is away, and the leader last.
-        case defragment(UInt64)
+        case defragment(MemberID)
         /// A member that is away has to work again. The operator does this.
-        case recover(UInt64)
+        case recover(MemberID)
         case disarm(String)
-        case remove(UInt64)
+        case remove(MemberID)
         case add(NewMember)
         /// Done by a person on its machine, until the cluster receives a message of the member.
         case start(NewMember)
@@ -58,7 +58,7 @@ package struct Procedure: Hashable, Sendable {
     private var notBefore: Moment?
     private var refusals = 0
     /// The names of the members at the beginning, since some are removed later.
-    private let names: [UInt64: String]
+    private let names: [MemberID: String]
 
     private static let retryMilliseconds: Int64 = 1_000
     private static let retryLimit = 30
@@ -197,7 +197,7 @@ package struct Procedure: Hashable, Sendable {
 
     private func member(_ new: NewMember, _ cluster: ClusterState) -> MemberState? { cluster.members.first { Set($0.peerURLs ?? []) == Set(new.peerURLs) } }
 
-    private func defragmentation(of id: UInt64, _ cluster: ClusterState, at now: Moment) -> Outlook {
+    private func defragmentation(of id: MemberID, _ cluster: ClusterState, at now: Moment) -> Outlook {
         guard let member = cluster.members.first(where: { $0.id == id }) else { return .over("it has been removed") }
         let verdict = cluster.verdict(at: now)
         let away = cluster.members.compactMap { $0.hasStarted ? verdict[$0.id] : nil }.filter { !$0.works }

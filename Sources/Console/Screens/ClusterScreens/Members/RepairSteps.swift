@@ -60,7 +60,7 @@ extension MembersScreen {
 
     /// Whether the evidence allows the advice to replace a member. Its process has ended, so neither our network nor a
     /// firewall in front of us hides it. And the peer certificates are valid, so a new member could join.
-    func mayBeLost(_ id: UInt64) -> Bool {
+    func mayBeLost(_ id: MemberID) -> Bool {
         let doubts = cluster.checks?.current(at: now).filter { $0.topic == .peerCertificates && $0.state != .holds }
         return verdict[id]?.hasEnded == true && (doubts ?? []).allSatisfy { $0.state != .fails && $0.members == [id] }
     }
@@ -91,7 +91,7 @@ extension MembersScreen {
     }
 
     /// The member that a problem is about. Of several it is the one with the fullest database.
-    func member(with problem: Problem) -> UInt64? {
+    func member(with problem: Problem) -> MemberID? {
         switch problem.kind {
         case .down(let id), .cutOff(let id), .unreachable(let id), .nearlyFull(let id), .behind(let id), .notStarted(let id), .caughtUp(let id): return id
         case .check(_, let members): return members.first
@@ -108,7 +108,7 @@ extension MembersScreen {
 
 extension Problem {
     /// A member whose data differ from those of a majority.
-    var outlier: UInt64? {
+    var outlier: MemberID? {
         guard case .check(let topic, let members) = kind, topic.claim == .data else { return nil }
         return members.first
     }

@@ -25,16 +25,16 @@ struct SpaceForm: FormContent {
 
     init(_ cluster: ClusterState, alsoFreesFiles: Bool) {
         self.alsoFreesFiles = alsoFreesFiles
-        newest = cluster.revision ?? 0
+        newest = cluster.revision?.rawValue ?? 0
         oldest = .figure("from revision", "", .number(1...(newest < 1 ? 1 << 53 : Int(newest))), ifEmpty: "as chosen above")
     }
 
-    private func revision() throws(Refusal) -> Int64 {
-        if let typed = try oldest.figure() { return Int64(typed) }
+    private func revision() throws(Refusal) -> Revision {
+        if let typed = try oldest.figure() { return Revision(Int64(typed)) }
         if newest < 1 { throw oldest.refusal("the newest revision is not known: type one") }
         let revision = newest - Self.kept[keep.choice]
         if revision < 1 { throw keep.refusal("there are no revisions before 1") }
-        return revision
+        return Revision(revision)
     }
 
     /// nil: the fields do not have a revision.

@@ -144,7 +144,7 @@ extension MembersScreen {
             say(reason, .warn)
             return false
         }
-        func member(_ id: UInt64) -> MemberState? { cluster.members.first { $0.id == id } }
+        func member(_ id: MemberID) -> MemberState? { cluster.members.first { $0.id == id } }
         switch problem.kind {
         case .noSpace, .nearlyFull: if changing() { overlay = Form(SpaceForm(cluster, alsoFreesFiles: true)) }
         case .corrupt: repairCorruption()
@@ -266,7 +266,7 @@ extension MembersScreen {
 
     /// The command that does the same.
     func line(of job: Procedure.Job) -> String? {
-        func id(_ new: NewMember) -> UInt64 { cluster.members.first { Set($0.peerURLs ?? []) == Set(new.peerURLs) }?.id ?? 0 }
+        func id(_ new: NewMember) -> MemberID { cluster.members.first { Set($0.peerURLs ?? []) == Set(new.peerURLs) }?.id ?? 0 }
         return switch job {
         case .compact(let revision): MemberAct.compact(revision: revision).etcdctl
         case .defragment(let member): MemberAct.defragment(member, endpoint: cluster.members.first { $0.id == member }?.endpoint ?? "").etcdctl

@@ -5,7 +5,7 @@ import QuarterdeckWidgets
 /// Everything that is known about a node.
 struct NodePage: Overlay {
     let isPage = true
-    var member: UInt64
+    var member: MemberID
     /// First row that is shown, where not all of them have room.
     var scroll = 0
 
@@ -48,7 +48,7 @@ struct NodePage: Overlay {
 }
 
 extension Model {
-    fileprivate func drawNodePage(_ id: UInt64, _ scroll: Int, _ canvas: inout Canvas) {
+    fileprivate func drawNodePage(_ id: MemberID, _ scroll: Int, _ canvas: inout Canvas) {
         guard let member = cluster.members.first(where: { $0.id == id }) else { return }
         let state = condition(of: member)
         let role = RoleLanes.text(state)
@@ -58,7 +58,7 @@ extension Model {
         fact("member id", Format.hex(member.id))
         fact("client address", member.endpoint)
         fact("version", member.version)
-        fact("term", member.term.map(String.init))
+        fact("term", member.term.map { "\($0)" })
         fact("commit index", member.commit.map { Format.count($0) })
         fact("applied index", member.applied.map { Format.count($0) })
         fact("last log index", member.lastIndex.map { Format.count($0) })

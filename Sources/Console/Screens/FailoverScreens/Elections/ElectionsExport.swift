@@ -24,11 +24,11 @@ extension ElectionsScreen {
     }
 
     private func write(_ election: Election, to out: inout JSONText) {
-        func name(_ id: UInt64?) -> String? { id.map { id in cluster.members.first { $0.id == id }?.name ?? Format.hex(id) } }
+        func name(_ id: MemberID?) -> String? { id.map { id in cluster.members.first { $0.id == id }?.name ?? Format.hex(id) } }
         out.member("number", Int64(election.number))
         out.member("atMicroseconds", election.lostAt)
-        out.member("fromTerm", election.fromTerm.map { Int64(clamping: $0) })
-        out.member("term", Int64(clamping: election.term))
+        out.member("fromTerm", election.fromTerm.map { Int64(clamping: $0.rawValue) })
+        out.member("term", Int64(clamping: election.term.rawValue))
         out.member("previousLeader", name(election.previous))
         out.member("leader", name(election.leader))
         out.member("cause", election.causeText)

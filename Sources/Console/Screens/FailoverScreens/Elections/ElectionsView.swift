@@ -11,7 +11,7 @@ extension ElectionsScreen {
         drawElectionList(&canvas, layout.list)
     }
 
-    private func name(_ id: UInt64?) -> String { id.map(name(of:)) ?? "—" }
+    private func name(_ id: MemberID?) -> String { id.map(name(of:)) ?? "—" }
 
     // MARK: The sentence
 
@@ -49,7 +49,7 @@ extension ElectionsScreen {
 
     /// The cause and the outcome, from the longest to the shortest text.
     private func story(of election: Election) -> [String] {
-        func led(_ node: UInt64?) -> String { name(node) + (node == election.previous ? election.fromTerm.map { ", which led term \($0)," } ?? "" : "") }
+        func led(_ node: MemberID?) -> String { name(node) + (node == election.previous ? election.fromTerm.map { ", which led term \($0)," } ?? "" : "") }
         let cause =
             switch election.cause {
             case .fault(let words, "you"): FaultText.byYou(words) + (election.previous.flatMap { words.hasSuffix(name($0)) ? election.fromTerm : nil }.map { ", which led term \($0)" } ?? "")
@@ -215,7 +215,7 @@ extension ElectionsScreen {
         if isLarge {
             let phases = zip(Election.Phase.allCases, ["DETECT", "PRE-VOTE", "VOTE", "COMMIT"]).map { phase, title in Column<Election>(title, 9, .right, rank: 8) { exact($0.duration(phase), .dim) } }
             columns.insert(contentsOf: phases, at: 4)
-            columns.insert(Column("TERM", 9, rank: 9) { .text(($0.fromTerm.map { "\($0) → " } ?? "") + ($0.electedAt == nil ? "?" : String($0.term)), .dim) }, at: 2)
+            columns.insert(Column("TERM", 9, rank: 9) { .text(($0.fromTerm.map { "\($0) → " } ?? "") + ($0.electedAt == nil ? "?" : "\($0.term)"), .dim) }, at: 2)
             columns.append(Column("RETRIED", 7, .right, rank: 9) { .text($0.clients.map { Format.count($0.retried) }, .dim) })
         }
         let facts = recordingPath.map { [Span("● recording \(Format.fittedTail($0, 30))", .bad)] } ?? []

@@ -141,7 +141,7 @@ extension ElectionsScreen {
 
     /// Votes where they were cast, faults where they began and ended.
     private func drawMarks(_ canvas: inout Canvas, _ axis: TimeAxis, _ plot: Rect) {
-        func place(_ node: UInt64, _ at: Int64) -> Position? {
+        func place(_ node: MemberID, _ at: Int64) -> Position? {
             guard let column = axis.column(of: at), let lane = elections.lanes.firstIndex(where: { $0.member == node }) else { return nil }
             return Position(column: column, row: plot.row + lane)
         }
@@ -178,7 +178,7 @@ extension ElectionsScreen {
         for (index, change) in elections.terms.enumerated() {
             let next = index + 1 < elections.terms.count ? elections.terms[index + 1].at : elections.clock
             guard let columns = axis.columns(from: change.at, to: next) else { continue }
-            labels.append((columns.lowerBound, [Span(String(change.term), change.at >= axis.start ? .leader : .dim)]))
+            labels.append((columns.lowerBound, [Span("\(change.term)", change.at >= axis.start ? .leader : .dim)]))
         }
         canvas.labels(axis, row, labels.reversed())
     }

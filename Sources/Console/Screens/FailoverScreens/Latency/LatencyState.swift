@@ -8,7 +8,7 @@ struct LatencyState: Hashable, Sendable {
     /// A figure kept to compare with.
     struct Baseline: Hashable, Sendable {
         var source: LatencySource
-        var node: UInt64?
+        var node: MemberID?
         var at: Moment
         var histogram: LatencyHistogram
     }
@@ -19,7 +19,7 @@ struct LatencyState: Hashable, Sendable {
     /// Index into `windows`.
     var window = 0
     /// nil: the leader.
-    var node: UInt64?
+    var node: MemberID?
     var baseline: Baseline?
     /// A column of the heat map that is looked at; nil: now.
     var cursor: Moment?

@@ -13,7 +13,7 @@ extension LatencyScreen {
         if violations > 0 { return Sentence(.bad, "The workload found \(Format.plural(Int64(violations), "write or read")) that broke the guarantees.", "Writes were lost, or reads were wrong.") }
         if let worst = problems.first, worst.severity > .note { return clusterSentence }
         let second = now.milliseconds / 1_000
-        func p99(_ source: LatencySource, _ nodes: [UInt64]) -> Int? {
+        func p99(_ source: LatencySource, _ nodes: [MemberID]) -> Int? {
             latency.sum(latency.keys(source, nodes: nodes, now: now), from: second - 60, to: second + 1, isFine: true)?.histogram.quantile(0.99)
         }
         if workload.isOn, let put = p99(.put, []), let get = p99(.get, []) {
@@ -394,7 +394,7 @@ extension LatencyScreen {
         var row = inside.row + 2 + lines.count
         var remarks: [[Span]] = []
         // One that is down has no disk to speak of, whatever it said within the minute.
-        let isDown = { (node: UInt64) in self.cluster.members.contains { $0.id == node && self.condition(of: $0) == .down } }
+        let isDown = { (node: MemberID) in self.cluster.members.contains { $0.id == node && self.condition(of: $0) == .down } }
         if let worst = nodeP99(.walFsync).filter({ !isDown($0.node) }).max(by: { $0.p99 < $1.p99 }), cluster.members.count > 1 {
             remarks.append([Span("slowest disk: ", .dim), Span(name(of: worst.node), .text), Span("  "), Span("\(Format.milliseconds(worst.p99)) ms", Style.latency(worst.p99)), Span(" p99", .dim)])
         }
@@ -407,7 +407,7 @@ extension LatencyScreen {
     }
 
     /// The figure of each node that has one, over the minute of the tables.
-    private func nodeP99(_ source: LatencySource) -> [(node: UInt64, p99: Int)] {
+    private func nodeP99(_ source: LatencySource) -> [(node: MemberID, p99: Int)] {
         let (from, to) = tableSpan
         return cluster.members.compactMap { member in
             latency.sum(latency.keys(source, nodes: [member.id], now: now), from: from, to: to, isFine: true)?.histogram.quantile(0.99).map { (member.id, $0) }

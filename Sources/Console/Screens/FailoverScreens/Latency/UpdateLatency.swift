@@ -82,7 +82,7 @@ extension LatencyScreen {
 
     /// The leader (nil), then each node.
     private mutating func chooseNode(_ step: Int) {
-        let places: [UInt64?] = [nil] + cluster.members.map { $0.id }
+        let places: [MemberID?] = [nil] + cluster.members.map { $0.id }
         let index = places.firstIndex(of: state.node) ?? 0
         state.node = places[(index + step + places.count) % places.count]
     }

@@ -43,7 +43,7 @@ package struct EditorState: Hashable, Sendable {
     package var key: Key
     /// The value that was edited. nil: the key is new.
     var base: KeyValue?
-    package var lease: UInt64
+    package var lease: LeaseID
     private(set) var format: Format
     package var text: TextEditor
     package var scroll = 0

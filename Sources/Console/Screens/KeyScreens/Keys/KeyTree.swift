@@ -17,7 +17,7 @@ package struct KeyRow: Hashable, Sendable {
     /// When a change was last seen here; drawn as Δ.
     var changedAt: Moment?
     /// The revision the row was read at: changes up to it are in its count already.
-    package var revision: Int64 = 0
+    package var revision: Revision = 0
 
     /// Order among rows of the same path: a directory before the gap at its start, before the key that is called like it.
     package var rank: Int {
@@ -69,11 +69,11 @@ package struct KeyTree: Hashable, Sendable {
     /// The keys were read from one member, and may be old.
     package let isOld: Bool
     /// The revision of the keys. 0: the present keys, which follow changes.
-    package let revision: Int64
+    package let revision: Revision
     package private(set) var rows: [KeyRow]
     private var recent: [KeyChange] = []
 
-    init(root: Key, separator: UInt8?, tops: [Key] = [], isOld: Bool = false, revision: Int64 = 0) {
+    init(root: Key, separator: UInt8?, tops: [Key] = [], isOld: Bool = false, revision: Revision = 0) {
         self.root = root
         self.separator = separator
         self.tops = tops

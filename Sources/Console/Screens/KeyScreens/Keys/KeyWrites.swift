@@ -7,9 +7,9 @@ import QuarterdeckWidgets
 package struct UndoStep: Hashable, Sendable {
     package enum Change: Hashable, Sendable {
         /// `key` was written at `modRevision`. nil: it did not exist before.
-        case put(key: Key, modRevision: Int64, previous: KeyValue?)
+        case put(key: Key, modRevision: Revision, previous: KeyValue?)
         case removed([KeyValue])
-        case renamed(from: Key, to: Key, value: [UInt8], lease: UInt64, modRevision: Int64)
+        case renamed(from: Key, to: Key, value: [UInt8], lease: LeaseID, modRevision: Revision)
         /// All keys of a directory were renamed.
         case moved(from: Key, to: Key)
         /// The edits that restore the former values.
@@ -62,7 +62,7 @@ extension QuestionText {
 struct PutKey: KeyWrite {
     var key: Key
     var value: [UInt8]
-    var lease: UInt64
+    var lease: LeaseID
     var expecting: Expectation
     var isFromEditor = false
 

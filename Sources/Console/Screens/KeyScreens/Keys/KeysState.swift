@@ -158,9 +158,9 @@ struct HistoryPane: Hashable, Sendable {
     var request: RequestID?
     var versions: [KeyVersion] = []
     var isComplete = false
-    var compactRevision: Int64?
+    var compactRevision: Revision?
     var failure: String?
-    var list = ListPanel<Int64>()
+    var list = ListPanel<Revision>()
     /// The changes of each version, in the order of `versions`. nil: it cannot be compared with the version before.
     private(set) var changes: [[ValueChange]?] = []
 
@@ -175,7 +175,7 @@ struct HistoryPane: Hashable, Sendable {
     }
 
     /// The version before a revision. nil: the key was created there, or the versions are not known.
-    func version(before revision: Int64) -> KeyVersion? {
+    func version(before revision: Revision) -> KeyVersion? {
         guard let index = versions.firstIndex(where: { $0.revision == revision }), index + 1 < versions.count else { return nil }
         return versions[index + 1].version == 0 ? nil : versions[index + 1]
     }
@@ -197,7 +197,7 @@ package struct KeysState: Hashable, Sendable {
     package var search: KeySearch?
     var past: Past?
     /// The oldest revision that can be read, once that was asked.
-    var keptFrom: Int64?
+    var keptFrom: Revision?
     package var comparison: KeyComparison?
     package var value = ValuePane()
     var history = HistoryPane()

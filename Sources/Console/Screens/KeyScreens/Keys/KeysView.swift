@@ -135,7 +135,7 @@ extension KeysScreen {
 
     private func ageSpan(_ row: KeyRow) -> Span { Span(changeSlot(row).map { _ in " Δ" + Format.age(milliseconds: now - row.changedAt!).leftPadded(3) } ?? "", changeSlot(row) ?? .dim) }
 
-    func leaseLeft(_ id: UInt64) -> Int64? {
+    func leaseLeft(_ id: LeaseID) -> Int64? {
         guard let lease = leases.first(where: { $0.id == id }), lease.leftSeconds >= 0 else { return nil }
         return max(0, lease.leftSeconds - (now - lease.sampledAt) / 1_000)
     }

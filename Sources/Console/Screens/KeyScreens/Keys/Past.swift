@@ -4,7 +4,7 @@ import QuarterdeckWidgets
 
 /// The revision that the tree shows instead of now.
 package struct Past: Hashable, Sendable {
-    package var revision: Int64
+    package var revision: Revision
     /// The time that the person asked for.
     package var at: Moment?
 
@@ -40,7 +40,7 @@ extension KeysScreen {
     }
 
     /// Why a revision cannot be read. nil: it can.
-    package func loss(of revision: Int64) -> String? {
+    package func loss(of revision: Revision) -> String? {
         state.keptFrom.flatMap { revision < $0 ? "kept back to rev \(Format.count($0)): earlier revisions are compacted" : nil }
     }
 
@@ -56,7 +56,7 @@ extension KeysScreen {
         guard let newest = cluster.revision else { return }
         if state.keptFrom == nil { ask(.past(.survey)) }
         let kept = state.keptFrom ?? 1
-        let width = max(1, (newest - kept) / 20)
+        let width = max(1, newest.since(kept) / 20)
         let here = state.past?.revision ?? newest
         if step > 0, state.past == nil { return say("this is now", .dim) }
         show(Past(revision: min(newest, max(kept, here + step * width))))
@@ -69,7 +69,7 @@ extension KeysScreen {
         let low = state.keptFrom == nil ? "" : "\(Format.count(kept)) "
         let columns = min(30, room - low.count - 14)
         guard columns >= 5 else { return [Span("[ ]", .key, .bold), Span(" slide", .faint)] }
-        let place = Int(Double(past.revision - kept) / Double(max(1, newest - kept)) * Double(columns - 1))
+        let place = Int(Double(past.revision.since(kept)) / Double(max(1, newest.since(kept))) * Double(columns - 1))
         let bar = String(repeating: "─", count: max(0, place)) + "●" + String(repeating: "─", count: max(0, columns - 1 - place))
         return [Span("[", .key, .bold), Span(" \(low)├", .faint), Span(bar, .accent), Span("┤ now ", .faint), Span("]", .key, .bold)]
     }

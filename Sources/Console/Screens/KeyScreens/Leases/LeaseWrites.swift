@@ -30,7 +30,7 @@ struct NewLease: FormContent {
 }
 
 struct RenewLease: Request, Question {
-    var lease: UInt64
+    var lease: LeaseID
 
     let verb = "renew"
     func command(_ id: RequestID) -> Command { .cluster(.leases(.renew(id, lease))) }
@@ -42,7 +42,7 @@ struct RenewLease: Request, Question {
 }
 
 struct KeepRenewing: Request, Question {
-    var lease: UInt64
+    var lease: LeaseID
     var isOn: Bool
 
     let verb = "renew"
@@ -59,7 +59,7 @@ struct KeepRenewing: Request, Question {
 
 /// The keys are read while the question is on the screen.
 struct RevokeLease: Request, Question {
-    var lease: UInt64
+    var lease: LeaseID
     /// Of the reading.
     var request: RequestID
     var isProven: Bool
@@ -131,11 +131,11 @@ struct RevokeLease: Request, Question {
         model.send(self)
     }
 
-    static func proof(_ lease: UInt64) -> String { String(EtcdctlText.lease(lease).suffix(4)) }
+    static func proof(_ lease: LeaseID) -> String { String(EtcdctlText.lease(lease).suffix(4)) }
 }
 
 extension LeasesScreen {
-    mutating func askRevoke(_ lease: UInt64) {
+    mutating func askRevoke(_ lease: LeaseID) {
         let request = newRequest()
         ask(.leases(.examine(request, lease)))
         let keys = state.facts[lease]?.keys
@@ -234,7 +234,7 @@ struct AttachKey: Request, Question {
     var key: Key
     var target: LeaseTarget
     /// Its keys, if they were read.
-    var former: UInt64?
+    var former: LeaseID?
     /// Asked for in Keys: there it is undone, too.
     var isFromKeys: Bool
 
@@ -287,14 +287,14 @@ extension LeasesScreen {
 
 /// Asks which key goes with a lease.
 struct KeyForLease: FormContent {
-    var lease: UInt64
+    var lease: LeaseID
     let action = "attaches it"
     var key: FormField
 
     var title: String { "Attach a key to lease …\(LeaseText.short(lease))" }
     var fields: [FieldPath] { [\.key] }
 
-    init(_ lease: UInt64, _ key: Key?) {
+    init(_ lease: LeaseID, _ key: Key?) {
         self.lease = lease
         self.key = .key("key", key?.bytes ?? [], hint: "it keeps its value, and is deleted when the lease ends", isProposed: true)
     }
@@ -305,13 +305,13 @@ struct KeyForLease: FormContent {
 /// Asks which lease a key goes with.
 struct LeaseForKey: FormContent {
     var key: Key
-    var former: UInt64
+    var former: LeaseID
     let title = "Lease of this key", action = "attaches it"
     var lease: FormField
     var fields: [FieldPath] { [\.lease] }
 
     /// - Parameter selected: in the list of leases.
-    init(_ key: Key, former: UInt64, selected: UInt64?) {
+    init(_ key: Key, former: LeaseID, selected: LeaseID?) {
         (self.key, self.former) = (key, former)
         lease = .text(
             "lease", former == 0 ? "" : EtcdctlText.lease(former), hint: "an id, or 30s, 5m … for a new one · Tab: the one selected in view 7", ifEmpty: "none",
@@ -324,14 +324,14 @@ struct LeaseForKey: FormContent {
         model.propose(AttachKey(key: key, target: target, former: former, isFromKeys: true))
     }
 
-    private func target(known: [UInt64]) throws(Refusal) -> LeaseTarget {
+    private func target(known: [LeaseID]) throws(Refusal) -> LeaseTarget {
         let text = lease.text
         if text.isEmpty { return .none }
         if let seconds = LeaseText.read(text, needsUnit: true) { return .new(seconds: seconds) }
         guard text.utf8.count <= 16, let id = UInt64(text, radix: 16), id != 0 else { throw lease.refusal("neither a lease's id nor a time such as 30s") }
         // As it is shown: the end of an id.
         let ending = known.filter { EtcdctlText.lease($0).hasSuffix(text.lowercased()) }
-        return .lease(ending.count == 1 ? ending[0] : id)
+        return .lease(ending.count == 1 ? ending[0] : LeaseID(Int64(bitPattern: id)))
     }
 }
 

@@ -101,7 +101,7 @@ struct LeasesLayout: Hashable {
 
 enum LeaseText {
     /// The end of an id. Its beginning is the same for all that one server gave.
-    static func short(_ id: UInt64) -> String { String(EtcdctlText.lease(id).suffix(8)) }
+    static func short(_ id: LeaseID) -> String { String(EtcdctlText.lease(id).suffix(8)) }
 
     /// At most five columns: 30s, 3600s, 27h, 365d.
     static func seconds(_ seconds: Int64) -> String { seconds < 10_000 ? "\(seconds)s" : age(seconds) }

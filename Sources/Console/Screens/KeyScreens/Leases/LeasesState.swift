@@ -61,7 +61,7 @@ enum LeaseOrder: Hashable, Sendable, CaseIterable {
 package enum LeaseUndo: Hashable, Sendable {
     case revoked(RevokedLease)
     /// The key was attached at `modRevision`; before it was `previous`.
-    case attached(previous: KeyValue, modRevision: Int64)
+    case attached(previous: KeyValue, modRevision: Revision)
 
     package static let limit = 20
 }
@@ -73,26 +73,26 @@ package struct LeasesState: Hashable, Sendable {
     /// The question that is under way.
     var listAskedAt: Moment?
     /// Those that pass the filter, in order.
-    package var leases = ListPanel<UInt64>()
-    package var rows: [UInt64] { leases.rows }
+    package var leases = ListPanel<LeaseID>()
+    package var rows: [LeaseID] { leases.rows }
     /// Of the selected lease.
     package var keys = ListPanel<Key>()
-    package private(set) var facts: [UInt64: LeaseFacts] = [:]
+    package private(set) var facts: [LeaseID: LeaseFacts] = [:]
     /// How often leases that were granted for the same time are usually renewed, seconds.
     private var usualSeconds: [Int64: Int64] = [:]
     var order = LeaseOrder.ends
     var batchAskedAt: Moment?
     var nextBatch = Moment(milliseconds: 0)
     /// Renewed by this console.
-    var renewing: [UInt64] = []
+    var renewing: [LeaseID] = []
     /// Granted here, and to be selected when it is in the list.
-    var granted: UInt64?
+    var granted: LeaseID?
     package var undoSteps: [LeaseUndo] = []
 
     /// Leases whose facts are kept at most.
     private static let factLimit = 4_000
 
-    package var selected: UInt64? { leases.selected }
+    package var selected: LeaseID? { leases.selected }
     var selectedFacts: LeaseFacts? { selected.flatMap { facts[$0] } }
     var selectedKey: Key? { keys.selected }
     /// Of the rows. Of very many it is only counted what is known.
@@ -115,9 +115,9 @@ package struct LeasesState: Hashable, Sendable {
     }
 
     /// The leader has them in the order of their end. What else they are sorted by is known of those that were asked; the others follow.
-    private func sorted(_ ids: [UInt64]) -> [UInt64] {
+    private func sorted(_ ids: [LeaseID]) -> [LeaseID] {
         if order == .ends, list?.source == .leader { return ids }
-        func place(_ id: UInt64) -> Int64? {
+        func place(_ id: LeaseID) -> Int64? {
             guard let fact = facts[id] else { return nil }
             return switch order {
             case .ends: fact.endsAt?.milliseconds
@@ -125,8 +125,8 @@ package struct LeasesState: Hashable, Sendable {
             case .keys: fact.keys.map { -Int64($0.count) }
             }
         }
-        var known: [(rank: Int64, id: UInt64)] = []
-        var rest: [UInt64] = []
+        var known: [(rank: Int64, id: LeaseID)] = []
+        var rest: [LeaseID] = []
         for id in ids { if let rank = place(id) { known.append((rank, id)) } else { rest.append(id) } }
         return known.sorted { ($0.rank, $0.id) < ($1.rank, $1.id) }.map(\.id) + rest
     }
@@ -134,7 +134,7 @@ package struct LeasesState: Hashable, Sendable {
     // MARK: Facts
 
     /// A lease that had ended may be granted again with its id.
-    mutating func forgetEnded(in ids: [UInt64]) {
+    mutating func forgetEnded(in ids: [LeaseID]) {
         let ended = Set(facts.values.filter(\.isGone).compactMap { $0.state?.id })
         if ended.isEmpty { return }
         for id in ids where ended.contains(id) { facts[id] = nil }
@@ -149,7 +149,7 @@ package struct LeasesState: Hashable, Sendable {
         learnUsualTimes(at: now)
     }
 
-    mutating func forgetKeys(of lease: UInt64) {
+    mutating func forgetKeys(of lease: LeaseID) {
         facts[lease]?.keysAt = nil
         facts[lease]?.heardAt = Moment(milliseconds: 0)
     }
@@ -191,10 +191,10 @@ struct LeaseFilter {
     }
 
     /// No text is made of the id: there may be two hundred thousand of them.
-    func matches(_ id: UInt64, _ fact: LeaseFacts?) -> Bool {
+    func matches(_ id: LeaseID, _ fact: LeaseFacts?) -> Bool {
         if let digits {
             let mask: UInt64 = digitCount == 16 ? .max : (1 << (4 * UInt64(digitCount))) - 1
-            for place in 0...(16 - digitCount) where id >> (4 * UInt64(place)) & mask == digits { return true }
+            for place in 0...(16 - digitCount) where UInt64(bitPattern: id.rawValue) >> (4 * UInt64(place)) & mask == digits { return true }
         }
         return fact?.keys?.first.contains { $0.bytes.containsBytes(key) } ?? false
     }

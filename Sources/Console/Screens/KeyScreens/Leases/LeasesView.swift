@@ -25,7 +25,7 @@ extension LeasesScreen {
     }
 
     /// The first visible lease that ends within seconds, and should have been renewed.
-    private var endangered: (id: UInt64, leftSeconds: Int64)? {
+    private var endangered: (id: LeaseID, leftSeconds: Int64)? {
         for id in state.rows.dropFirst(state.leases.top).prefix(state.leases.visible) {
             guard let fact = state.facts[id], !fact.isGone, state.isSilent(fact, at: now), let left = fact.leftSeconds(at: now), left < 10 else { continue }
             return (id, left)
@@ -86,15 +86,15 @@ extension LeasesScreen {
         ]
     }
 
-    private func columns(room: Int) -> [Column<UInt64>] {
+    private func columns(room: Int) -> [Column<LeaseID>] {
         /// A cell that needs the lease's answer: `…` before it, `?` where it failed.
-        func cell(_ id: UInt64, _ slot: Slot = .dim, _ text: (LeaseFacts) -> (String, Slot)?) -> TableCell {
+        func cell(_ id: LeaseID, _ slot: Slot = .dim, _ text: (LeaseFacts) -> (String, Slot)?) -> TableCell {
             guard let fact = state.facts[id] else { return .text("…", slot) }
             return text(fact).map { .text($0.0, $0.1) } ?? .text(fact.failure == nil ? "…" : "?", slot)
         }
         func urgency(_ fact: LeaseFacts) -> Slot? { state.isSilent(fact, at: now) ? fact.leftSeconds(at: now) ?? 0 < 10 ? .bad : .warn : nil }
         let idWidth = room >= 100 ? 16 : 8
-        var columns: [Column<UInt64>] = [
+        var columns: [Column<LeaseID>] = [
             Column("LEASE", idWidth, rank: 0) { .text(String(EtcdctlText.lease($0).leftPadded(16).suffix(idWidth)), state.facts[$0] == nil ? .dim : .text) },
             Column("TTL", 5, .right, rank: 3) { cell($0) { $0.state.map { ($0.leftSeconds < 0 ? "—" : LeaseText.seconds($0.grantedSeconds), .dim) } } },
             Column("LEFT", 5, .right, rank: 1) { id in
@@ -115,7 +115,7 @@ extension LeasesScreen {
             },
         ]
         if room >= 100 {
-            let end = Column<UInt64>("ENDS AT", 8, rank: 7) { id in
+            let end = Column<LeaseID>("ENDS AT", 8, rank: 7) { id in
                 cell(id, .faint) { fact in fact.isGone ? ("", .dim) : fact.endsAt.map { (Format.clock($0, zone: timeZoneOffsetSeconds), .dim) } }
             }
             columns.insert(end, at: 4)

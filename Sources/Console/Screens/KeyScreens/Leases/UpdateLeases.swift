@@ -52,7 +52,7 @@ extension LeasesScreen {
     }
 
     /// The leases in sight first, then a screen further in both directions, so that paging does not wait.
-    private var candidates: [(id: UInt64, due: Moment)] {
+    private var candidates: [(id: LeaseID, due: Moment)] {
         let visible = state.leases.visible, selection = state.leases.selection
         let count = state.rows.count
         let first = min(state.leases.top, count), end = min(count, first + visible)
@@ -70,7 +70,7 @@ extension LeasesScreen {
     }
 
     /// A server lists all keys of a lease or none, so that those of large ones are asked for less often.
-    private func question(about id: UInt64) -> LeaseQuestion {
+    private func question(about id: LeaseID) -> LeaseQuestion {
         let names = id == state.selected ? 1_000 : 3
         guard let fact = state.facts[id], let keys = fact.keys, let at = fact.keysAt else { return LeaseQuestion(id: id, names: names) }
         let lacksNames = keys.first.count < min(names, keys.count)
@@ -169,7 +169,7 @@ extension LeasesScreen {
         }
     }
 
-    private mutating func perform(_ verb: LeasesVerb, on lease: UInt64) {
+    private mutating func perform(_ verb: LeasesVerb, on lease: LeaseID) {
         switch verb {
         case .renew: propose(RenewLease(lease: lease))
         case .keep: propose(KeepRenewing(lease: lease, isOn: !state.renewing.contains(lease)))

@@ -11,7 +11,7 @@ extension WatchScreen {
     package mutating func moved(in panel: Panel) { if panel == .stream, let index = state.index { state.sessions[index].lines.moved() } }
     package mutating func filtered(_ panel: Panel) { if let index = state.index { state.sessions[index].filter = EventFilter(state.stream.filter.text) } }
 
-    package mutating func openWatch(_ target: WatchTarget, from revision: Int64?) {
+    package mutating func openWatch(_ target: WatchTarget, from revision: Revision?) {
         panel = .stream
         if revision == nil, let open = state.sessions.first(where: { $0.target == target }) {
             state.list.select(open.id)

@@ -90,7 +90,7 @@ struct NewWatch: FormContent {
     }
 
     func submit(in model: inout Model) throws(Refusal) {
-        let order: (key: Key, revision: Int64?)
+        let order: (key: Key, revision: Revision?)
         do throws(KeyNotation.Problem) { order = try KeyNotation.readWatch(prefix.text) } catch { throw prefix.refusal(error.description, at: error.offset) }
         // A text that does not end with the separator may be one key or a prefix: a known key is a key.
         let keys = model.screens[KeysScreen.self]

@@ -22,11 +22,11 @@ package struct WatchSession: Hashable, Sendable {
 
     package let id: WatchID
     var target: WatchTarget
-    var fromRevision: Int64?
+    var fromRevision: Revision?
     package var state: State = .opening
-    package var revision: Int64?
+    package var revision: Revision?
     /// Changes up to this revision are older than the watch. The times of these changes are not known.
-    private(set) var past: Int64 = 0
+    private(set) var past: Revision = 0
     /// Changes were compacted before the server could send them.
     private(set) var hasGap = false
     /// All events ever received.
@@ -44,7 +44,7 @@ package struct WatchSession: Hashable, Sendable {
         }
     }
 
-    init(id: WatchID, target: WatchTarget, fromRevision: Int64?) {
+    init(id: WatchID, target: WatchTarget, fromRevision: Revision?) {
         self.id = id
         self.target = target
         self.fromRevision = fromRevision
@@ -60,7 +60,7 @@ package struct WatchSession: Hashable, Sendable {
     // MARK: Receiving
 
     /// A server has taken the watch.
-    mutating func wentLive(at revision: Int64) {
+    mutating func wentLive(at revision: Revision) {
         if state == .opening, fromRevision != nil { past = revision }
         state = .live
         self.revision = max(revision, self.revision ?? revision)

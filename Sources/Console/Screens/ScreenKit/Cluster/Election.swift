@@ -8,14 +8,14 @@ package struct Election: Hashable, Sendable, Identifiable {
         case firstLeader
         /// The fault in a few words ("kill n1"), and who switched it on.
         case fault(String, by: String)
-        case stopped(UInt64, by: String?)
-        case transfer(to: UInt64, byYou: Bool)
-        case connectionLost(UInt64)
-        case died(UInt64)
+        case stopped(MemberID, by: String?)
+        case transfer(to: MemberID, byYou: Bool)
+        case connectionLost(MemberID)
+        case died(MemberID)
         /// The members that were down, so that the others were too few to elect a leader.
-        case majorityLost([UInt64])
-        case steppedDown(UInt64, String)
-        case timer(UInt64)
+        case majorityLost([MemberID])
+        case steppedDown(MemberID, String)
+        case timer(MemberID)
         case unknown
     }
 
@@ -57,11 +57,11 @@ package struct Election: Hashable, Sendable, Identifiable {
 
     /// Counts from 1 in a session.
     package var number: Int
-    package var previous: UInt64?
-    package var fromTerm: UInt64?
+    package var previous: MemberID?
+    package var fromTerm: Term?
     /// nil: there is no leader yet.
-    package var leader: UInt64?
-    package var term: UInt64
+    package var leader: MemberID?
+    package var term: Term
     package var cause: Cause = .unknown
     package var causeText = ""
 
@@ -108,11 +108,11 @@ package struct Election: Hashable, Sendable, Identifiable {
 }
 
 struct NodeNames: Hashable, Sendable {
-    var names: [UInt64: String] = [:]
+    var names: [MemberID: String] = [:]
 
-    subscript(_ id: UInt64) -> String { names[id] ?? Format.hex(id) }
-    subscript(_ id: MemberID) -> String { self[id.rawValue] }
-    func list(_ ids: [UInt64]) -> String { ids.map { self[$0] }.sorted().joined(separator: " ") }
+    subscript(_ id: MemberID) -> String { names[id] ?? Format.hex(id) }
+
+    func list(_ ids: [MemberID]) -> String { ids.map { self[$0] }.sorted().joined(separator: " ") }
 }
 
 extension Fault {
@@ -131,7 +131,7 @@ extension Fault {
         }
     }
 
-    func touches(_ node: UInt64) -> Bool {
+    func touches(_ node: MemberID) -> Bool {
         if case .wire(let from, let to, _) = self { return from == nil || to == nil || from == node || to == node }
         return nodes.contains(node)
     }
@@ -145,7 +145,7 @@ struct ElectionFacts {
     var events: [RaftEvent]
     var marks: [FaultMark]
     var lanes: [NodeLane]
-    var timers: [UInt64: [TimerReading]]
+    var timers: [MemberID: [TimerReading]]
     /// Transfers that a person asked for.
     var requests: [Int64]
     var before: Election?
@@ -158,11 +158,11 @@ struct ElectionFacts {
     private static let stampSlack: Int64 = 300_000
 
     /// - Parameter term: the term in which a leader was elected. nil: there is no leader yet, and the result is the state at `now`.
-    func election(number: Int, term: UInt64?, now: Int64) -> Election? {
+    func election(number: Int, term: Term?, now: Int64) -> Election? {
         let start = before?.electedAt ?? .min, fromTerm = before?.term, previous = before?.leader
         let mine = events.filter { $0.atMicroseconds > start }
 
-        var leader: UInt64?
+        var leader: MemberID?
         var electedAt: Int64?
         var votes = 0, voters = self.voters
         if let term {
@@ -202,7 +202,7 @@ struct ElectionFacts {
         if let leader, let electedAt {
             election.committedAt = mine.first { if case .firstCommit = $0.kind { $0.node == leader && $0.term == election.term && $0.atMicroseconds >= electedAt } else { false } }?.atMicroseconds
         }
-        let rounds = Set(series.compactMap { event -> UInt64? in if case .voteAsked = event.kind { event.term } else { nil } })
+        let rounds = Set(series.compactMap { event -> Term? in if case .voteAsked = event.kind { event.term } else { nil } })
         election.splitVotes = rounds.count { $0 > (fromTerm ?? 0) && (term == nil || $0 < election.term) }
         election.remark = remark(election, series)
         election.steps = steps(election, mine, now)
@@ -240,14 +240,14 @@ struct ElectionFacts {
         let before = self.before?.electedAt ?? .min
         let fault = on.last { $0.fault.endsLeadership && $0.at > before } ?? on.last { !$0.fault.endsLeadership } ?? on.last
         let faultCause = fault.map { Election.Cause.fault(FaultText.cause($0.fault) { names[$0] }, by: $0.by) }
-        if let transfer, case .transferStarted(let heir) = transfer.kind, election.leader == nil || election.leader == heir.rawValue {
+        if let transfer, case .transferStarted(let heir) = transfer.kind, election.leader == nil || election.leader == heir {
             election.lostAt = transfer.atMicroseconds
             if let fault, case .stop = fault.fault {
                 election.cause = .stopped(previous, by: fault.by)
             } else {
                 let byYou = requests.contains { abs($0 - transfer.atMicroseconds) < 3_000_000 }
                 let isStopped = !byYou && isStopped(previous, after: transfer.atMicroseconds)
-                election.cause = isStopped ? .stopped(previous, by: nil) : .transfer(to: heir.rawValue, byYou: byYou)
+                election.cause = isStopped ? .stopped(previous, by: nil) : .transfer(to: heir, byYou: byYou)
             }
         } else if let fault, fault.fault.endsLeadership, fault.at > before {
             election.lostAt = min(fault.at, series.first { $0.atMicroseconds > fault.at - ElectionFacts.stampSlack }?.atMicroseconds ?? fault.at)
@@ -268,7 +268,7 @@ struct ElectionFacts {
                 election.cause = faultCause ?? .timer(first.node)
             case .leaderConnectionLost(let lost):
                 election.lostAt = first.atMicroseconds
-                election.cause = faultCause ?? .connectionLost(lost.rawValue)
+                election.cause = faultCause ?? .connectionLost(lost)
             default: election.lostAt = first.atMicroseconds
             }
         }
@@ -276,7 +276,7 @@ struct ElectionFacts {
     }
 
     /// A node that stops hands over its leadership first.
-    private func isStopped(_ node: UInt64, after transfer: Int64) -> Bool {
+    private func isStopped(_ node: MemberID, after transfer: Int64) -> Bool {
         lanes.first { $0.member == node }?.healths.contains { change in
             change.state == .down && change.at >= transfer - ElectionFacts.stampSlack && change.at - transfer < 3_000_000
         } ?? false
@@ -316,7 +316,7 @@ struct ElectionFacts {
         }
     }
 
-    private func timeLeft(_ node: UInt64, at: Int64, since lost: Int64) -> (microseconds: Int64, isExact: Bool)? {
+    private func timeLeft(_ node: MemberID, at: Int64, since lost: Int64) -> (microseconds: Int64, isExact: Bool)? {
         let readings = (timers[node] ?? []).filter { $0.at <= at + 50_000 }
         // Read after the last heartbeat, so it is exact.
         if let reading = readings.last(where: { $0.at >= lost }) {
@@ -333,7 +333,7 @@ struct ElectionFacts {
         var at: Int64
         var glyph: Unicode.Scalar
         var slot: Slot
-        var nodes: [UInt64]
+        var nodes: [MemberID]
         var text: (String) -> String
     }
 
@@ -342,7 +342,7 @@ struct ElectionFacts {
         var groups: [String: Int] = [:]
         func add(_ at: Int64, _ glyph: Unicode.Scalar, _ slot: Slot, _ text: String) { drafts.append(Draft(at: at, glyph: glyph, slot: slot, nodes: [], text: { _ in text })) }
         /// The same event of several nodes is one line.
-        func group(_ key: String, _ at: Int64, _ glyph: Unicode.Scalar, _ slot: Slot, _ node: UInt64, _ text: @escaping (String) -> String) {
+        func group(_ key: String, _ at: Int64, _ glyph: Unicode.Scalar, _ slot: Slot, _ node: MemberID, _ text: @escaping (String) -> String) {
             if let index = groups[key] {
                 if !drafts[index].nodes.contains(node) { drafts[index].nodes.append(node) }
             } else {
@@ -351,7 +351,7 @@ struct ElectionFacts {
             }
         }
         func verb(_ nodes: String, _ verb: String) -> String { "\(nodes) \(verb)\(nodes.contains(" ") ? "" : "s")" }
-        func vote(_ voter: UInt64, _ candidate: MemberID, _ event: RaftEvent, isPre: Bool) {
+        func vote(_ voter: MemberID, _ candidate: MemberID, _ event: RaftEvent, isPre: Bool) {
             group("cast \(isPre) \(candidate) \(event.term)", event.atMicroseconds, isPre ? "◃" : "◂", isPre ? .candidate : .ok, voter) {
                 isPre ? "\($0) would vote for \(names[candidate])" : "\(verb($0, "vote")) for \(names[candidate])"
             }
@@ -374,7 +374,7 @@ struct ElectionFacts {
             }
         }
         var casts: Set<String> = []
-        for event in mine { if case .voteCast(let candidate, let isPre) = event.kind { casts.insert("\(event.term) \(isPre) \(candidate) \(MemberID(event.node))") } }
+        for event in mine { if case .voteCast(let candidate, let isPre) = event.kind { casts.insert("\(event.term) \(isPre) \(candidate) \(event.node)") } }
         for event in mine where event.atMicroseconds >= from && event.atMicroseconds <= to {
             let at = event.atMicroseconds, node = names[event.node]
             switch event.kind {
@@ -388,8 +388,8 @@ struct ElectionFacts {
             case .voteCast(let candidate, let isPre): vote(event.node, candidate, event, isPre: isPre)
             case .voteReceived(let voter, true, let isPre):
                 // The vote is listed already if the voter itself reported it.
-                let candidate = MemberID(event.node)
-                if voter != candidate, !casts.contains("\(event.term) \(isPre) \(candidate) \(voter)") { vote(voter.rawValue, candidate, event, isPre: isPre) }
+                let candidate = event.node
+                if voter != candidate, !casts.contains("\(event.term) \(isPre) \(candidate) \(voter)") { vote(voter, candidate, event, isPre: isPre) }
             case .voteReceived: break
             case .voteRefused(let candidate, let isPre, let reason):
                 group("refused \(isPre) \(candidate) \(event.term) \(reason)", at, "✕", .warn, event.node) { "\(verb($0, "refuse")) \(names[candidate]): \(reason)" }
@@ -402,7 +402,7 @@ struct ElectionFacts {
             case .firstCommit: if event.node == election.leader { add(at, "✓", .ok, "first entry of term \(event.term) committed") }
             case .transferStarted(let target): add(at, "▸", .accent, "\(node) hands leadership to \(names[target])")
             case .transferAborted(let target): add(at, "✕", .warn, "\(node) gives up handing over to \(names[target])")
-            case .leaderChanged(let leader) where leader.rawValue == election.leader && leader.rawValue != event.node && at >= election.electedAt ?? .max:
+            case .leaderChanged(let leader) where leader == election.leader && leader != event.node && at >= election.electedAt ?? .max:
                 group("follows \(leader)", at, "●", .follower, event.node) { "\(verb($0, "follow")) \(names[leader])" }
             case .membershipChanged(let text): add(at, "·", .dim, text)
             case nil: add(at, "·", .warn, "\(Format.plural(Int64(event.missed), "event")) of \(node) were missed")
@@ -414,13 +414,13 @@ struct ElectionFacts {
     }
 
     /// The nodes that voted for a leader: those that it counted, or else those that reported their vote by then.
-    private func supporters(of leader: UInt64, _ term: UInt64, _ mine: [RaftEvent], until at: Int64) -> [UInt64] {
-        let counted = mine.compactMap { event -> UInt64? in
+    private func supporters(of leader: MemberID, _ term: Term, _ mine: [RaftEvent], until at: Int64) -> [MemberID] {
+        let counted = mine.compactMap { event -> MemberID? in
             guard event.node == leader, event.term == term, event.atMicroseconds <= at, case .voteReceived(let voter, true, false) = event.kind else { return nil }
-            return voter.rawValue
+            return voter
         }
-        let cast = mine.compactMap { event -> UInt64? in
-            if case .voteCast(MemberID(leader), false) = event.kind, event.term == term, event.atMicroseconds <= at { event.node } else { nil }
+        let cast = mine.compactMap { event -> MemberID? in
+            if case .voteCast(leader, false) = event.kind, event.term == term, event.atMicroseconds <= at { event.node } else { nil }
         }
         return Array(Set((counted.isEmpty ? cast : counted) + [leader]))
     }

@@ -6,13 +6,13 @@ import QuarterdeckWidgets
 package struct ElectionHistory: Hashable, Sendable {
     package struct VoteMark: Hashable, Sendable {
         package var at: Int64
-        package var voter: UInt64
+        package var voter: MemberID
         package var isPreVote: Bool
     }
 
     package struct TermChange: Hashable, Sendable {
         package var at: Int64
-        package var term: UInt64
+        package var term: Term
     }
 
     private struct VerdictMark: Hashable, Sendable {
@@ -50,13 +50,13 @@ package struct ElectionHistory: Hashable, Sendable {
     /// Writes at the front that are kept only because they belong to elections.
     private var keptWrites = 0
     private var log: [RaftEvent] = []
-    private var timers: [UInt64: [TimerReading]] = [:]
+    private var timers: [MemberID: [TimerReading]] = [:]
     private var requests: [Int64] = []
     private var verdicts: [VerdictMark] = []
     private var canaryChecks: [CanaryMark] = []
     /// How long no write succeeded, by the term of the election.
-    private var outages: [UInt64: Int64] = [:]
-    private var faultHealth: [UInt64: RoleLanes.State] = [:]
+    private var outages: [Term: Int64] = [:]
+    private var faultHealth: [MemberID: RoleLanes.State] = [:]
     /// Leaders whose election was not seen. They are not listed, but elections have predecessors.
     private var incumbents: [Election] = []
     private var names = NodeNames()
@@ -101,26 +101,26 @@ package struct ElectionHistory: Hashable, Sendable {
         refreshPending()
     }
 
-    private mutating func heardLeader(_ node: UInt64, _ term: UInt64) {
+    private mutating func heardLeader(_ node: MemberID, _ term: Term) {
         guard incumbents.last.map({ $0.term < term }) ?? true, elections.last.map({ $0.term < term }) ?? true else { return }
         incumbents.append(Election(number: 0, previous: nil, fromTerm: nil, leader: node, term: term, lostAt: clock), limit: 16)
     }
 
     /// The leader before the election of this term. nil: before the one that is under way.
-    private func predecessor(_ term: UInt64?) -> Election? {
-        let elected = elections.last { $0.term < term ?? .max }
-        let seen = incumbents.last { $0.term < term ?? .max }
+    private func predecessor(_ term: Term?) -> Election? {
+        let elected = elections.last { $0.term < term ?? Term(.max) }
+        let seen = incumbents.last { $0.term < term ?? Term(.max) }
         guard let elected, let seen else { return elected ?? seen }
         return seen.term > elected.term ? seen : elected
     }
 
-    private mutating func heard(term: UInt64, at: Int64) {
+    private mutating func heard(term: Term, at: Int64) {
         guard terms.last.map({ $0.term < term && $0.at <= at }) ?? true else { return }
         terms.append(TermChange(at: at, term: term), limit: ElectionHistory.markLimit)
     }
 
     package mutating func heard(_ events: [RaftEvent], cluster: ClusterState) {
-        var affected: Set<UInt64> = []
+        var affected: Set<Term> = []
         for event in events {
             var index = log.count
             while index > 0, event.atMicroseconds < log[index - 1].atMicroseconds { index -= 1 }
@@ -211,7 +211,7 @@ package struct ElectionHistory: Hashable, Sendable {
         marks.sort { $0.at < $1.at }
         if marks.count > ElectionHistory.markLimit { marks.removeFirst(ElectionHistory.markLimit / 4) }
 
-        var health: [UInt64: (state: RoleLanes.State, since: Int64)] = [:]
+        var health: [MemberID: (state: RoleLanes.State, since: Int64)] = [:]
         for fault in active {
             let state: RoleLanes.State
             var nodes = fault.fault.nodes
@@ -301,13 +301,13 @@ package struct ElectionHistory: Hashable, Sendable {
         return election
     }
 
-    private func facts(_ term: UInt64?) -> ElectionFacts {
+    private func facts(_ term: Term?) -> ElectionFacts {
         ElectionFacts(
             names: names, voters: lanes.count, events: log, marks: marks, lanes: lanes, timers: timers, requests: requests,
             before: predecessor(term))
     }
 
-    private mutating func assemble(_ term: UInt64) {
+    private mutating func assemble(_ term: Term) {
         let known = elections.lastIndex { $0.term == term }
         guard var election = facts(term).election(number: known.map { elections[$0].number } ?? lastNumber + 1, term: term, now: clock) else { return }
         // The steps that the list has dropped since then are still in the known election.
@@ -410,7 +410,7 @@ package struct ElectionHistory: Hashable, Sendable {
         lanes.contains { $0.state(at: start) == .leader && $0.state(at: end) == .leader }
     }
 
-    package func term(at: Int64) -> UInt64? { terms.last { $0.at <= at }?.term }
+    package func term(at: Int64) -> Term? { terms.last { $0.at <= at }?.term }
 
     /// Rare states. The legends name them only if a lane has them.
     package var rareStates: [(glyph: String, slot: Slot, text: String)] {

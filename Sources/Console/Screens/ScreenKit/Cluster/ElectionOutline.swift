@@ -32,7 +32,7 @@ struct ElectionOutline {
         return election
     }
 
-    private func id(_ name: String) -> UInt64? { cluster.members.first { $0.name == name }?.id }
+    private func id(_ name: String) -> MemberID? { cluster.members.first { $0.name == name }?.id }
 
     /// The events since the election before, and shortly before the loss of the leader: a cluster can be without a leader for long.
     private var related: [ClusterEvent] {
@@ -79,8 +79,8 @@ struct ElectionOutline {
 
 extension NodeLane {
     /// The nodes that were down at a moment, if too few others were left, and the time from which on they were too few.
-    static func majorityLoss(_ lanes: [NodeLane], at moment: Int64) -> (at: Int64, nodes: [UInt64])? {
-        var dead: [(at: Int64, node: UInt64)] = []
+    static func majorityLoss(_ lanes: [NodeLane], at moment: Int64) -> (at: Int64, nodes: [MemberID])? {
+        var dead: [(at: Int64, node: MemberID)] = []
         for lane in lanes { if let loss = lane.lossBefore(moment), loss.state == .down { dead.append((loss.at, lane.member)) } }
         dead.sort { ($0.at, $0.node) < ($1.at, $1.node) }
         let spare = (lanes.count - 1) / 2

@@ -18,13 +18,13 @@ extension QuorumFacts {
 }
 
 extension ClusterReader {
-    package func name(of member: UInt64) -> String { cluster.members.first { $0.id == member }?.name ?? Format.hex(member) }
+    package func name(of member: MemberID) -> String { cluster.members.first { $0.id == member }?.name ?? Format.hex(member) }
 
     package func faultLine(_ fault: Fault) -> String { FaultText.line(fault, name(of:)) }
 
-    package func faults(on member: UInt64) -> [ActiveFault] { faults.filter { $0.fault.nodes.contains(member) } }
+    package func faults(on member: MemberID) -> [ActiveFault] { faults.filter { $0.fault.nodes.contains(member) } }
 
-    private func isCut(_ from: UInt64, _ to: UInt64, _ list: [Fault]) -> Bool {
+    private func isCut(_ from: MemberID, _ to: MemberID, _ list: [Fault]) -> Bool {
         list.contains { fault in
             switch fault {
             case .cut(from, to): return true
@@ -40,7 +40,7 @@ extension ClusterReader {
     private func isCutOff(_ member: MemberState) -> Bool { if case .isolated = member.health { true } else { false } }
 
     /// Faults of one link, added up.
-    private func wire(_ from: UInt64, _ to: UInt64) -> WireFault? {
+    private func wire(_ from: MemberID, _ to: MemberID) -> WireFault? {
         var sum: WireFault?
         for case .wire(let a, let b, let wire) in faults.map(\.fault) where (a ?? from) == from && (b ?? to) == to {
             var total = sum ?? WireFault()
@@ -55,7 +55,7 @@ extension ClusterReader {
     }
 
     /// The round trip that the leader measures, between it and a peer; nil where none of the two leads or it is old.
-    package func roundTrip(_ a: UInt64, _ b: UInt64) -> Int? {
+    package func roundTrip(_ a: MemberID, _ b: MemberID) -> Int? {
         for (leader, peer) in [(a, b), (b, a)] {
             guard let sample = leaderSample, sample.node == leader else { continue }
             return sample.peers.first { $0.id == peer && $0.isActive }?.roundTripMicroseconds
@@ -92,10 +92,10 @@ extension ClusterReader {
 
     /// The effect of an active fault on its node, from the samples of the nodes. nil: not known.
     package func effect(of fault: Fault) -> String? {
-        func lag(_ node: UInt64) -> String? {
+        func lag(_ node: MemberID) -> String? {
             cluster.members.first { $0.id == node }.flatMap(self.lag(of:)).map { "lag \(Format.count($0))" }
         }
-        func trip(_ a: UInt64, _ b: UInt64) -> String? { roundTrip(a, b).map { "rtt \(Format.milliseconds($0)) ms" } }
+        func trip(_ a: MemberID, _ b: MemberID) -> String? { roundTrip(a, b).map { "rtt \(Format.milliseconds($0)) ms" } }
         switch fault {
         case .kill(let node), .stop(let node), .tornTail(let node):
             guard let member = cluster.members.first(where: { $0.id == node }), case .down(let since, _) = member.health else { return nil }

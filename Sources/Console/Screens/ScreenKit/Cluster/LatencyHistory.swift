@@ -32,9 +32,9 @@ package struct LatencyKey: Hashable, Sendable {
 
     package var what: What
     /// 0: the workload.
-    package var node: UInt64 = 0
+    package var node: MemberID = 0
 
-    package init(what: What, node: UInt64 = 0) {
+    package init(what: What, node: MemberID = 0) {
         self.what = what
         self.node = node
     }
@@ -77,7 +77,7 @@ package struct LatencyHistory: Hashable, Sendable {
     package private(set) var slow: [Slow] = []
     package private(set) var faults: [FaultSpan] = []
     /// When each node's `/metrics` last answered.
-    package private(set) var scrapedAt: [UInt64: Moment] = [:]
+    package private(set) var scrapedAt: [MemberID: Moment] = [:]
     /// Seconds with failed operations, and how many.
     private(set) var failures: [Int64: Int] = [:]
 
@@ -153,7 +153,7 @@ package struct LatencyHistory: Hashable, Sendable {
     }
 
     /// The keys whose sum is shown for a source: pushed figures where there are any lately, else scraped ones.
-    package func keys(_ source: LatencySource, nodes: [UInt64], now: Moment) -> [LatencyKey] {
+    package func keys(_ source: LatencySource, nodes: [MemberID], now: Moment) -> [LatencyKey] {
         switch source {
         case .put: return [LatencyKey(what: .put)]
         case .get: return [LatencyKey(what: .get)]

@@ -1,3 +1,5 @@
+import QuarterdeckModel
+
 import Algorithms
 import QuarterdeckWidgets
 
@@ -10,7 +12,7 @@ package struct NodeLane: Hashable, Sendable {
 
     static let changeLimit = 2_048
 
-    package var member: UInt64
+    package var member: MemberID
     package var name: String
     /// Oldest first.
     package private(set) var roles: [Change] = []

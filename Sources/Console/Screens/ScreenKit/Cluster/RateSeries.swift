@@ -5,13 +5,13 @@ package struct RateSeries: Hashable, Sendable {
     package static let seconds = 600
     /// One entry a second, oldest first; nil while the revision was not known.
     package private(set) var perSecond: [Int?] = []
-    private var lastRevision: Int64?
+    private var lastRevision: Revision?
     private var secondStart: Moment?
-    private var atSecondStart: Int64?
+    private var atSecondStart: Revision?
 
-    package mutating func observe(revision: Int64?) {
+    package mutating func observe(revision: Revision?) {
         // Servers may say anything.
-        if let revision = revision?.clamped(to: 0...Int64(Bounds.index.upperBound)) { lastRevision = max(revision, lastRevision ?? revision) }
+        if let revision = revision?.clamped(to: 0...Bounds.revision.upperBound) { lastRevision = max(revision, lastRevision ?? revision) }
     }
 
     /// No member answers, so the next seconds are not measured.
@@ -38,7 +38,7 @@ package struct RateSeries: Hashable, Sendable {
         let elapsed = Int((now - start) / 1_000)
         guard elapsed >= 1 else { return }
         var delta: Int?
-        if let from = atSecondStart, let to = lastRevision { delta = Int(max(0, to - from)) / elapsed }
+        if let from = atSecondStart, let to = lastRevision { delta = Int(max(0, to.since(from))) / elapsed }
         for _ in 0..<min(elapsed, RateSeries.seconds) { perSecond.append(delta) }
         if perSecond.count > RateSeries.seconds { perSecond.removeFirst(perSecond.count - RateSeries.seconds) }
         secondStart = start.advanced(byMilliseconds: Int64(elapsed) * 1_000)

@@ -62,7 +62,7 @@ extension Canvas {
 
     /// Who led, as one line: a name where its time begins.
     package mutating func leaders(_ lanes: [NodeLane], _ axis: TimeAxis, _ row: Int, until end: Int64) {
-        var leader: UInt64?, x = axis.column
+        var leader: MemberID?, x = axis.column
         while x < axis.endColumn, axis.time(of: x) <= end {
             let time = min(axis.time(of: x + 1) - 1, end), lane = lanes.first { $0.state(at: time) == .leader }
             guard let lane else {

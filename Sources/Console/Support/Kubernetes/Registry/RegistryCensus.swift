@@ -14,7 +14,7 @@ package struct RegistryCensus: Sendable {
     private var counted: Int64 = 0
     private let prefix: Key
     private let total: Int64
-    private let freshSince: Int64
+    private let freshSince: Revision
 
     private static let largestLimit = 100
     /// A cluster has some hundreds. What lies elsewhere below the prefix is counted together.
@@ -24,13 +24,13 @@ package struct RegistryCensus: Sendable {
     private static let namespaceLimit = 50_000
 
     /// - Parameter revision: of the store when the count begins.
-    package init(prefix: Key, total: Int64, revision: Int64) {
+    package init(prefix: Key, total: Int64, revision: Revision) {
         self.prefix = prefix
         self.total = total
         freshSince = revision - RegistryCount.freshRevisions
     }
 
-    package mutating func add(_ key: Key, bytes: Int, createRevision: Int64) {
+    package mutating func add(_ key: Key, bytes: Int, createRevision: Revision) {
         counted += 1
         var place = RegistryKey(key.bytes, prefix: prefix.bytes)
         if let resource = place?.fullResource, kinds[resource] == nil, kinds.count >= RegistryCensus.kindLimit { place = nil }
