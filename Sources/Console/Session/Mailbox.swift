@@ -4,8 +4,8 @@ import QuarterdeckPlatform
 import QuarterdeckPlayground
 import Synchronization
 
-/// Delivers everything but keys to the console's thread. Any thread posts, and the console's thread takes all posts at once. One byte in a pipe wakes it,
-/// however many posts there are.
+/// Delivers everything but keys to the console's thread. Any thread posts, and the console's thread takes all posts at
+/// once. One byte in a pipe wakes it, however many posts there are.
 package final class Mailbox: Sendable {
     private struct State {
         var events: [DataEvent] = []
@@ -36,8 +36,8 @@ package final class Mailbox: Sendable {
         close(writingEnd)
     }
 
-    /// - Parameter listener: receives everything that is posted from now on, on the posting thread. It must return at once. nil: removes the listener with that
-    /// name.
+    /// - Parameter listener: receives everything that is posted from now on, on the posting thread. It must return at
+    ///   once. nil: removes the listener with that name.
     package func tap(_ name: String, _ listener: (@Sendable (DataEvent) -> Void)?) {
         taps.withLock { taps in
             taps.removeAll { $0.name == name }
@@ -105,10 +105,13 @@ package final class Mailbox: Sendable {
 }
 
 extension LogFunnel {
-    package convenience init(_ mailbox: Mailbox, limit: Int = 500) { self.init(limit: limit) { mailbox.post(.logs($0)) } }
+    package convenience init(_ mailbox: Mailbox, limit: Int = 500) {
+        self.init(limit: limit) { mailbox.post(.logs($0)) }
+    }
 }
 
-/// Carries out the commands of the UI. The console's thread calls it and never waits. Answers arrive through the mailbox.
+/// Carries out the commands of the UI. The console's thread calls it and never waits. Answers arrive through the
+/// mailbox.
 package protocol CommandRunner: AnyObject, Sendable {
     /// Called after the first frame: connect, and start nodes.
     func start()

@@ -54,15 +54,22 @@ package final class AlertMonitor: Sendable {
             if state.watch.window.isEmpty { return nil }
             let former = state.active
             var active = AlertRules.alerts(in: state.watch.window)
-            for index in active.indices { if let known = former.first(where: active[index].isSame) { active[index].since = known.since } }
+            for index in active.indices {
+                if let known = former.first(where: active[index].isSame) { active[index].since = known.since }
+            }
             guard active != former else { return nil }
             state.active = active
-            let began = active.filter { alert in !former.contains(where: alert.isSame) }, ended = former.filter { alert in !active.contains(where: alert.isSame) }
-            return AlertNews(active: active, began: began, ended: ended, rings: settings.ringsBell && !(began.isEmpty && ended.isEmpty))
+            let began = active.filter { alert in !former.contains(where: alert.isSame) },
+                ended = former.filter { alert in !active.contains(where: alert.isSame) }
+            return AlertNews(
+                active: active, began: began, ended: ended,
+                rings: settings.ringsBell && !(began.isEmpty && ended.isEmpty))
         }
         guard let news else { return }
         mailbox.post(.alerts(news))
-        for alert in news.began { mailbox.publish(.event(.note("alert: \(alert.reason) \(alert.remedy)", isBad: true))) }
+        for alert in news.began {
+            mailbox.publish(.event(.note("alert: \(alert.reason) \(alert.remedy)", isBad: true)))
+        }
         for alert in news.ended { mailbox.publish(.event(.note("alert ended: \(alert.reason)", isBad: false))) }
         for alert in news.began { calls.continuation.yield(Call(alert: alert, isOn: true)) }
         for alert in news.ended { calls.continuation.yield(Call(alert: alert, isOn: false)) }
@@ -94,14 +101,17 @@ package final class AlertMonitor: Sendable {
         environment["QUARTERDECK_ALERT_REASON"] = alert.reason
         environment["QUARTERDECK_ALERT_REMEDY"] = alert.remedy
         do {
-            let process = try await ChildProcess.start(["/bin/sh", "-c", command], environment: environment, takesInput: false, line: { _ in }, ended: { _, _ in })
+            let process = try await ChildProcess.start(
+                ["/bin/sh", "-c", command], environment: environment, takesInput: false, line: { _ in },
+                ended: { _, _ in })
             let limit = AlertMonitor.callMilliseconds
             guard let end = await process.ended(withinMilliseconds: limit, isCancellable: true) else {
                 // The session has ended. A notification that is on its way may still go out.
                 if Task.isCancelled { return }
                 // The process leads a session of its own, so that this ends its children, too.
                 kill(-process.pid, SIGKILL)
-                return mailbox.post(.notice("alert-command: ended after \(AlertMonitor.callMilliseconds / 1_000) s", isBad: true))
+                return mailbox.post(
+                    .notice("alert-command: ended after \(AlertMonitor.callMilliseconds / 1_000) s", isBad: true))
             }
             if end.status != 0 { mailbox.post(.notice("alert-command failed: \(end.text)", isBad: true)) }
         } catch {

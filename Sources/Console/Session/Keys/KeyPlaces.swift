@@ -16,7 +16,9 @@ actor KeyPlaces {
     init(in tasks: TaskTree) { self.tasks = tasks }
 
     /// - Parameter progress: called from another thread while a large file is read.
-    func source(of point: KeyPoint, own: any KeySource, progress: @escaping @Sendable (String) -> Void = { _ in }) async throws -> (any KeySource, Revision) {
+    func source(of point: KeyPoint, own: any KeySource, progress: @escaping @Sendable (String) -> Void = { _ in })
+        async throws -> (any KeySource, Revision)
+    {
         switch point {
         case .revision(let revision): return (own, revision)
         case .place(let text):
@@ -25,9 +27,13 @@ actor KeyPlaces {
         }
     }
 
-    private func source(at text: String, _ progress: @escaping @Sendable (String) -> Void) async throws -> any KeySource {
+    private func source(
+        at text: String, _ progress: @escaping @Sendable (String) -> Void
+    ) async throws -> any KeySource {
         if let task = opened[text] { return try await task.value }
-        guard opened.count < KeyPlaces.limit else { throw CommandFailure(description: "\(KeyPlaces.limit) other places are open already") }
+        guard opened.count < KeyPlaces.limit else {
+            throw CommandFailure(description: "\(KeyPlaces.limit) other places are open already")
+        }
         let task = tasks.start { try await self.open(text, progress) }
         opened[text] = task
         do { return try await task.value } catch {
@@ -44,7 +50,9 @@ actor KeyPlaces {
         if ClusterBook.problem(withName: name) == nil, let file = try ClusterBook().cluster(named: name) {
             var password: String?
             if file.user != nil {
-                guard let command = file.passwordCommand else { throw CommandFailure(description: "\(name) asks for a password: give it a password-command") }
+                guard let command = file.passwordCommand else {
+                    throw CommandFailure(description: "\(name) asks for a password: give it a password-command")
+                }
                 password = try await PasswordCommand.run(command)
             }
             options = try file.connection(password: password)
@@ -53,8 +61,11 @@ actor KeyPlaces {
             if FileManager.default.fileExists(atPath: path) {
                 return try await KeyPlaces.read(path, named: text, progress)
             }
-            if text.contains("/"), !text.contains("://") { throw CommandFailure(description: "there is no file \(text)") }
-            options = ConnectionOptions(endpoints: try ListText.words(text).map { try ConnectionOptions.checked(endpoint: $0) })
+            if text.contains("/"), !text.contains("://") {
+                throw CommandFailure(description: "there is no file \(text)")
+            }
+            options = ConnectionOptions(
+                endpoints: try ListText.words(text).map { try ConnectionOptions.checked(endpoint: $0) })
         }
         try await options.openTunnelInBackground()
         let client = try EtcdClient(configuration: options.configuration())

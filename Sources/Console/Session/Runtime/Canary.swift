@@ -6,11 +6,12 @@ import QuarterdeckPlatform
 import QuarterdeckSystem
 import Synchronization
 
-/// Makes a small put fifty times a second to measure the latency and outages that clients experience. Each put has a short time limit and the client library's
-/// failover. A watch of the key has to receive each acknowledged put.
+/// Makes a small put fifty times a second to measure the latency and outages that clients experience. Each put has a
+/// short time limit and the client library's failover. A watch of the key has to receive each acknowledged put.
 ///
-/// Runs at the request of a person. It also runs by itself, from just before an action on a playground's nodes until ten seconds after the last sign of trouble
-/// in its own writes. It has no connection and no task while it does not run.
+/// Runs at the request of a person. It also runs by itself, from just before an action on a playground's nodes until
+/// ten seconds after the last sign of trouble in its own writes. It has no connection and no task while it does not
+/// run.
 final class Canary: Sendable {
     static let prefix = "/quarterdeck/canary/"
     static let periodNanoseconds: Int64 = 20_000_000
@@ -42,7 +43,8 @@ final class Canary: Sendable {
     private let post: @Sendable (DataEvent) -> Void
     private let state: Mutex<State>
 
-    /// - Parameter quiet: the time without trouble after which it stops by itself. It must exceed the time limit of a write, so that a stall is noticed.
+    /// - Parameter quiet: the time without trouble after which it stops by itself. It must exceed the time limit of a
+    ///   write, so that a stall is noticed.
     init(
         configuration: ClientConfiguration, in tasks: TaskTree, quiet: TimeSpan = .seconds(10),
         outages: OutageMeter = OutageMeter(), post: @escaping @Sendable (DataEvent) -> Void
@@ -145,7 +147,9 @@ final class Canary: Sendable {
         if !Task.isCancelled {
             // The watch receives the last write, or makes no more progress without a quorum.
             let limit = Clock.monotonicNanoseconds() + 2 * Canary.timeoutNanoseconds
-            while !state.withLock({ $0.ledger.isComplete }), Clock.monotonicNanoseconds() < limit, !Task.isCancelled { try? await Task.sleep(for: .milliseconds(20)) }
+            while !state.withLock({ $0.ledger.isComplete }), Clock.monotonicNanoseconds() < limit, !Task.isCancelled {
+                try? await Task.sleep(for: .milliseconds(20))
+            }
             tell()
             _ = try? await client.delete(DeleteCommand(.single(Key(key))), options: CallOptions(timeout: .seconds(5)))
         }
@@ -165,12 +169,16 @@ final class Canary: Sendable {
         let dueWall = Clock.nowMicroseconds() - (Clock.monotonicNanoseconds() - due) / 1_000
         let attempts = Mutex(1)
         outages.began(due)
-        let options = CallOptions(timeout: TimeSpan(nanoseconds: Canary.timeoutNanoseconds), onAttempts: { count in attempts.withLock { $0 = count } })
+        let options = CallOptions(
+            timeout: TimeSpan(nanoseconds: Canary.timeoutNanoseconds),
+            onAttempts: { count in attempts.withLock { $0 = count } })
         let answer = try? await client.put(Array(key.utf8), Array("canary \(number)".utf8), options: options)
         outages.ended(due, succeeded: answer != nil)
         let took = Clock.microseconds(since: due)
-        let write = CanaryWrite(dueMicroseconds: dueWall, tookMicroseconds: Int64(took), outcome: answer == nil ? .failed : attempts.withLock { $0 } > 1 ? .retried : .acknowledged,
-                                revision: answer?.header.revision ?? 0)
+        let write = CanaryWrite(
+            dueMicroseconds: dueWall, tookMicroseconds: Int64(took),
+            outcome: answer == nil ? .failed : attempts.withLock { $0 } > 1 ? .retried : .acknowledged,
+            revision: answer?.header.revision ?? 0)
         state.withLock { state in
             if number >= state.firstWrite { state.writes[number - state.firstWrite] = write }
             if let answer { state.ledger.acknowledge(answer.header.revision) }
@@ -181,7 +189,8 @@ final class Canary: Sendable {
         if answer != nil { firstAnswer.open() }
     }
 
-    /// Posts the writes that have their answers, up to the first one without an answer. Also posts the check if it has changed.
+    /// Posts the writes that have their answers, up to the first one without an answer. Also posts the check if it has
+    /// changed.
     private func tell() {
         let (batch, check) = state.withLock { state -> ([CanaryWrite], CanaryCheck?) in
             let count = state.writes.firstIndex { $0 == nil } ?? state.writes.count

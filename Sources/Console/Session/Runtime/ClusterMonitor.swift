@@ -7,7 +7,8 @@ import QuarterdeckPlayground
 import QuarterdeckSystem
 import Synchronization
 
-/// Monitors the health of a cluster. Each member has one loop that polls it and one that follows its stream, so that a slow member does not delay the others.
+/// Monitors the health of a cluster. Each member has one loop that polls it and one that follows its stream, so that a
+/// slow member does not delay the others.
 /// Another loop reads the data of the whole cluster, and `CheckLoop` checks its claims.
 /// One `ClusterTracker` collects everything, and its state and events go to the mailbox.
 final class ClusterMonitor: ObserverSink {
@@ -73,8 +74,8 @@ final class ClusterMonitor: ObserverSink {
     /// The period for reading `/metrics` while a screen shows each second, and the one for other times.
     private static let metricsWatchedMilliseconds: Int64 = 1_000
     private static let metricsQuietMilliseconds: Int64 = 5_000
-    /// The leader is polled this much later than the others, so that its figures are never older than theirs. The screen gets all figures together, after each
-    /// member had the time to answer.
+    /// The leader is polled this much later than the others, so that its figures are never older than theirs. The
+    /// screen gets all figures together, after each member had the time to answer.
     private static let leaderDelayMilliseconds: Int64 = 10
     private static let gatherMilliseconds: Int64 = 40
 
@@ -97,7 +98,10 @@ final class ClusterMonitor: ObserverSink {
     /// - Parameters:
     ///   - metricsEndpoints: one for each endpoint of the client in the same order, or any other number.
     ///   - isUnattended: no person looks at the figures, so a busy cluster is polled no more often than a quiet one.
-    init(client: EtcdClient, cluster: ClusterState, host: (any NodeHost)?, mailbox: Mailbox, metricsEndpoints: [Endpoint] = [], isUnattended: Bool = false) {
+    init(
+        client: EtcdClient, cluster: ClusterState, host: (any NodeHost)?, mailbox: Mailbox,
+        metricsEndpoints: [Endpoint] = [], isUnattended: Bool = false
+    ) {
         self.client = client
         self.host = host
         self.mailbox = mailbox
@@ -165,25 +169,40 @@ final class ClusterMonitor: ObserverSink {
     }
 
     func name(of member: MemberID) -> String { state.withLock { $0.tracker.name(member) } }
-    func memberNames() -> [MemberID: String] { state.withLock { Dictionary($0.tracker.state.members.map { ($0.id, $0.name) }) { first, _ in first } } }
+    func memberNames() -> [MemberID: String] {
+        state.withLock { Dictionary($0.tracker.state.members.map { ($0.id, $0.name) }) { first, _ in first } }
+    }
     func leaderName() -> String? { state.withLock { $0.tracker.state.leader?.name } }
     func lostAt(_ member: MemberID) -> Moment? { state.withLock { $0.lostAt[member] } }
 
-    /// The endpoint of another member that answers, for a call that the member itself might not survive. nil: there is none.
+    /// The endpoint of another member that answers, for a call that the member itself might not survive. nil: there is
+    /// none.
     func endpoint(besides member: MemberID) -> Endpoint? {
         if let leader = leaderEndpoint(), leader != endpoint(of: member) { return leader }
-        return state.withLock { state in state.tracker.state.members.first { $0.id != member && $0.isUp && $0.role != .learner }.flatMap { state.endpoints[$0.id] } }
+        return state.withLock { state in
+            state.tracker.state.members.first { $0.id != member && $0.isUp && $0.role != .learner }.flatMap {
+                state.endpoints[$0.id]
+            }
+        }
     }
 
     /// The endpoints of the members that answer.
     func reachable() -> [MemberID: Endpoint] {
-        state.withLock { state in Dictionary(uniqueKeysWithValues: state.tracker.state.members.filter(\.isUp).compactMap { member in state.endpoints[member.id].map { (member.id, $0) } }) }
+        state.withLock { state in
+            Dictionary(
+                uniqueKeysWithValues: state.tracker.state.members.filter(\.isUp).compactMap { member in
+                    state.endpoints[member.id].map { (member.id, $0) }
+                })
+        }
     }
 
     /// The endpoints of the voters that have answered at some time.
     func voters() -> [MemberID: Endpoint] {
         state.withLock { state in
-            state.endpoints.filter { member, _ in state.addresses[member]?.hasAnswered == true && state.tracker.state.members.contains { $0.id == member && $0.role != .learner } }
+            state.endpoints.filter { member, _ in
+                state.addresses[member]?.hasAnswered == true
+                    && state.tracker.state.members.contains { $0.id == member && $0.role != .learner }
+            }
         }
     }
 
@@ -198,13 +217,18 @@ final class ClusterMonitor: ObserverSink {
     func time(of revision: Revision) -> Moment? { state.withLock { $0.revisions.time(of: revision) } }
 
     /// The newest revision at a time, and the time of the first observation.
-    func revision(at moment: Moment) -> (revision: Revision?, since: Moment?) { state.withLock { ($0.revisions.revision(at: moment), $0.revisions.since) } }
+    func revision(at moment: Moment) -> (revision: Revision?, since: Moment?) {
+        state.withLock { ($0.revisions.revision(at: moment), $0.revisions.since) }
+    }
 
-    /// Reads the list of members out of turn. A member that has ended may have been removed, and then it does not count for the quorum.
+    /// Reads the list of members out of turn. A member that has ended may have been removed, and then it does not count
+    /// for the quorum.
     func checkMembership() {
         guard state.withLock({ $0.lastAnswer != nil }) else { return }
         tasks.add { [self] in
-            guard let list = try? await client.members(isLinearizable: false, options: CallOptions(timeout: .seconds(1))) else { return }
+            guard
+                let list = try? await client.members(isLinearizable: false, options: CallOptions(timeout: .seconds(1)))
+            else { return }
             await learn(list)
         }
     }
@@ -219,7 +243,9 @@ final class ClusterMonitor: ObserverSink {
         let events = state.tracker.takeEvents()
         if !events.isEmpty { mailbox.post(.events(events)) }
         var cluster = state.tracker.state
-        if let refusal = state.loginRefusal { cluster.connection = .refused(since: refusal.since, reason: refusal.reason) }
+        if let refusal = state.loginRefusal {
+            cluster.connection = .refused(since: refusal.since, reason: refusal.reason)
+        }
         for member in cluster.members where member.isUp {
             if state.published?.members.contains(where: { $0.id == member.id && !$0.isUp }) == true {
                 state.returned[member.id] = 2
@@ -254,10 +280,13 @@ final class ClusterMonitor: ObserverSink {
     }
 
     private func period() -> Int64 {
-        state.withLock { $0.tracker.unstableUntil > Clock.now() ? ClusterMonitor.quickMilliseconds : ClusterMonitor.quietMilliseconds }
+        state.withLock {
+            $0.tracker.unstableUntil > Clock.now() ? ClusterMonitor.quickMilliseconds : ClusterMonitor.quietMilliseconds
+        }
     }
 
-    /// The time until the next poll, which is at the same moment for all members. Figures from different moments could not be compared.
+    /// The time until the next poll, which is at the same moment for all members. Figures from different moments could
+    /// not be compared.
     private func untilNextBeat(of member: MemberID) -> Int64 {
         let period = period()
         let isLeader = state.withLock { $0.tracker.state.leader?.id == member }
@@ -274,7 +303,8 @@ final class ClusterMonitor: ObserverSink {
             state.withLock { state in
                 for node in host.nodes {
                     state.endpoints[node.id] = try? Endpoint(node.clientEndpoint)
-                    state.tracker.setURLs(of: node.id, peer: ["http://" + node.peerEndpoint], client: ["http://" + node.clientEndpoint])
+                    state.tracker.setURLs(
+                        of: node.id, peer: ["http://" + node.peerEndpoint], client: ["http://" + node.clientEndpoint])
                 }
             }
             startPollers()
@@ -290,12 +320,16 @@ final class ClusterMonitor: ObserverSink {
             if state.withLock({ $0.membersDue <= Clock.now() }), await readMembers() {
                 state.withLock { state in
                     let isJoining = state.tracker.state.members.contains { !$0.hasStarted }
-                    state.membersDue = Clock.now().advanced(byMilliseconds: isJoining ? ClusterMonitor.joiningPeriodMilliseconds : ClusterMonitor.slowPeriodMilliseconds)
+                    state.membersDue = Clock.now().advanced(
+                        byMilliseconds: isJoining
+                            ? ClusterMonitor.joiningPeriodMilliseconds : ClusterMonitor.slowPeriodMilliseconds)
                 }
             }
             // (Each such request is an entry of the cluster's log.)
             if state.withLock({ $0.alarmsDue <= Clock.now() && $0.membersDue > Clock.now() }) {
-                state.withLock { $0.alarmsDue = Clock.now().advanced(byMilliseconds: ClusterMonitor.slowPeriodMilliseconds) }
+                state.withLock {
+                    $0.alarmsDue = Clock.now().advanced(byMilliseconds: ClusterMonitor.slowPeriodMilliseconds)
+                }
                 await readAlarms()
             }
             await countKeys()
@@ -337,7 +371,9 @@ final class ClusterMonitor: ObserverSink {
     }
 
     /// nil: the cluster is the same as before, and has not gone back in time.
-    private static func replacement(_ look: EvidenceCollector.Look, of id: ClusterID?, at revision: Revision?) -> String? {
+    private static func replacement(_ look: EvidenceCollector.Look, of id: ClusterID?, at revision: Revision?)
+        -> String?
+    {
         guard let id, let new = look.list?.header.clusterID else { return nil }
         if new != id { return "another cluster answers now, with ID \(Format.hex(new.rawValue))" }
         // One member with old data is a problem of its own.
@@ -351,8 +387,11 @@ final class ClusterMonitor: ObserverSink {
         state.withLock { state in
             let isConnected = state.lastAnswer.map { now - $0 < ClusterMonitor.lostAfterMilliseconds } ?? false
             if state.loginRefusal != nil { return publish(&state) }
-            // A playground that is still starting is not lost, and an endpoint that was called just now may still answer.
-            if !isConnected, state.lastAnswer == nil, host != nil || state.lastFailure == ClusterMonitor.noFailure { return }
+            // A playground that is still starting is not lost, and an endpoint that was called just now may still
+            // answer.
+            if !isConnected, state.lastAnswer == nil, host != nil || state.lastFailure == ClusterMonitor.noFailure {
+                return
+            }
             state.tracker.setConnected(isConnected, reason: state.lastFailure, at: now)
             publish(&state)
         }
@@ -362,7 +401,11 @@ final class ClusterMonitor: ObserverSink {
     private func readMembers() async -> Bool {
         guard host == nil else {
             // The nodes that the host started are known, but others may have joined them.
-            if state.withLock({ $0.lastAnswer != nil }), let list = try? await client.members(isLinearizable: false, options: CallOptions(timeout: .seconds(1))) { await learn(list) }
+            if state.withLock({ $0.lastAnswer != nil }),
+                let list = try? await client.members(isLinearizable: false, options: CallOptions(timeout: .seconds(1)))
+            {
+                await learn(list)
+            }
             return true
         }
         // The call below retries until its time limit, but a refused connection can be reported at once.
@@ -383,12 +426,17 @@ final class ClusterMonitor: ObserverSink {
         }
     }
 
-    /// Reports a cluster that was never reached, if all of its endpoints refuse connections. Endpoints without any answer may still answer later.
+    /// Reports a cluster that was never reached, if all of its endpoints refuse connections. Endpoints without any
+    /// answer may still answer later.
     private func reportRefusal() async -> Bool {
         guard state.withLock({ $0.lastAnswer == nil }) else { return false }
         let replies = await probe.ask(client.configuration.endpoints)
         let reasons = replies.compactMap { reply -> String? in
-            if case .failure(let silence) = reply.answer, silence.cause == .refused { "\(reply.endpoint.text): \(silence.reason)" } else { nil }
+            if case .failure(let silence) = reply.answer, silence.cause == .refused {
+                "\(reply.endpoint.text): \(silence.reason)"
+            } else {
+                nil
+            }
         }
         guard !Task.isCancelled, !reasons.isEmpty, reasons.count == replies.count else { return false }
         state.withLock { ($0.lastFailure, $0.loginRefusal) = (reasons.sorted().joined(separator: ", "), nil) }
@@ -399,7 +447,9 @@ final class ClusterMonitor: ObserverSink {
     private func refusedLogin(_ reason: String) {
         let now = Clock.now()
         state.withLock { state in
-            if state.loginRefusal == nil { state.tracker.note(.note("the cluster does not accept the login: \(reason)", isBad: true), at: now) }
+            if state.loginRefusal == nil {
+                state.tracker.note(.note("the cluster does not accept the login: \(reason)", isBad: true), at: now)
+            }
             state.loginRefusal = (state.loginRefusal?.since ?? now, reason)
             publish(&state)
         }
@@ -415,7 +465,9 @@ final class ClusterMonitor: ObserverSink {
         guard !list.members.isEmpty else { return }
         let hosted = Dictionary(uniqueKeysWithValues: (host?.nodes ?? []).map { ($0.id, $0) })
         let ids = Set(list.members.map(\.id))
-        var found: [MemberID: Endpoint] = hosted.filter { ids.contains($0.key) }.compactMapValues { try? Endpoint($0.clientEndpoint) }
+        var found: [MemberID: Endpoint] = hosted.filter { ids.contains($0.key) }.compactMapValues {
+            try? Endpoint($0.clientEndpoint)
+        }
         await withTaskGroup(of: (MemberID, Endpoint)?.self) { group in
             for endpoint in client.configuration.endpoints where host == nil {
                 group.addTask { await self.member(at: endpoint).map { ($0, endpoint) } }
@@ -432,8 +484,9 @@ final class ClusterMonitor: ObserverSink {
             // For a member that does not answer at any given endpoint, use the address that it advertises.
             if let endpoint = found[id] ?? known?.endpoint ?? advertised.first {
                 found[id] = endpoint
-                addresses[id] = MemberAddress(endpoint: endpoint, advertised: advertised, isGiven: given.contains(endpoint.address),
-                                              hasAnswered: known?.endpoint == endpoint && known?.hasAnswered == true)
+                addresses[id] = MemberAddress(
+                    endpoint: endpoint, advertised: advertised, isGiven: given.contains(endpoint.address),
+                    hasAnswered: known?.endpoint == endpoint && known?.hasAnswered == true)
             }
             // (A node registers its name only when it starts.)
             if let node = hosted[id] { return (id, node.name, node.clientEndpoint, member.isLearner) }
@@ -470,15 +523,20 @@ final class ClusterMonitor: ObserverSink {
     }
 
     /// The address without its scheme.
-    private static func shown(_ endpoint: Endpoint) -> String { endpoint.text.firstRange(of: "://").map { String(endpoint.text[$0.upperBound...]) } ?? endpoint.text }
+    private static func shown(_ endpoint: Endpoint) -> String {
+        endpoint.text.firstRange(of: "://").map { String(endpoint.text[$0.upperBound...]) } ?? endpoint.text
+    }
 
     func readAlarms() async {
         let alarms = try? await client.alarms(options: CallOptions(timeout: .seconds(2)))
         state.withLock { state in
             if let alarms {
-                state.tracker.setAlarms(alarms.map { alarm in
-                    ClusterState.Alarm(member: state.tracker.name(alarm.member), kind: ClusterMonitor.name(of: alarm.kind), id: alarm.member)
-                }, at: Clock.now())
+                state.tracker.setAlarms(
+                    alarms.map { alarm in
+                        ClusterState.Alarm(
+                            member: state.tracker.name(alarm.member), kind: ClusterMonitor.name(of: alarm.kind),
+                            id: alarm.member)
+                    }, at: Clock.now())
             }
             publish(&state)
         }
@@ -492,11 +550,15 @@ final class ClusterMonitor: ObserverSink {
         }
     }
 
-    /// Counts all keys if the revision has changed. The cost for the server grows with the number of keys (etcd walks its index), so that this takes a
-    /// hundredth of the time at most.
+    /// Counts all keys if the revision has changed. The cost for the server grows with the number of keys (etcd walks
+    /// its index), so that this takes a hundredth of the time at most.
     private func countKeys() async {
         let (revision, isDue) = state.withLock { state in
-            (state.tracker.state.revision, state.lastAnswer != nil && state.tracker.state.revision != state.countedAtRevision && state.countDue <= Clock.now())
+            (
+                state.tracker.state.revision,
+                state.lastAnswer != nil && state.tracker.state.revision != state.countedAtRevision
+                    && state.countDue <= Clock.now()
+            )
         }
         guard isDue else { return }
         let start = Clock.monotonicNanoseconds()
@@ -505,7 +567,8 @@ final class ClusterMonitor: ObserverSink {
         let tookMilliseconds = Int64(Clock.microseconds(since: start) / 1_000)
         state.withLock { state in
             // Without the permission to read everything there is no count, and frequent retries would not help.
-            state.countDue = Clock.now().advanced(byMilliseconds: count == nil ? 30_000 : max(countPeriodMilliseconds, tookMilliseconds * 100))
+            state.countDue = Clock.now().advanced(
+                byMilliseconds: count == nil ? 30_000 : max(countPeriodMilliseconds, tookMilliseconds * 100))
             guard let count else { return }
             state.countedAtRevision = revision
             state.tracker.setKeyCount(count)
@@ -555,7 +618,10 @@ final class ClusterMonitor: ObserverSink {
                 state.tracker.hasNoStream(member)
                 if !state.hasToldPolling {
                     state.hasToldPolling = true
-                    state.tracker.note(.note("state is polled: elections show within ±\(ClusterMonitor.quickMilliseconds) ms", isBad: false), at: now)
+                    state.tracker.note(
+                        .note(
+                            "state is polled: elections show within ±\(ClusterMonitor.quickMilliseconds) ms",
+                            isBad: false), at: now)
                 }
                 publish(&state)
             }
@@ -615,14 +681,20 @@ final class ClusterMonitor: ObserverSink {
             }
         } catch {
             if Task.isCancelled { return true }
-            if error.cause == .login { refusedLogin(error.reason) } else if await !findElsewhere(member, besides: endpoint) { isLost(member, error) }
+            if error.cause == .login {
+                refusedLogin(error.reason)
+            } else if await !findElsewhere(member, besides: endpoint) {
+                isLost(member, error)
+            }
         }
         return true
     }
 
     /// Tries the other advertised addresses of a member in parallel. Later polls use the one that answers.
     private func findElsewhere(_ member: MemberID, besides endpoint: Endpoint) async -> Bool {
-        let others = state.withLock { state in (state.addresses[member]?.advertised ?? []).filter { $0.address != endpoint.address } }
+        let others = state.withLock { state in
+            (state.addresses[member]?.advertised ?? []).filter { $0.address != endpoint.address }
+        }
         guard host == nil, !others.isEmpty else { return false }
         let found = await withTaskGroup(of: (endpoint: Endpoint, answer: MemberProbe.Answer)?.self) { group in
             for other in others {
@@ -667,7 +739,9 @@ final class ClusterMonitor: ObserverSink {
             if silence == .otherCluster, state.displaced.insert(member).inserted {
                 state.tracker.streamEnded(member, at: Clock.now())
             }
-            state.tracker.missed(member, reason: reason, isRefusal: isRefusal && state.addresses[member]?.isRefusalProof == true, at: Clock.now())
+            state.tracker.missed(
+                member, reason: reason, isRefusal: isRefusal && state.addresses[member]?.isRefusalProof == true,
+                at: Clock.now())
             publish(&state)
             guard isRefusal, state.refused.insert(member).inserted else { return false }
             state.lostAt[member] = Clock.now()
@@ -702,7 +776,9 @@ final class ClusterMonitor: ObserverSink {
             hasAnswered(member, &state, at: now)
             // If its alarms have changed, read the list of alarms at once.
             func alarms(_ errors: [String]?) -> Set<String> { Set((errors ?? []).filter { $0.contains("alarm:") }) }
-            if alarms(status.errors) != alarms(state.tracker.state.members.first { $0.id == member }?.errors) { state.alarmsDue = now }
+            if alarms(status.errors) != alarms(state.tracker.state.members.first { $0.id == member }?.errors) {
+                state.alarmsDue = now
+            }
             state.revisions.saw(answer.revision, at: now)
             state.tracker.receive(answer, at: now, toleranceMilliseconds: tolerance)
             if host == nil { state.tracker.setServerVersion("etcd \(status.version)") }
@@ -722,7 +798,8 @@ final class ClusterMonitor: ObserverSink {
         // Our own nodes of a playground push these figures.
         let (isWatched, isNeeded) = state.withLock { state in
             // Soon after a member stopped answering, the leader's page shows whether it still works.
-            let isInDoubt = host == nil && state.tracker.unstableUntil > Clock.now()
+            let isInDoubt =
+                host == nil && state.tracker.unstableUntil > Clock.now()
                 && state.tracker.state.members.contains { !$0.isUp && $0.hasStarted || $0.hearsLeader == false }
             return (state.isMetricsWatched || isInDoubt, host == nil || !state.tracker.state.isPushed)
         }
@@ -736,21 +813,29 @@ final class ClusterMonitor: ObserverSink {
 
     private func makeMetricsFeed() -> MetricsFeed {
         let probe = MetricsProbe(client.configuration, endpoints: metricsEndpoints)
-        return MetricsFeed(page: { try await probe.page(at: $0) }, places: { [weak self] in self?.metricsPlaces() ?? [] }, report: { [weak self] in self?.receive($0) })
+        return MetricsFeed(
+            page: { try await probe.page(at: $0) }, places: { [weak self] in self?.metricsPlaces() ?? [] },
+            report: { [weak self] in self?.receive($0) })
     }
 
-    /// The given addresses, and the client addresses of members whose page is at none of them. If there is one given address for each endpoint, they belong
-    /// together by their order.
+    /// The given addresses, and the client addresses of members whose page is at none of them. If there is one given
+    /// address for each endpoint, they belong together by their order.
     private func metricsPlaces() -> [MetricsFeed.Place] {
         state.withLock { state in
             let endpoints = client.configuration.endpoints
             let named = metricsEndpoints.enumerated().map { index, endpoint in
-                MetricsFeed.Place(endpoint: endpoint, member: metricsEndpoints.count == endpoints.count ? state.places[endpoints[index]] : nil)
+                MetricsFeed.Place(
+                    endpoint: endpoint,
+                    member: metricsEndpoints.count == endpoints.count ? state.places[endpoints[index]] : nil)
             }
-            return named + state.tracker.state.members.filter { $0.isUp && !state.namedPages.contains($0.id) }.compactMap { member in
-                let found = state.pagePlaces[member.id].flatMap { metricsEndpoints.contains($0) ? nil : $0 }
-                return (found ?? state.endpoints[member.id]).map { MetricsFeed.Place(endpoint: $0, member: member.id) }
-            }
+            return named
+                + state.tracker.state.members.filter { $0.isUp && !state.namedPages.contains($0.id) }.compactMap {
+                    member in
+                    let found = state.pagePlaces[member.id].flatMap { metricsEndpoints.contains($0) ? nil : $0 }
+                    return (found ?? state.endpoints[member.id]).map {
+                        MetricsFeed.Place(endpoint: $0, member: member.id)
+                    }
+                }
         }
     }
 
@@ -760,7 +845,9 @@ final class ClusterMonitor: ObserverSink {
         case .success(let findings):
             let samples = findings.compactMap(\.sample)
             if !samples.isEmpty { mailbox.post(.metrics(samples)) }
-            state.withLock { state in state.namedPages = Set(findings.filter { metricsEndpoints.contains($0.endpoint) }.map(\.member)) }
+            state.withLock { state in
+                state.namedPages = Set(findings.filter { metricsEndpoints.contains($0.endpoint) }.map(\.member))
+            }
             change { tracker in
                 for finding in findings {
                     tracker.receive(finding.sample, of: finding.member, startedAt: finding.startedAt, at: now)

@@ -57,9 +57,13 @@ package final class ClusterSession: CommandRunner {
     ///   - scenario: started as soon as the nodes run.
     ///   - recording: the directory of the cluster's recorder. nil: it is looked for.
     /// - Throws: `CommandFailure` if the endpoints or TLS files cannot be used. Does not connect yet.
-    package init(cluster: ClusterState, connection: ConnectionOptions, host: (any NodeHost)?, playground: PlaygroundOptions = PlaygroundOptions(),
-         scenario: Scenario? = nil, firstPage: Int = 0, mailbox: Mailbox, logs: LogFunnel? = nil, alerts settings: AlertSettings = AlertSettings(),
-         logSources: [LogSource] = [], recording: RecordingFolder? = nil) throws {
+    package init(
+        cluster: ClusterState, connection: ConnectionOptions, host: (any NodeHost)?,
+        playground: PlaygroundOptions = PlaygroundOptions(),
+        scenario: Scenario? = nil, firstPage: Int = 0, mailbox: Mailbox, logs: LogFunnel? = nil,
+        alerts settings: AlertSettings = AlertSettings(),
+        logSources: [LogSource] = [], recording: RecordingFolder? = nil
+    ) throws {
         let configuration: ClientConfiguration
         do {
             configuration = try connection.configurationForMembers()
@@ -73,7 +77,9 @@ package final class ClusterSession: CommandRunner {
         self.host = host
         past = RecorderLink(recording, mailbox: mailbox)
         journal = Journal(logs ?? LogFunnel(mailbox)) { [past] in past.note(change: $0) }
-        let monitor = ClusterMonitor(client: client, cluster: cluster, host: host, mailbox: mailbox, metricsEndpoints: connection.metricsEndpoints)
+        let monitor = ClusterMonitor(
+            client: client, cluster: cluster, host: host, mailbox: mailbox,
+            metricsEndpoints: connection.metricsEndpoints)
         self.monitor = monitor
         faults = host.map { [tasks] host in
             FaultBoard(host: host, in: tasks) { news in
@@ -87,15 +93,21 @@ package final class ClusterSession: CommandRunner {
         keys = KeyReader(ClientKeys(client: client), scope: scope, mailbox: mailbox, in: tasks) { monitor.time(of: $0) }
         outages = OutageMeter { mailbox.publish(.outage($0)) }
         canary = Canary(configuration: configuration, in: tasks, outages: outages) { mailbox.post($0) }
-        recorder = SessionRecorder(program: "quarterdeck \(Version.text)") { [weak mailbox] event in mailbox?.post(event) }
+        recorder = SessionRecorder(program: "quarterdeck \(Version.text)") { [weak mailbox] event in
+            mailbox?.post(event)
+        }
         recorder.hear(.cluster(cluster), at: Clock.now())
         mailbox.tap("recorder") { [recorder] event in recorder.hear(event, at: Clock.now()) }
         alerts = AlertMonitor(cluster: cluster.name, settings: settings, mailbox: mailbox)
         alerts.receive(.cluster(cluster))
         // Old lines arrive all at once.
-        self.logs = LogFollower(LogFunnel(mailbox, limit: 10_000), retries: retries, in: tasks) { monitor.memberNames() }
+        self.logs = LogFollower(LogFunnel(mailbox, limit: 10_000), retries: retries, in: tasks) {
+            monitor.memberNames()
+        }
         self.logSources = logSources
-        scenarios = host.map { ScenarioController(host: $0, playground: playground, first: scenario, firstPage: firstPage) }
+        scenarios = host.map {
+            ScenarioController(host: $0, playground: playground, first: scenario, firstPage: firstPage)
+        }
     }
 
     // MARK: CommandRunner
@@ -121,7 +133,11 @@ package final class ClusterSession: CommandRunner {
                 }
             }
         }
-        for source in logSources { if let problem = logs.follow(source) { mailbox.post(.notice("the log of \(source.name) is not read: \(problem)", isBad: true)) } }
+        for source in logSources {
+            if let problem = logs.follow(source) {
+                mailbox.post(.notice("the log of \(source.name) is not read: \(problem)", isBad: true))
+            }
+        }
         tasks.add { await monitor.run() }
         if host == nil {
             tasks.add { [client, mailbox] in await DeploymentFeed(client: client, mailbox: mailbox).run() }
@@ -148,7 +164,8 @@ package final class ClusterSession: CommandRunner {
             let isOld = readsOld
             preview { await self.keys.loadHistory(id, key, modRevision, limit, isOld: isOld) }
         case .loadLease(let id): tasks.add { await self.loadLease(id) }
-        case .countPrefix(let id, let prefix, let samples): tasks.add { await self.keys.countPrefix(id, prefix, samples) }
+        case .countPrefix(let id, let prefix, let samples):
+            tasks.add { await self.keys.countPrefix(id, prefix, samples) }
         case .search(let id, let prefix, let pattern, let limit, let revision):
             let isOld = readsOld
             replace(.search) { await self.keys.search(id, prefix, pattern, limit, revision: revision, isOld: isOld) }
@@ -159,14 +176,16 @@ package final class ClusterSession: CommandRunner {
         case .tryAccess(let key): tasks.add { await self.tryAccess(key) }
         case .readOld(let isOn): state.withLock { $0.readsOld = isOn }
 
-        case .put(let id, let key, let value, let lease, let expecting): tasks.add { await self.put(id, key, value, lease, expecting) }
+        case .put(let id, let key, let value, let lease, let expecting):
+            tasks.add { await self.put(id, key, value, lease, expecting) }
         case .delete(let id, let key, let expecting): tasks.add { await self.delete(id, key, expecting) }
         case .rename(let id, let from, let to, let value, let lease, let modRevision):
             tasks.add { await self.rename(id, from, to, value, lease, modRevision) }
         case .move(let id, let move): tasks.add { await self.move(id, move) }
         case .deleteKeys(let id, let keys): tasks.add { await self.deleteKeys(id, keys) }
         case .deleteUnguarded(let id, let keys): tasks.add { await self.deleteUnguarded(id, keys) }
-        case .deletePrefix(let id, let prefix, let undoLimit): tasks.add { await self.deletePrefix(id, prefix, undoLimit) }
+        case .deletePrefix(let id, let prefix, let undoLimit):
+            tasks.add { await self.deletePrefix(id, prefix, undoLimit) }
         case .restore(let id, let keys): tasks.add { await self.restore(id, keys) }
 
         case .leases(let command): perform(command)
@@ -177,7 +196,8 @@ package final class ClusterSession: CommandRunner {
         case .saveEvents(let id, let path, let events): tasks.add { await self.saveEvents(id, path, events) }
 
         case .restartNode(let id, let member): control(id) { try await $0.restart(member) }
-        case .addFault(let id, let fault, let milliseconds): control(id) { try await $0.add(fault, milliseconds: milliseconds) }
+        case .addFault(let id, let fault, let milliseconds):
+            control(id) { try await $0.add(fault, milliseconds: milliseconds) }
         case .healFault(let id, let fault): control(id) { try await $0.heal(fault) }
         case .healAllFaults(let id): control(id) { try await $0.healAll() }
         case .runScenario(let id, let name): runScenario(id, name)
@@ -185,7 +205,8 @@ package final class ClusterSession: CommandRunner {
         case .lesson(let control): scenarios?.perform(control, in: self)
         case .record(let id, let path): tasks.add { self.record(id, path) }
         case .readLog(let id, let source): answer(id, logs.follow(source), "reading \(source.name)")
-        case .endLog(let id, let name): answer(id, logs.end(name) ? nil : "no log called \(name) is read", "\(name) is read no longer")
+        case .endLog(let id, let name):
+            answer(id, logs.end(name) ? nil : "no log called \(name) is read", "\(name) is read no longer")
         case .replay: break
         case .report(let topic): past.reports?.report(topic)
         case .transferLeadership(let id, let member): tasks.add { await self.transferLeadership(id, to: member) }
@@ -268,7 +289,12 @@ package final class ClusterSession: CommandRunner {
                 outcome = .failed("\(error)")
             }
         } else if let file = recorder.end() {
-            outcome = .done(revision: nil, detail: "recorded \(file.bytes / 1_000) kB to \(Paths.abbreviated(file.path)): \(OwnExecutable.calledAs) replay shows it")
+            outcome = .done(
+                revision: nil,
+                detail:
+                    "recorded \(file.bytes / 1_000) kB to \(Paths.abbreviated(file.path)): "
+                    + "\(OwnExecutable.calledAs) replay shows it"
+            )
         } else {
             outcome = .failed("no recording runs")
         }
@@ -276,7 +302,8 @@ package final class ClusterSession: CommandRunner {
     }
 
     private func answer(_ id: RequestID, _ problem: String?, _ fact: String) {
-        finish(id, problem.map { .failed($0) } ?? .done(revision: nil, detail: fact), since: Clock.monotonicNanoseconds())
+        finish(
+            id, problem.map { .failed($0) } ?? .done(revision: nil, detail: fact), since: Clock.monotonicNanoseconds())
     }
 
     // MARK: The past
@@ -285,7 +312,8 @@ package final class ClusterSession: CommandRunner {
         switch command {
         case .find(let id, let at): tasks.add { await self.findRevision(id, at) }
         case .survey: tasks.add { await self.keys.survey() }
-        case .compare(let id, let prefix, let from, let to, let limit): replace(.comparison) { await self.keys.compare(id, prefix, from, to, limit) }
+        case .compare(let id, let prefix, let from, let to, let limit):
+            replace(.comparison) { await self.keys.compare(id, prefix, from, to, limit) }
         case .endComparison: end(.comparison)
         case .bringBack(let id, let choice, let from): tasks.add { await self.bringBack(id, choice, from) }
         }
@@ -295,13 +323,20 @@ package final class ClusterSession: CommandRunner {
         let start = Clock.monotonicNanoseconds()
         let (revision, since) = monitor.revision(at: at)
         if let revision { return finish(id, .done(revision: revision, detail: nil), since: start) }
-        let age = since.map { "this console has looked for \(max(0, Clock.now() - $0) / 60_000) min" } ?? "the cluster has not answered yet"
+        let age =
+            since.map { "this console has looked for \(max(0, Clock.now() - $0) / 60_000) min" }
+            ?? "the cluster has not answered yet"
         finish(id, .failed("etcd does not record times, and \(age): give a revision"), since: start)
     }
 
     func loadLease(_ id: LeaseID) async {
         guard let info = try? await client.lease(id) else { return } // the next look at the key asks again
-        mailbox.post(.lease(LeaseState(id: id, grantedSeconds: info.grantedSeconds, leftSeconds: info.remainingSeconds.clamped(to: -1...Int64(Bounds.count.upperBound)), sampledAt: Clock.now())))
+        mailbox.post(
+            .lease(
+                LeaseState(
+                    id: id, grantedSeconds: info.grantedSeconds,
+                    leftSeconds: info.remainingSeconds.clamped(to: -1...Int64(Bounds.count.upperBound)),
+                    sampledAt: Clock.now())))
     }
 
     // MARK: Watches
@@ -347,7 +382,10 @@ package final class ClusterSession: CommandRunner {
 
     private func tryAccess(_ key: Key) async {
         do {
-            if try await !scope.tryReading(key) { mailbox.post(.notice("permission denied: this user may not read \(EtcdctlText.quoted(key.bytes))", isBad: true)) }
+            if try await !scope.tryReading(key) {
+                mailbox.post(
+                    .notice("permission denied: this user may not read \(EtcdctlText.quoted(key.bytes))", isBad: true))
+            }
         } catch {
             mailbox.post(.notice(ClusterSession.text(of: error), isBad: true))
         }
@@ -404,12 +442,15 @@ package final class ClusterSession: CommandRunner {
     func startLoad(_ settings: WorkloadSettings) throws {
         if let problem = settings.problem { throw NodeHostError(problem) }
         if let running = state.withLock({ $0.workload }) { return running.change(settings) }
-        let workload = try Workload(configuration: client.configuration, settings: settings, leader: { [monitor] in monitor.leaderEndpoint() }, outages: outages, post: { [weak self] sample in
-            var sample = sample
-            // The next load is already running.
-            if sample.isFinal, self?.state.withLock({ $0.workload }) != nil { sample.isFinal = false }
-            self?.mailbox.post(.workload(sample))
-        })
+        let workload = try Workload(
+            configuration: client.configuration, settings: settings, leader: { [monitor] in monitor.leaderEndpoint() },
+            outages: outages,
+            post: { [weak self] sample in
+                var sample = sample
+                // The next load is already running.
+                if sample.isFinal, self?.state.withLock({ $0.workload }) != nil { sample.isFinal = false }
+                self?.mailbox.post(.workload(sample))
+            })
         state.withLock { $0.workload = workload }
         tasks.add { await workload.run() }
         mailbox.publish(.event(.workload(isOn: true)))
@@ -423,12 +464,20 @@ package final class ClusterSession: CommandRunner {
 
     // MARK: Answers
 
-    func finish(_ id: RequestID, _ outcome: CommandResult.Outcome, since start: Int64, removed: [QuarterdeckModel.KeyValue] = [], removedCount: Int64 = 0,
-                preview: TransferPreview? = nil, keyText: KeyTextAnswer? = nil) {
+    func finish(
+        _ id: RequestID, _ outcome: CommandResult.Outcome, since start: Int64,
+        removed: [QuarterdeckModel.KeyValue] = [], removedCount: Int64 = 0,
+        preview: TransferPreview? = nil, keyText: KeyTextAnswer? = nil
+    ) {
         let microseconds = Clock.microseconds(since: start)
         // The revision of a deletion is lost with its answer.
-        let outcome = if case .done(revision: 0, let detail) = outcome { CommandResult.Outcome.done(revision: nil, detail: detail) } else { outcome }
-        var result = CommandResult(request: id, outcome: outcome, durationMicroseconds: microseconds, removed: removed, removedCount: removedCount)
+        let outcome =
+            if case .done(revision: 0, let detail) = outcome {
+                CommandResult.Outcome.done(revision: nil, detail: detail)
+            } else { outcome }
+        var result = CommandResult(
+            request: id, outcome: outcome, durationMicroseconds: microseconds, removed: removed,
+            removedCount: removedCount)
         result.preview = preview
         result.keyText = keyText
         mailbox.post(.finished(result))
@@ -461,7 +510,8 @@ extension QuarterdeckModel.KeyValue {
 
 extension KeySummary {
     init(_ kv: Client.KeyValue, valueSize: Int?) {
-        self.init(key: Key(kv.key), createRevision: kv.createRevision, modRevision: kv.modRevision, version: kv.version,
-                  lease: kv.lease, valueSizeBytes: valueSize)
+        self.init(
+            key: Key(kv.key), createRevision: kv.createRevision, modRevision: kv.modRevision, version: kv.version,
+            lease: kv.lease, valueSizeBytes: valueSize)
     }
 }

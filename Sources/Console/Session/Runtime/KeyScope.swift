@@ -4,8 +4,8 @@ import QuarterdeckModel
 import QuarterdeckSystem
 import Synchronization
 
-/// The keys that the console's user may read. At first all, until a read is refused. Then the permissions that the servers report, or else the keys that were
-/// found by trying.
+/// The keys that the console's user may read. At first all, until a read is refused. Then the permissions that the
+/// servers report, or else the keys that were found by trying.
 final class KeyScope: Sendable {
     private struct State {
         var access = KeyAccess.all
@@ -46,7 +46,8 @@ final class KeyScope: Sendable {
         call?(.all)
     }
 
-    /// Reads many keys within the readable part. If that turns out to be wrong, finds the right part and repeats the read once.
+    /// Reads many keys within the readable part. If that turns out to be wrong, finds the right part and repeats the
+    /// read once.
     func within<Result: Sendable>(_ read: @Sendable (KeyAccess) async throws -> Result) async throws -> Result {
         let access = access
         do {
@@ -92,7 +93,9 @@ final class KeyScope: Sendable {
         do {
             var ranges: [KeyRange] = []
             for role in try await client.roles(of: user) {
-                for permission in try await client.permissions(of: role) where permission.kind != .write { ranges.append(permission.range) }
+                for permission in try await client.permissions(of: role) where permission.kind != .write {
+                    ranges.append(permission.range)
+                }
             }
             return KeyAccess(ranges)
         } catch let error as EtcdError where error.isService(.permissionDenied) {
@@ -110,12 +113,15 @@ final class KeyScope: Sendable {
         }
     }
 
-    /// Tries a key or prefix that the person named, since the servers do not report the permissions. Returns false if it is not readable, either.
+    /// Tries a key or prefix that the person named, since the servers do not report the permissions. Returns false if
+    /// it is not readable, either.
     func tryReading(_ key: Key) async throws -> Bool {
         for range in [KeyRange.prefix(key), .single(key)] where try await mayRead(range) {
             let (access, call) = state.withLock { state in
                 state.tried.append(range)
-                state.access = KeyAccess(state.access.isAll ? state.tried : state.access.keys.intervals.map(\.range) + [range], isCertain: false)
+                state.access = KeyAccess(
+                    state.access.isAll ? state.tried : state.access.keys.intervals.map(\.range) + [range],
+                    isCertain: false)
                 state.reported = state.access
                 return (state.access, state.onChange)
             }

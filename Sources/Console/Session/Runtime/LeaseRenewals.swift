@@ -12,7 +12,9 @@ final class LeaseRenewals: Sendable {
     var leases: [LeaseID] { streams.withLock { $0.keys.sorted() } }
 
     /// - Parameter onEnd: called with the reason if the renewal ends by itself.
-    func start(_ lease: LeaseID, client: EtcdClient, in tasks: TaskTree, onEnd: @escaping @Sendable (any Error) -> Void) {
+    func start(
+        _ lease: LeaseID, client: EtcdClient, in tasks: TaskTree, onEnd: @escaping @Sendable (any Error) -> Void
+    ) {
         let stream = streams.withLock { streams -> LeaseKeepAlive? in
             guard streams[lease] == nil else { return nil }
             let stream = client.renewLease(lease)

@@ -10,7 +10,8 @@ final class SleepGroup: Sendable {
     func wakeAll() { wakeUp.withLock { exchange(&$0, with: Latch()) }.open() }
 }
 
-/// Pauses that double from a quarter of a second up to half a minute. After a long success, they start again with the shortest one.
+/// Pauses that double from a quarter of a second up to half a minute. After a long success, they start again with the
+/// shortest one.
 struct Backoff {
     private static let firstMilliseconds: Int64 = 250
     private static let longestMilliseconds: Int64 = 30_000

@@ -7,8 +7,8 @@ import QuarterdeckSystem
 import QuarterdeckTransfer
 import Synchronization
 
-/// Collects items and passes them on once a frame, so that ten thousand a second become thirty messages for the console's thread. After a pause, the first item
-/// is passed on at once.
+/// Collects items and passes them on once a frame, so that ten thousand a second become thirty messages for the
+/// console's thread. After a pause, the first item is passed on at once.
 final class FrameBatcher<Item: Sendable>: Sendable {
     private struct State {
         var items: [Item] = []
@@ -64,21 +64,27 @@ final class WatchPump: Sendable {
         monitor: ClusterMonitor, retries: SleepGroup, tasks: TaskTree
     ) {
         self.monitor = monitor
-        let range: KeyRange = switch target {
-        case .key(let key): .single(key)
-        case .prefix(let prefix): .prefix(prefix)
-        }
+        let range: KeyRange =
+            switch target {
+            case .key(let key): .single(key)
+            case .prefix(let prefix): .prefix(prefix)
+            }
         let batcher = FrameBatcher<QuarterdeckModel.WatchEvent>(in: tasks) { mailbox.post(.watch(id, .events($0))) }
-        watch = LastingWatch(client: client, range: range, from: fromRevision, wantsPrevious: true, retries: retries, lostAt: { monitor.lostAt($0) }) { news in
+        watch = LastingWatch(
+            client: client, range: range, from: fromRevision, wantsPrevious: true, retries: retries,
+            lostAt: { monitor.lostAt($0) }
+        ) { news in
             // Show earlier events first.
             batcher.flush()
-            let update: WatchUpdate = switch news {
-            case .live(let revision): .live(revision: revision)
-            case .interrupted(let after, let reason): .resuming(afterRevision: after, reason: reason)
-            case .resumed(let after, let member, let milliseconds): .resumed(afterRevision: after, endpoint: monitor.name(of: member), milliseconds: milliseconds)
-            case .lost(let after, let through): .compacted(compactRevision: through, after: after)
-            case .stopped(let reason, _, let nextTry): .stopped(reason: reason, nextTry: nextTry)
-            }
+            let update: WatchUpdate =
+                switch news {
+                case .live(let revision): .live(revision: revision)
+                case .interrupted(let after, let reason): .resuming(afterRevision: after, reason: reason)
+                case .resumed(let after, let member, let milliseconds):
+                    .resumed(afterRevision: after, endpoint: monitor.name(of: member), milliseconds: milliseconds)
+                case .lost(let after, let through): .compacted(compactRevision: through, after: after)
+                case .stopped(let reason, _, let nextTry): .stopped(reason: reason, nextTry: nextTry)
+                }
             mailbox.post(.watch(id, update))
         } deliver: { batch in
             if batch.isProgress {
@@ -87,10 +93,13 @@ final class WatchPump: Sendable {
                 return
             }
             let now = Clock.now()
-            batcher.add(batch.events.map { event in
-                QuarterdeckModel.WatchEvent(at: now, revision: event.kv.modRevision, isDelete: event.kind == .delete, key: Key(event.kv.key), value: event.kv.value,
-                              previousValue: event.previous?.value, version: event.kv.version, lease: event.kv.lease)
-            })
+            batcher.add(
+                batch.events.map { event in
+                    QuarterdeckModel.WatchEvent(
+                        at: now, revision: event.kv.modRevision, isDelete: event.kind == .delete,
+                        key: Key(event.kv.key), value: event.kv.value,
+                        previousValue: event.previous?.value, version: event.kv.version, lease: event.kv.lease)
+                })
             await mailbox.room()
         }
     }
@@ -110,9 +119,15 @@ extension ClusterSession {
         for event in events { EventLines.append(event, to: &text) }
         do {
             try PrivateFile.create(path, text)
-            finish(id, .done(revision: nil, detail: "saved \(events.count) events to \(Paths.abbreviated(path))"), since: start)
+            finish(
+                id, .done(revision: nil, detail: "saved \(events.count) events to \(Paths.abbreviated(path))"),
+                since: start)
         } catch {
-            finish(id, .failed(error.number == EEXIST ? "\(Paths.abbreviated(path)) exists: choose another name" : error.description), since: start)
+            finish(
+                id,
+                .failed(
+                    error.number == EEXIST
+                        ? "\(Paths.abbreviated(path)) exists: choose another name" : error.description), since: start)
         }
     }
 }
@@ -121,7 +136,10 @@ extension ClusterSession {
 enum EventLines {
     static func append(_ event: QuarterdeckModel.WatchEvent, to text: inout [UInt8]) {
         func raw(_ string: String) { text.append(contentsOf: string.utf8) }
-        raw("{\"time\":\"\(Format.iso(event.at))\",\"revision\":\(event.revision),\"type\":\"\(event.isDelete ? "DELETE" : "PUT")\",")
+        raw(
+            "{\"time\":\"\(Format.iso(event.at))\",\"revision\":\(event.revision),"
+                + "\"type\":\"\(event.isDelete ? "DELETE" : "PUT")\","
+        )
         JSONText.field("key", event.key.bytes, &text)
         if !event.isDelete {
             raw(",")

@@ -6,12 +6,13 @@ import QuarterdeckPlatform
 import QuarterdeckSystem
 import Synchronization
 
-/// The built-in workload. It shows the latency of puts and gets, and whether the cluster is consistent: every value has the number of its write, and
-/// `ConsistencyChecker` checks every answer.
+/// The built-in workload. It shows the latency of puts and gets, and whether the cluster is consistent: every value has
+/// the number of its write, and `ConsistencyChecker` checks every answer.
 ///
-/// `clients` tasks take operations from one schedule, so that at most that many run at the same time. With an open pace, latencies count from the moment at
-/// which the operation was due, so that a stall shows in all operations that it delayed. An operation that waits longer than a request may take fails without
-/// being sent. With a closed pace, latencies count from the start of the call, and lost time is not made up for.
+/// `clients` tasks take operations from one schedule, so that at most that many run at the same time. With an open
+/// pace, latencies count from the moment at which the operation was due, so that a stall shows in all operations that
+/// it delayed. An operation that waits longer than a request may take fails without being sent. With a closed pace,
+/// latencies count from the start of the call, and lost time is not made up for.
 final class Workload: Sendable {
     static let prefix = "/quarterdeck/workload/"
     private static let timeoutNanoseconds: Int64 = 5_000_000_000
@@ -49,7 +50,9 @@ final class Workload: Sendable {
             let sorted = microseconds.sorted()
             guard let longest = sorted.last else { return nil }
             func percentile(_ percent: Int) -> Int { sorted[(sorted.count * percent + 99) / 100 - 1] }
-            return WorkloadSample.Latency(count: sorted.count, p50Microseconds: percentile(50), p99Microseconds: percentile(99), maxMicroseconds: longest)
+            return WorkloadSample.Latency(
+                count: sorted.count, p50Microseconds: percentile(50), p99Microseconds: percentile(99),
+                maxMicroseconds: longest)
         }
     }
 
@@ -85,8 +88,12 @@ final class Workload: Sendable {
     /// A separate prefix for this run, so that it ignores the keys of other consoles and of crashed ones.
     let keyPrefix: String
 
-    /// - Parameter configuration: the cluster's settings. The workload uses separate connections, to all endpoints in turn.
-    init(configuration: ClientConfiguration, settings: WorkloadSettings, leader: @escaping @Sendable () -> Endpoint?, outages: OutageMeter = OutageMeter(), post: @escaping @Sendable (WorkloadSample) -> Void) throws {
+    /// - Parameter configuration: the cluster's settings. The workload uses separate connections, to all endpoints in
+    ///   turn.
+    init(
+        configuration: ClientConfiguration, settings: WorkloadSettings, leader: @escaping @Sendable () -> Endpoint?,
+        outages: OutageMeter = OutageMeter(), post: @escaping @Sendable (WorkloadSample) -> Void
+    ) throws {
         var configuration = configuration
         configuration.balancing = .roundRobin
         client = try EtcdClient(configuration: configuration)
@@ -94,8 +101,11 @@ final class Workload: Sendable {
         self.post = post
         self.outages = outages
         keyPrefix = Workload.prefix + String(UInt32.random(in: 0x10_0000...0xff_ffff), radix: 16) + "/"
-        state = Mutex(State(settings: settings, schedule: WorkloadSchedule(settings, at: Clock.monotonicNanoseconds()), keys: WorkloadKeys(settings, seed: UInt64.random(in: 0 ... .max)),
-                            checker: ConsistencyChecker(prefix: keyPrefix)))
+        state = Mutex(
+            State(
+                settings: settings, schedule: WorkloadSchedule(settings, at: Clock.monotonicNanoseconds()),
+                keys: WorkloadKeys(settings, seed: UInt64.random(in: 0 ... .max)),
+                checker: ConsistencyChecker(prefix: keyPrefix)))
     }
 
     // MARK: From other threads
@@ -178,15 +188,22 @@ final class Workload: Sendable {
     private func work(_ number: Int) async {
         while !isOver {
             let turn = state.withLock { state -> Turn? in
-                guard number < state.settings.clients, let slot = state.schedule.take(at: Clock.monotonicNanoseconds()) else { return nil }
-                return Turn(isPut: slot.isPut, due: slot.due, key: state.keys.next(), generation: state.generation, settings: state.settings)
+                guard number < state.settings.clients, let slot = state.schedule.take(at: Clock.monotonicNanoseconds())
+                else { return nil }
+                return Turn(
+                    isPut: slot.isPut, due: slot.due, key: state.keys.next(), generation: state.generation,
+                    settings: state.settings)
             }
             guard let turn else {
                 // The current settings need fewer clients. This one waits until they need it again.
                 await sleep(until: .max)
                 continue
             }
-            while Clock.monotonicNanoseconds() < turn.due, !isOver, state.withLock({ $0.generation == turn.generation }) { await sleep(until: turn.due) }
+            while Clock.monotonicNanoseconds() < turn.due, !isOver,
+                state.withLock({ $0.generation == turn.generation })
+            {
+                await sleep(until: turn.due)
+            }
             guard Clock.monotonicNanoseconds() >= turn.due, !isOver else { continue }
             await perform(turn)
         }
@@ -198,28 +215,44 @@ final class Workload: Sendable {
         let since = turn.settings.pace == .open ? turn.due : start
         let left = Workload.timeoutNanoseconds - (start - since)
         guard left > 0 else {
-            return finish(turn, since, attempts: 0, failure: "not sent: it was due \((start - since) / 1_000_000_000) s ago and all \(turn.settings.clients) clients were waiting")
+            return finish(
+                turn, since, attempts: 0,
+                failure:
+                    "not sent: it was due \((start - since) / 1_000_000_000) s ago "
+                    + "and all \(turn.settings.clients) clients were waiting"
+            )
         }
         if turn.isPut {
             outages.began(since)
             let (number, lease) = state.withLock { ($0.checker.beginWrite(key: turn.key, at: now()), $0.lease) }
-            let command = PutCommand(key(turn.key), WorkloadValue.make(number, size: turn.settings.valueBytes), lease: lease)
+            let command = PutCommand(
+                key(turn.key), WorkloadValue.make(number, size: turn.settings.valueBytes), lease: lease)
             do {
-                let (result, attempts) = try await attempt(turn, left) { try await self.client.put(command, options: $0) }
+                let (result, attempts) = try await attempt(turn, left) {
+                    try await self.client.put(command, options: $0)
+                }
                 outages.ended(since, succeeded: true)
-                state.withLock { $0.checker.endWrite(number, .acknowledged(revision: result.header.revision), at: now()) }
+                state.withLock {
+                    $0.checker.endWrite(number, .acknowledged(revision: result.header.revision), at: now())
+                }
                 finish(turn, since, attempts: attempts, failure: nil)
             } catch {
                 outages.ended(since, succeeded: false)
-                state.withLock { $0.checker.endWrite(number, Workload.wasNeverSent(error) ? .refused : .unknown, at: now()) }
+                state.withLock {
+                    $0.checker.endWrite(number, Workload.wasNeverSent(error) ? .refused : .unknown, at: now())
+                }
                 finish(turn, since, attempts: 1, failure: ClusterSession.text(of: error))
             }
         } else {
             let isLinearizable = turn.settings.consistency == .linearizable
-            let token = state.withLock { $0.checker.beginRead(key: turn.key, isLinearizable: isLinearizable, at: now()) }
+            let token = state.withLock {
+                $0.checker.beginRead(key: turn.key, isLinearizable: isLinearizable, at: now())
+            }
             let query = RangeQuery(.single(Key(key(turn.key))), isSerializable: !isLinearizable)
             do {
-                let (result, attempts) = try await attempt(turn, left) { try await self.client.range(query, options: $0) }
+                let (result, attempts) = try await attempt(turn, left) {
+                    try await self.client.range(query, options: $0)
+                }
                 let found = result.kvs.first.map(WorkloadValue.found)
                 state.withLock { $0.checker.endRead(token, found, at: now()) }
                 finish(turn, since, attempts: attempts, failure: nil)
@@ -229,19 +262,26 @@ final class Workload: Sendable {
         }
     }
 
-    /// Makes one call, to the leader if the settings say so. A call to a fixed endpoint has a single attempt. It is repeated with the next leader if the first
-    /// one did not process it.
-    private func attempt<Answer: Sendable>(_ turn: Turn, _ left: Int64, _ call: @Sendable (CallOptions) async throws -> Answer) async throws -> (Answer, attempts: Int) {
+    /// Makes one call, to the leader if the settings say so. A call to a fixed endpoint has a single attempt. It is
+    /// repeated with the next leader if the first one did not process it.
+    private func attempt<Answer: Sendable>(
+        _ turn: Turn, _ left: Int64, _ call: @Sendable (CallOptions) async throws -> Answer
+    ) async throws -> (Answer, attempts: Int) {
         let deadline = Clock.monotonicNanoseconds() + left
         let attempts = Mutex(0)
         while true {
             let timeout = TimeSpan(nanoseconds: max(1_000_000, deadline - Clock.monotonicNanoseconds()))
             let endpoint = turn.settings.target == .leader ? leader() : nil
             do {
-                let answer = try await call(CallOptions(timeout: timeout, endpoint: endpoint, onAttempts: { count in attempts.withLock { $0 += count } }))
+                let answer = try await call(
+                    CallOptions(
+                        timeout: timeout, endpoint: endpoint, onAttempts: { count in attempts.withLock { $0 += count } }
+                    ))
                 return (answer, attempts.withLock { $0 })
             } catch {
-                guard endpoint != nil, turn.isPut ? Workload.wasNeverSent(error) : Workload.isWorthRepeating(error), Clock.monotonicNanoseconds() + 20_000_000 < deadline, !Task.isCancelled else { throw error }
+                guard endpoint != nil, turn.isPut ? Workload.wasNeverSent(error) : Workload.isWorthRepeating(error),
+                    Clock.monotonicNanoseconds() + 20_000_000 < deadline, !Task.isCancelled
+                else { throw error }
                 try await Task.sleep(for: .milliseconds(20))
             }
         }
@@ -264,8 +304,13 @@ final class Workload: Sendable {
         let began = Clock.now().advanced(byMilliseconds: -Int64(microseconds / 1_000))
         let number = key(turn.key)
         state.withLock { state in
-            if failure != nil || microseconds > Workload.slowMicroseconds, state.second.slow.count < Workload.slowPerSecond {
-                state.second.slow.append(SlowRequest(at: began, tookMicroseconds: microseconds, operation: turn.isPut ? "put" : "get", key: String(decoding: number, as: UTF8.self), error: failure))
+            if failure != nil || microseconds > Workload.slowMicroseconds,
+                state.second.slow.count < Workload.slowPerSecond
+            {
+                state.second.slow.append(
+                    SlowRequest(
+                        at: began, tookMicroseconds: microseconds, operation: turn.isPut ? "put" : "get",
+                        key: String(decoding: number, as: UTF8.self), error: failure))
             }
             guard failure == nil else {
                 state.second.failed += 1
@@ -294,9 +339,17 @@ final class Workload: Sendable {
                 let left = deadline - Clock.monotonicNanoseconds()
                 guard left > 0, !Task.isCancelled else { break }
                 group.addTask {
-                    let token = self.state.withLock { $0.checker.beginRead(key: number, isLinearizable: true, at: self.now()) }
-                    guard let result = try? await self.client.range(RangeQuery(.single(Key(self.key(number)))), options: CallOptions(timeout: TimeSpan(nanoseconds: left))) else { return }
-                    self.state.withLock { $0.checker.endRead(token, result.kvs.first.map(WorkloadValue.found), at: self.now()) }
+                    let token = self.state.withLock {
+                        $0.checker.beginRead(key: number, isLinearizable: true, at: self.now())
+                    }
+                    guard
+                        let result = try? await self.client.range(
+                            RangeQuery(.single(Key(self.key(number)))),
+                            options: CallOptions(timeout: TimeSpan(nanoseconds: left)))
+                    else { return }
+                    self.state.withLock {
+                        $0.checker.endRead(token, result.kvs.first.map(WorkloadValue.found), at: self.now())
+                    }
                 }
             }
         }
@@ -307,7 +360,11 @@ final class Workload: Sendable {
             defer { state.second = Second() }
             return (state.second, state.settings, state.checker.verdict)
         }
-        post(WorkloadSample(at: Clock.now(), put: second.puts.latency, read: second.reads.latency, failed: second.failed, retried: second.retried, putBuckets: second.buckets,
-                            putHistogram: second.puts.fine, readHistogram: second.reads.fine, slow: second.slow, settings: settings, verdict: verdict, isFinal: isFinal))
+        post(
+            WorkloadSample(
+                at: Clock.now(), put: second.puts.latency, read: second.reads.latency, failed: second.failed,
+                retried: second.retried, putBuckets: second.buckets,
+                putHistogram: second.puts.fine, readHistogram: second.reads.fine, slow: second.slow, settings: settings,
+                verdict: verdict, isFinal: isFinal))
     }
 }

@@ -20,7 +20,8 @@ package struct YAMLComposer {
     package static func document(
         _ text: String, maxDepth: Int = 100, allowsAliases: Bool = true
     ) throws(Failure) -> YAMLNode? {
-        let input = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: text.utf8.count + 1), parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
+        let input = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: text.utf8.count + 1),
+            parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
         _ = input.initialize(from: text.utf8)
         yaml_parser_initialize(parser)
         defer {
@@ -52,7 +53,9 @@ package struct YAMLComposer {
         var raw = yaml_event_t()
         guard yaml_parser_parse(parser, &raw) == 1 else {
             let state = parser.pointee, problem = state.problem.map { String(cString: $0) } ?? "out of memory"
-            if state.error == YAML_READER_ERROR { throw .character(problem, byteOffset: state.problem_offset, value: state.problem_value) }
+            if state.error == YAML_READER_ERROR {
+                throw .character(problem, byteOffset: state.problem_offset, value: state.problem_value)
+            }
             let start = state.context == nil ? nil : YAMLNode.Mark(state.context_mark)
             throw .syntax(problem, YAMLNode.Mark(state.problem_mark), start: start)
         }
@@ -64,9 +67,12 @@ package struct YAMLComposer {
         case YAML_SEQUENCE_START_EVENT: event.anchor = text(raw.data.sequence_start.anchor)
         case YAML_MAPPING_START_EVENT: event.anchor = text(raw.data.mapping_start.anchor)
         case YAML_SCALAR_EVENT:
-            let scalar = raw.data.scalar, string = String(decoding: UnsafeBufferPointer(start: scalar.value, count: scalar.length), as: UTF8.self)
+            let scalar = raw.data.scalar,
+                string = String(decoding: UnsafeBufferPointer(start: scalar.value, count: scalar.length), as: UTF8.self)
             event.anchor = text(scalar.anchor)
-            event.scalar = YAMLNode.Scalar(string: string, isPlain: scalar.style == YAML_PLAIN_SCALAR_STYLE, tag: text(scalar.tag), mark: event.mark)
+            event.scalar = YAMLNode.Scalar(
+                string: string, isPlain: scalar.style == YAML_PLAIN_SCALAR_STYLE, tag: text(scalar.tag),
+                mark: event.mark)
         default: break
         }
         return event
@@ -79,13 +85,17 @@ package struct YAMLComposer {
             result = .scalar(scalar)
         } else if first.type == YAML_SEQUENCE_START_EVENT {
             var items: [YAMLNode] = []
-            while case let event = try next(), event.type != YAML_SEQUENCE_END_EVENT { items.append(try node(event, depth: depth + 1)) }
+            while case let event = try next(), event.type != YAML_SEQUENCE_END_EVENT {
+                items.append(try node(event, depth: depth + 1))
+            }
             result = .sequence(YAMLNode.Sequence(items: items, mark: first.mark))
         } else if first.type == YAML_MAPPING_START_EVENT {
             result = .mapping(YAMLNode.Mapping(entries: try entries(depth: depth + 1), mark: first.mark))
         } else {
             guard allowsAliases else { throw .syntax("found an alias", first.mark) }
-            guard let known = first.anchor.flatMap({ anchors[$0] }) else { throw .syntax("found undefined alias", first.mark) }
+            guard let known = first.anchor.flatMap({ anchors[$0] }) else {
+                throw .syntax("found undefined alias", first.mark)
+            }
             return known
         }
         if let anchor = first.anchor { anchors[anchor] = result }

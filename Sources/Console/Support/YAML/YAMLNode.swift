@@ -1,4 +1,5 @@
-/// A part of a YAML document, as it is written. Scalars stay text: `1.10` and `no` are not converted. An alias is replaced by its anchor's node.
+/// A part of a YAML document, as it is written. Scalars stay text: `1.10` and `no` are not converted. An alias is
+/// replaced by its anchor's node.
 package enum YAMLNode: Sendable {
     case scalar(Scalar)
     case sequence(Sequence)
@@ -57,7 +58,8 @@ package enum YAMLNode: Sendable {
 
     package var isNull: Bool {
         guard let scalar else { return false }
-        return scalar.tag.map { $0 == "tag:yaml.org,2002:null" } ?? (scalar.isPlain && ["", "~", "null", "Null", "NULL"].contains(scalar.string))
+        return scalar.tag.map { $0 == "tag:yaml.org,2002:null" }
+            ?? (scalar.isPlain && ["", "~", "null", "Null", "NULL"].contains(scalar.string))
     }
 
     /// The text is base64.
