@@ -11,15 +11,15 @@ extension Integration {
 private enum Trial {
     /// Ends with status 0 and prints the text.
     case prints(String)
+    /// The first text is a command for the same shell afterwards, which must print the second.
+    case thenPrints(String, String)
     /// Opens the console with the text on the screen. `q` and `y` end it.
     case opens(String)
     /// Prints the text and keeps running. `^C` ends it.
     case serves(String)
     /// Asks the question in a terminal. The test answers `n`.
     case asks(String)
-    /// Needs root, another machine or many minutes. The file has this text where it does the same.
-    case isCovered(by: String, text: String)
-    /// Needs what a test does not have.
+    /// Needs what a test does not have: root, systemd, or many minutes. `.ci/release` tries the packages.
     case isNotTried(String)
 }
 
@@ -29,11 +29,14 @@ extension Integration.ReadmeTests {
         "./run playground --nodes 5 --data-dir demo": .opens("n5"),
         "./run learn": .opens("Keys and revisions"),
         "./run --help": .prints("USAGE: quarterdeck"),
+        "swift build": .isNotTried("a build of its own"),
+        "swift run quarterdeck": .isNotTried("a build of its own"),
+        "swift test": .isNotTried("a build of its own"),
         "./run --install ~/.local": .prints("installed "),
-        "./run --package": .isCovered(by: ".ci/package-test", text: "./run --package"),
-        "sudo apt install ./quarterdeck_*.deb": .isCovered(by: ".ci/package-test", text: "apt install"),
-        "quarterdeck serve": .isCovered(by: "Tests/IntegrationTests/ServeTests.swift", text: "ServeTests"),
-        "Tests/run": .isCovered(by: ".ci/run", text: "Tests/run"),
+        "./run --package": .isNotTried("a package"),
+        "sudo apt install ./quarterdeck_*.deb": .isNotTried("a package"),
+        "quarterdeck serve": .serves("serving"),
+        "Tests/run": .isNotTried("it runs this test"),
         "etcdctl put /app/greeting \"hello again\"": .prints("OK"),
         "./run replay FILE": .opens("REPLAY"),
         "./run scenario leader-killed-five-times": .prints("passed"),
@@ -51,35 +54,31 @@ extension Integration.ReadmeTests {
         "./run run": .prints("hello"),
     ]
 
-    private static let packageTest = ".ci/package-test"
-
     private static let installation: [String: Trial] = [
-        "./run": .isCovered(by: "README.md", text: "\n    ./run\n"),
-        "./run --install": .isCovered(by: "README.md", text: "    ./run --install ~/.local "),
+        "./run": .opens("LEADER"),
+        "./run --install": .isNotTried("the text names the flag without a prefix"),
         "./run --install /usr/local": .isNotTried("root"),
         "./run --install PREFIX": .prints("installed "),
         "./run --install ~/.local": .prints("installed "),
         "./run --install ~/.local --quick": .prints("installed "),
         "./run --uninstall PREFIX": .prints("removed from "),
-        "./run --package": .isCovered(by: packageTest, text: "./run --package"),
-        "sudo apt install ./quarterdeck_*.deb": .isCovered(by: packageTest, text: "apt install"),
-        "sudo apt remove quarterdeck": .isCovered(by: packageTest, text: "apt remove"),
-        "sudo apt purge quarterdeck": .isCovered(by: packageTest, text: "apt purge"),
-        "tar -xzf quarterdeck-*.tar.gz": .isCovered(by: packageTest, text: "tar -xzf"),
-        "quarterdeck-*/bin/quarterdeck": .isCovered(by: packageTest, text: "elsewhere/bin/quarterdeck"),
-        "quarterdeck serve": .isCovered(by: packageTest, text: "exec quarterdeck serve"),
-        "sudo systemctl enable --now quarterdeck": .isCovered(by: packageTest, text: "systemd-analyze verify"),
+        "./run --package": .isNotTried("a package"),
+        "sudo apt install ./quarterdeck_*.deb": .isNotTried("a package"),
+        "sudo apt remove quarterdeck": .isNotTried("a package"),
+        "sudo apt purge quarterdeck": .isNotTried("a package"),
+        "tar -xzf quarterdeck-*.tar.gz": .isNotTried("a package"),
+        "quarterdeck-*/bin/quarterdeck": .isNotTried("a package"),
+        "quarterdeck serve": .serves("serving"),
+        "sudo systemctl enable --now quarterdeck": .isNotTried("a package"),
         "journalctl -u quarterdeck": .isNotTried("systemd"),
         "sudo systemctl edit quarterdeck": .isNotTried("systemd"),
         "[Service]": .isNotTried("systemd"),
         "ReadWritePaths=/srv/quarterdeck-log": .isNotTried("systemd"),
-        "man quarterdeck": .isCovered(by: packageTest, text: "man1/quarterdeck.1"),
-        "quarterdeck manual | man -l -": .isCovered(by: "Tests/AppTests/SynopsisTests.swift", text: "Manual.page()"),
-        "eval \"$(quarterdeck --generate-completion-script bash)\"": .isCovered(by: completion, text: "quarterdeck --generate-completion-script bash"),
-        "quarterdeck --generate-completion-script fish | source": .isCovered(by: completion, text: "quarterdeck --generate-completion-script fish | source"),
+        "man quarterdeck": .isNotTried("a package"),
+        "quarterdeck manual | man -l -": .isNotTried("man"),
+        "eval \"$(quarterdeck --generate-completion-script bash)\"": .thenPrints("complete -p quarterdeck", "quarterdeck"),
+        "quarterdeck --generate-completion-script fish | source": .isNotTried("fish"),
     ]
-
-    private static let completion = "Tests/IntegrationTests/CompletionTests.swift"
 
     /// The commands of a page in its order: blocks that are indented or fenced as a shell's, and words in the text that begin like a command.
     static func commands(of page: String) -> [String] {
@@ -108,9 +107,6 @@ extension Integration.ReadmeTests {
         let commands = Self.commands(of: try String(contentsOfFile: EtcdTools.root + "/" + name, encoding: .utf8))
         let trials = name == "README.md" ? Self.readme : Self.installation
         #expect(Set(commands) == Set(trials.keys), "a command of \(name) needs a trial here, or a trial no longer has its command")
-        for case (let command, .isCovered(let file, let text)) in trials {
-            #expect(try String(contentsOfFile: EtcdTools.root + "/" + file, encoding: .utf8).contains(text), "\(command): \(file) does not try it any more")
-        }
     }
 
     private func follow(_ page: String, _ trials: [String: Trial], _ reader: Reader) async throws {
@@ -151,9 +147,14 @@ private final class Reader {
         try Data("name: dev\nbase-port: \(try Ports.base(1))\nmembers: 1\n".utf8).write(to: URL(fileURLWithPath: folder.file("dev.yaml")))
         try Data("web: echo hello\n".utf8).write(to: URL(fileURLWithPath: folder.file("Procfile")))
         let client = "http://127.0.0.1:\(ports[0])", peer = "http://127.0.0.1:\(ports[1])"
+        // The program is also there after the page has removed its installation.
+        let path = [
+            folder.file("home/.local/bin"), (quarterdeck as NSString).deletingLastPathComponent,
+            EtcdTools.directory ?? "", ProcessInfo.processInfo.environment["PATH"] ?? "/usr/bin:/bin",
+        ]
         environment = [
             "QUARTERDECK_BINARY": quarterdeck, "HOME": folder.file("home"), "XDG_CONFIG_HOME": "", "XDG_STATE_HOME": "", "ETCDCTL_ENDPOINTS": endpoint, "ETCDCTL_API": "3",
-            "PATH": "\(folder.file("home"))/.local/bin:\(EtcdTools.directory ?? ""):\(ProcessInfo.processInfo.environment["PATH"] ?? "/usr/bin:/bin")",
+            "PATH": path.joined(separator: ":"),
             "ETCD_LISTEN_CLIENT_URLS": client, "ETCD_ADVERTISE_CLIENT_URLS": client, "ETCD_LISTEN_PEER_URLS": peer, "ETCD_INITIAL_ADVERTISE_PEER_URLS": peer,
             "ETCD_INITIAL_CLUSTER": "default=\(peer)",
         ]
@@ -166,6 +167,7 @@ private final class Reader {
             let process = try ChildProcess(line, environment: environment, directory: folder.path, in: folder)
             let status = try await process.exit(seconds: 120), written = process.output + process.errors
             guard status == 0, written.contains(text) else { throw Late(description: "status \(status), without \"\(text)\":\n\(written)") }
+        case .thenPrints(let next, let text): try await follow("\(command) && \(next)", .prints(text))
         case .serves(let text):
             let process = try ChildProcess(line, environment: environment, directory: folder.path, in: folder)
             try await eventually("\"\(text)\"; it wrote:\n\(process.output)\(process.errors)") { (process.output + process.errors).contains(text) }
@@ -185,7 +187,7 @@ private final class Reader {
             try terminal.wait(for: question)
             terminal.send("n\r")
             _ = try terminal.waitForExit()
-        case .isCovered, .isNotTried: break
+        case .isNotTried: break
         }
     }
 }
