@@ -2,6 +2,7 @@
 
 import signal
 import subprocess
+import threading
 import time
 from collections.abc import Callable
 
@@ -13,6 +14,7 @@ from .sandbox import HOME, LOGS
 from .waiting import SetupError, concurrently, eventually
 
 CONSOLE_SECONDS = 12
+ONE_TIME_OUTLETS = ("attach", "clusters", "exporter")
 # Five programs that begin their TLS handshakes at once miss their timeouts on a loaded machine.
 START_DELAY_SECONDS = {"console": 0.5, "attach": 1.5, "clusters": 3, "exporter": 4.5}
 # The outlets need about ten seconds. One that needs longer than this hangs.
@@ -40,6 +42,8 @@ class Outlets:
     def __init__(self, cluster: Cluster, programs: Programs) -> None:
         self.flags = connection_flags(cluster)
         self.quarterdeck = programs.quarterdeck
+        # Released at the end of each check that looks once.
+        self.ended = threading.Semaphore(0)
         self.prefix = [*network.on_host("operator"), *programs.as_user]
         self.tmux = [*self.prefix, "tmux", "-u", "-f", "/dev/null", "-S", str(HOME / "tmux")]
         run([*self.prefix, self.quarterdeck, "clusters", "add", "trouble", *self.flags])
@@ -68,6 +72,7 @@ class Outlets:
             process.wait(LIMIT_SECONDS)
         finally:
             process.kill()
+            self.ended.release()
         if process.returncode < 0:
             raise Crash(signal.Signals(-process.returncode).name)
         return (LOGS / f"{outlet}.out").read_text(), process.returncode
@@ -75,6 +80,9 @@ class Outlets:
     def console(self) -> Answer:
         run([*self.tmux, "new-session", "-d", "-x", "200", "-y", "60", self.quarterdeck, "attach", *self.flags])
         time.sleep(CONSOLE_SECONDS)
+        # A warning can become critical with time. So the console, like the recorder, is read when the others have ended.
+        for _ in ONE_TIME_OUTLETS:
+            self.ended.acquire(timeout=LIMIT_SECONDS)
         screens = []
 
         def is_decided() -> bool:
