@@ -165,7 +165,7 @@ let console = [
     cModule("Console/Support/CProcesses"),
     cModule("Console/Support/CNcurses", ["CProcesses"], links: ["ncursesw", "tinfo"]),
     cModule("Console/Support/CResolver", links: ["resolv"]),
-    module("Console/Model", ["Auth", "Base", "Algorithms"]),
+    module("Console/Model", ["Auth", "Base", "Client", "Algorithms"]),
     module("Console/Support/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
     module("Console/Support/YAML", ["CYAML"]),
     module("Console/Incidents", ["Base", "Model"]),

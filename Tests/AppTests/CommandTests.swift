@@ -300,9 +300,12 @@ import Testing
     }
 
     @Test func watchEventsBecomeOneJSONLineEach() throws {
-        let put = WatchEvent(at: Moment(milliseconds: 1_700_000_000_123), revision: 7, isDelete: false, key: Key("a\"\\\n\u{1}ü"), value: [0xff, 0xfe],
-                             previousValue: Array("old".utf8), version: 3, lease: 0x7a31)
-        let delete = WatchEvent(at: Moment(milliseconds: 0), revision: 8, isDelete: true, key: Key("k"), value: [], previousValue: nil, version: 0, lease: 0)
+        let key = Array("a\"\\\n\u{1}ü".utf8)
+        let kv = KeyValue(key: key, value: [0xff, 0xfe], modRevision: 7, version: 3, lease: 0x7a31)
+        let change = WatchEvent(kind: .put, kv: kv, previous: KeyValue(value: Array("old".utf8)))
+        let put = ReceivedEvent(change, at: Moment(milliseconds: 1_700_000_000_123))
+        let deletion = WatchEvent(kind: .delete, kv: KeyValue(key: Array("k".utf8), modRevision: 8))
+        let delete = ReceivedEvent(deletion, at: Moment(milliseconds: 0))
         var text: [UInt8] = []
         EventLines.append(put, to: &text)
         EventLines.append(delete, to: &text)
@@ -326,8 +329,8 @@ import Testing
         for _ in 0..<500 { every.append((0..<Int.random(in: 0...9, using: &random)).map { _ in UInt8.random(in: 0...255, using: &random) }) }
         var text: [UInt8] = []
         for bytes in every {
-            let event = WatchEvent(at: Moment(milliseconds: 0), revision: 1, isDelete: false, key: Key(bytes), value: bytes,
-                                   previousValue: bytes, version: 1, lease: 0)
+            let kv = KeyValue(key: bytes, value: bytes, modRevision: 1, version: 1)
+            let event = ReceivedEvent(WatchEvent(kind: .put, kv: kv, previous: kv), at: Moment(milliseconds: 0))
             EventLines.append(event, to: &text)
         }
         let lines = text.split(separator: 0x0a)

@@ -106,7 +106,7 @@ extension Integration.EtcdctlLineTests {
             _ = try await shell.paste([try Self.line(.rename(Self.id, from: key, to: other, value: long, lease: 0, modRevision: Revision(now)))])
             #expect(try await shell.content() == [other.bytes: long])
 
-            let lost = QuarterdeckModel.KeyValue(summary: KeySummary(key: key, createRevision: Revision(now), modRevision: Revision(now), version: 1), value: long)
+            let lost = KeyValue(summary: KeySummary(key: key, createRevision: Revision(now), modRevision: Revision(now), version: 1), value: long)
             _ = try await shell.paste([try Self.line(.restore(Self.id, [lost]))])
             #expect(try await shell.content() == [key.bytes: long, other.bytes: long])
 

@@ -79,7 +79,7 @@ extension FakeCluster {
             return [done(id, revision: removed.isEmpty ? nil : revision, removed: removed)]
         case .revive(let id, let lease):
             _ = leases.grant(lease.grantedSeconds, id: lease.id, since: now)
-            for item in lease.keys where entry(item.key) == nil { put(item.key, item.value, lease: lease.id) }
+            for item in lease.keys where entry(item.path) == nil { put(item.path, item.value, lease: lease.id) }
             return [done(id, revision: revision)]
         case .attach(let id, let key, let target, let former):
             guard let old = entry(key), former.map({ $0 == old.summary.lease }) ?? true else { return [.finished(CommandResult(request: id, outcome: .conflict(current: nil)))] }

@@ -187,10 +187,10 @@ struct FakeCluster {
             return done(id, removed: removed, count: Int64(removed.count))
         case .deletePrefix(let id, let prefix, let undoLimit):
             let list = entries.filter { $0.summary.key.hasPrefix(prefix) }.map { KeyValue(summary: $0.summary, value: $0.value) }
-            for item in list { delete(item.key) }
+            for item in list { delete(item.path) }
             return done(id, removed: list.count <= undoLimit ? list : [], count: Int64(list.count))
         case .restore(let id, let list):
-            for item in list where entry(item.key) == nil { put(item.key, item.value, lease: item.summary.lease) }
+            for item in list where entry(item.path) == nil { put(item.path, item.value, lease: item.summary.lease) }
             return done(id, detail: "\(list.count) back")
         case .leases(let command): return carryOut(command)
         case .access(let command): return carryOut(command)

@@ -24,7 +24,7 @@ import Testing
     }
 
     @Test(arguments: keys) func goSelectsTheKey(key: Key) {
-        #expect(Self.at(key).model.keys.value.current?.key == key)
+        #expect(Self.at(key).model.keys.value.current?.path == key)
     }
 
     @Test(arguments: keys) func renameChangesOnlyWhatWasTyped(key: Key) {

@@ -49,7 +49,7 @@ import Testing
                 WatchID(number: 2),
                 .events(
                     [2, opened + 1].map { revision in
-                        WatchEvent(at: at, revision: revision, isDelete: false, key: Key("/app/r\(revision)"), value: [], previousValue: nil, version: 1, lease: 0)
+                        ReceivedEvent(at: at, revision: revision, isDelete: false, key: Key("/app/r\(revision)"), value: [], previousValue: nil, version: 1, lease: 0)
                     })))
         let stamp = Format.stamp(at, zone: 0)
         #expect(session.grid.lines.contains { $0.contains("/app/r2 ") && $0.contains("—") && !$0.contains(stamp) })

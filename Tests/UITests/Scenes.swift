@@ -130,11 +130,11 @@ enum Scene: String, CaseIterable {
             s.press(KeyPress("k"), KeyPress(.enter))
             var revision: Revision = 48_000
             for second in 0..<30 {
-                var list: [WatchEvent] = []
+                var list: [ReceivedEvent] = []
                 for index in 0..<(10 + (second * 7) % 13) {
                     revision += 1
                     let isDelete = index % 7 == 3
-                    list.append(WatchEvent(at: s.model.now, revision: revision, isDelete: isDelete, key: Key("/app/web/cfg/\(["flags", "limits", "motd"][index % 3])"),
+                    list.append(ReceivedEvent(at: s.model.now, revision: revision, isDelete: isDelete, key: Key("/app/web/cfg/\(["flags", "limits", "motd"][index % 3])"),
                                            value: isDelete ? [] : Array(#"{"rps":\#(revision)}"#.utf8), previousValue: index % 5 == 0 ? nil : Array(#"{"rps":\#(revision - 3)}"#.utf8), version: index % 5 == 0 ? 1 : 14, lease: 0))
                 }
                 s.tell(.watch(WatchID(number: 1), .events(list)))
@@ -180,9 +180,9 @@ enum Scene: String, CaseIterable {
             s.press(KeyPress("3"), KeyPress("a"))
             s.type("/app/\n")
             let now = s.model.now
-            let events = (0..<40).map { (index: Int) -> WatchEvent in
+            let events = (0..<40).map { (index: Int) -> ReceivedEvent in
                 let key = Key("/app/web/cfg/" + ["flags", "limits", "motd"][index % 3])
-                return WatchEvent(at: now.advanced(byMilliseconds: Int64(index - 40) * 20), revision: 71_000 + Int64(index), isDelete: index % 9 == 4, key: key, value: Array("{\"rps\":\(index)}".utf8),
+                return ReceivedEvent(at: now.advanced(byMilliseconds: Int64(index - 40) * 20), revision: 71_000 + Int64(index), isDelete: index % 9 == 4, key: key, value: Array("{\"rps\":\(index)}".utf8),
                                   previousValue: nil, version: Int64(index + 2), lease: 0)
             }
             s.tell(.watch(WatchID(number: 1), .events(events)))

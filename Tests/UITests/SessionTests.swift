@@ -259,7 +259,7 @@ import Testing
         #expect(session.model.now == earlier)
         session.press(KeyPress("j"))
         session.wait(300)
-        #expect(session.model.keys.value.current?.key == Key("/app/web/cfg/limits"))
+        #expect(session.model.keys.value.current?.path == Key("/app/web/cfg/limits"))
         session.wait(2_500)
         #expect(session.model.rates.perSecond.count >= 2)
     }

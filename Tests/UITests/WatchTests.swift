@@ -6,8 +6,8 @@ import Testing
 @testable import QuarterdeckWidgets
 
 @Suite struct WatchTests {
-    static func event(_ number: Int64, key: String = "/k", value: String = "v") -> WatchEvent {
-        WatchEvent(at: Moment(milliseconds: number), revision: Revision(number), isDelete: false, key: Key(key), value: Array(value.utf8), previousValue: nil, version: 2, lease: 0)
+    static func event(_ number: Int64, key: String = "/k", value: String = "v") -> ReceivedEvent {
+        ReceivedEvent(at: Moment(milliseconds: number), revision: Revision(number), isDelete: false, key: Key(key), value: Array(value.utf8), previousValue: nil, version: 2, lease: 0)
     }
 
     static func open() -> Session {
@@ -32,7 +32,7 @@ import Testing
     func filteredLinesAreThoseThatMatch(seed: UInt64) {
         var random = Seeded(seed)
         var watch = WatchSession(id: WatchID(number: 1), target: .prefix(Key([])), fromRevision: nil)
-        var all: [WatchEvent] = []
+        var all: [ReceivedEvent] = []
         for _ in 0..<60 {
             let batch = (0..<Int.random(in: 0...900, using: &random)).map { _ in Self.event(Int64.random(in: 0..<1_000_000, using: &random), key: ["/App/x", "/b", "/c/app"].randomElement(using: &random)!) }
             all += batch

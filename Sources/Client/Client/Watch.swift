@@ -41,6 +41,13 @@ public struct WatchEvent: Hashable, Sendable {
     public var previous: KeyValue?
     /// A put of a key that did not exist.
     public var isCreation: Bool { kind == .put && kv.createRevision == kv.modRevision }
+
+    /// An event as a server would send it, for tests.
+    public init(kind: Kind, kv: KeyValue, previous: KeyValue? = nil) {
+        self.kind = kind
+        self.kv = kv
+        self.previous = previous
+    }
 }
 
 /// What one message of the server brought.

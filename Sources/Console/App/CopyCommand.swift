@@ -59,7 +59,7 @@ struct CopyCommand: ParsableCommand {
             var pages = KeyPages(reader, ranges, revision: state.revision)
             var leases = LeaseTerms(reader)
             while true {
-                let page: [Client.KeyValue]
+                let page: [KeyValue]
                 do {
                     guard let next = try await pages.next() else { break }
                     page = next

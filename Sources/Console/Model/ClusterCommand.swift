@@ -55,7 +55,7 @@ public enum ClusterCommand: Hashable, Sendable {
     case openWatch(WatchID, target: WatchTarget, fromRevision: Revision?)
     case closeWatch(WatchID)
     /// Write JSON lines, one a line, to `path` (`~` expanded); never overwrites. Answer: `.finished`.
-    case saveEvents(RequestID, path: String, events: [WatchEvent])
+    case saveEvents(RequestID, path: String, events: [ReceivedEvent])
 
     // MARK: Nodes of a playground
     /// Enable a fault. With `milliseconds`, it ends by itself. Enabling the same fault again only changes its end. Answers: `.finished`, and `.faults` whenever
@@ -131,7 +131,7 @@ extension ClusterCommand {
         switch self {
         case .put(_, let key, _, _, _), .delete(_, let key, _), .rename(_, let key, _, _, _, _), .deletePrefix(_, let key, _): key
         case .deleteKeys(_, let keys), .deleteUnguarded(_, let keys): keys.first?.key
-        case .restore(_, let keys): keys.first?.key
+        case .restore(_, let keys): keys.first?.path
         default: nil
         }
     }

@@ -305,20 +305,6 @@ public struct KeySummary: Hashable, Sendable {
     }
 }
 
-/// A key with its value. The client's `KeyValue` is flat. This one shares its summary with lists, whose keys have no value.
-public struct KeyValue: Hashable, Sendable {
-    public var summary: KeySummary
-    public var value: [UInt8]
-
-    public init(summary: KeySummary, value: [UInt8]) {
-        self.summary = summary
-        self.summary.valueSizeBytes = value.count
-        self.value = value
-    }
-
-    public var key: Key { summary.key }
-}
-
 /// One row of a directory listing.
 public enum DirectoryEntry: Hashable, Sendable {
     case key(KeySummary)
@@ -409,30 +395,6 @@ public struct KeyChange: Hashable, Sendable {
     public init(summary: KeySummary, isDelete: Bool) {
         self.summary = summary
         self.isDelete = isDelete
-    }
-}
-
-/// An event of a watch opened in the Watch view.
-public struct WatchEvent: Hashable, Sendable {
-    public var at: Moment
-    public var revision: Revision
-    public var isDelete: Bool
-    public var key: Key
-    public var value: [UInt8]
-    /// nil: not known (compacted), or the event created the key (see `version`).
-    public var previousValue: [UInt8]?
-    public var version: Int64
-    public var lease: LeaseID
-
-    public init(at: Moment, revision: Revision, isDelete: Bool, key: Key, value: [UInt8], previousValue: [UInt8]?, version: Int64, lease: LeaseID) {
-        self.at = at
-        self.revision = revision
-        self.isDelete = isDelete
-        self.key = key
-        self.value = value
-        self.previousValue = previousValue
-        self.version = version
-        self.lease = lease
     }
 }
 

@@ -115,7 +115,7 @@ public struct CommandResult: Hashable, Sendable {
 /// An update of a watch.
 public enum WatchUpdate: Hashable, Sendable {
     /// In revision order, as received; batch them by frame.
-    case events([WatchEvent])
+    case events([ReceivedEvent])
     /// Created or created again, and following. `revision` is its current position.
     case live(revision: Revision)
     /// The stream broke and resumes after this revision: "lost n3, resuming".

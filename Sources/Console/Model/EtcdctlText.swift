@@ -54,7 +54,7 @@ public enum EtcdctlText {
     }
 
     package static func restore(_ keys: [KeyValue]) -> String {
-        list(keys, "each if it does not exist") { put($0.key, $0.value, $0.summary.lease, copy: Copy(key: $0.key, revision: $0.summary.modRevision)) }
+        list(keys, "each if it does not exist") { put($0.path, $0.value, $0.lease, copy: Copy(key: $0.path, revision: $0.modRevision)) }
     }
 
     package static func edits(_ edits: [KeyEdit]) -> String {

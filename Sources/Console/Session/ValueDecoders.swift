@@ -95,9 +95,9 @@ struct ValueDecoders: Sendable {
 extension KeyReader {
     /// Decodes the value if there is a decoder for its key.
     func decode(_ value: KeyValue) async {
-        var news = DecodedValue(key: value.key, modRevision: value.summary.modRevision, text: nil)
+        var news = DecodedValue(key: value.path, modRevision: value.modRevision, text: nil)
         do throws(CommandFailure) {
-            guard let command = try ValueDecoders.read().command(for: value.key) else { return }
+            guard let command = try ValueDecoders.read().command(for: value.path) else { return }
             news.text = try await ValueDecoders.run(command, on: value.value)
         } catch {
             news.failure = "decoder: \(error)"

@@ -10,10 +10,10 @@ extension KeyReader {
     /// The keys of one side, with access to the next one.
     private struct Side {
         var pages: SourcePages
-        var page: ArraySlice<Client.KeyValue> = []
+        var page: ArraySlice<KeyValue> = []
         var isAtEnd = false
 
-        mutating func first() async throws -> Client.KeyValue? {
+        mutating func first() async throws -> KeyValue? {
             while page.isEmpty, !isAtEnd {
                 guard let next = try await pages.next() else {
                     isAtEnd = true
@@ -86,7 +86,7 @@ extension KeyReader {
         }
     }
 
-    private static func summary(_ kv: Client.KeyValue, _ isKeyOnly: Bool) -> KeySummary { KeySummary(kv, valueSize: isKeyOnly ? nil : kv.value.count) }
+    private static func summary(_ kv: KeyValue, _ isKeyOnly: Bool) -> KeySummary { KeySummary(kv, valueSize: isKeyOnly ? nil : kv.value.count) }
 
     /// Finds the oldest revision that can be read. etcd has no request for it.
     func survey() async {

@@ -13,7 +13,7 @@ extension KeyReader {
         var isComplete = false
         do {
             while versions.count < limit, next > 0 {
-                let found: Client.KeyValue?
+                let found: KeyValue?
                 do {
                     found = try await version(of: key, at: next, isOld: isOld)
                 } catch let error as EtcdError where error.isService(.compacted) {
@@ -46,12 +46,12 @@ extension KeyReader {
         }
     }
 
-    private func keyVersion(_ found: Client.KeyValue) -> KeyVersion {
+    private func keyVersion(_ found: KeyValue) -> KeyVersion {
         let revision = found.modRevision
         return KeyVersion(revision: revision, version: found.version, value: found.value, lease: found.lease, at: time(revision))
     }
 
-    private func version(of key: Key, at revision: Revision, isOld: Bool, keysOnly: Bool = false) async throws -> Client.KeyValue? {
+    private func version(of key: Key, at revision: Revision, isOld: Bool, keysOnly: Bool = false) async throws -> KeyValue? {
         try await source.range(RangeQuery(.single(key), revision: revision, isSerializable: isOld, keysOnly: keysOnly)).kvs.first
     }
 

@@ -240,7 +240,7 @@ final class KeyReader: Sendable {
             let (source, revision) = try await places.source(of: point, own: source)
             let found = try await source.range(RangeQuery(.single(key), revision: revision, isSerializable: isOld)).kvs.first
             try Task.checkCancellation()
-            let value = found.map { QuarterdeckModel.KeyValue($0) }
+            let value = found
             mailbox.post(.value(id, key: key, value: value, failure: nil))
             if let value { await decode(value) }
         } catch is CancellationError {

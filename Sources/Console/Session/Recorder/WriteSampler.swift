@@ -126,7 +126,7 @@ struct WriteSampler: Sendable {
             for stream in streams { stream.cancel() }
         }()
         defer { for stream in streams { stream.cancel() } }
-        let events = try await withThrowingTaskGroup(of: [Client.WatchEvent].self) { group in
+        let events = try await withThrowingTaskGroup(of: [WatchEvent].self) { group in
             for stream in streams { group.addTask { try await WriteSampler.events(of: stream, upTo: revisions.upperBound) } }
             return try await group.reduce(into: []) { $0 += $1 }
         }
@@ -137,8 +137,8 @@ struct WriteSampler: Sendable {
 
     private struct TooSlow: Error, CustomStringConvertible { let description = "the watch did not deliver them in time" }
 
-    private static func events(of stream: WatchStream, upTo end: Revision) async throws -> [Client.WatchEvent] {
-        var events: [Client.WatchEvent] = []
+    private static func events(of stream: WatchStream, upTo end: Revision) async throws -> [WatchEvent] {
+        var events: [WatchEvent] = []
         for try await batch in stream {
             events += batch.events.prefix { $0.kv.modRevision <= end }
             if batch.events.last?.kv.modRevision ?? 0 >= end { break }

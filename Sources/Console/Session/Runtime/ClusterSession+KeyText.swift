@@ -32,9 +32,9 @@ extension ClusterSession {
         }
     }
 
-    private static func text(_ keys: [QuarterdeckModel.KeyValue]) -> [UInt8] {
+    private static func text(_ keys: [KeyValue]) -> [UInt8] {
         EditableText.write(
-            keys.map { TransferRecord($0.key.bytes, $0.value) },
+            keys.map { TransferRecord($0.key, $0.value) },
             heading: [
                 "Save and leave: you see what changes before anything is written.", "A key that you take out stays as it is. A new line adds a key.",
             ])
@@ -42,32 +42,32 @@ extension ClusterSession {
 
     // MARK: Reading
 
-    private func current(_ keys: [Key]) async throws -> [QuarterdeckModel.KeyValue] {
-        var found: [QuarterdeckModel.KeyValue] = []
+    private func current(_ keys: [Key]) async throws -> [KeyValue] {
+        var found: [KeyValue] = []
         guard keys.count <= Self.textKeys else {
             throw CommandFailure(description: "\(Format.count(keys.count)) keys are too many for one text: \(Format.count(Self.textKeys)) at most")
         }
         for first in stride(from: 0, to: keys.count, by: Self.keysInTransaction) {
             let chunk = keys[first..<min(first + Self.keysInTransaction, keys.count)]
             let result = try await client.txn(Transaction(then: chunk.map { .range(RangeQuery(.single($0))) }))
-            for case .range(let range) in result.outcomes { found += range.kvs.map { QuarterdeckModel.KeyValue($0) } }
+            for case .range(let range) in result.outcomes { found += range.kvs }
             try Self.checkSize(found)
         }
         return found
     }
 
-    private func below(_ folder: Key) async throws -> [QuarterdeckModel.KeyValue] {
-        var found: [QuarterdeckModel.KeyValue] = []
+    private func below(_ folder: Key) async throws -> [KeyValue] {
+        var found: [KeyValue] = []
         var pages = SourcePages(ClientKeys(client: client), RangeQuery(.prefix(folder)), pageSize: Int64(Self.keysInTransaction))
         while let page = try await pages.next() {
-            found += page.map { QuarterdeckModel.KeyValue($0) }
+            found += page
             if found.count > Self.textKeys { throw CommandFailure(description: "more than \(Format.count(Self.textKeys)) keys are too many for one text: mark some with space") }
             try Self.checkSize(found)
         }
         return found
     }
 
-    private static func checkSize(_ keys: [QuarterdeckModel.KeyValue]) throws {
+    private static func checkSize(_ keys: [KeyValue]) throws {
         guard keys.reduce(0, { $0 + $1.value.count }) <= textBytes else {
             throw CommandFailure(description: "more than \(textBytes >> 20) MiB of values are too much for one text")
         }
@@ -75,19 +75,19 @@ extension ClusterSession {
 
     // MARK: Comparing
 
-    private func edits(of text: [UInt8], _ base: [QuarterdeckModel.KeyValue]) async throws -> ([KeyEdit], leftOut: Int) {
+    private func edits(of text: [UInt8], _ base: [KeyValue]) async throws -> ([KeyEdit], leftOut: Int) {
         let records = try EditableText.read(text)
-        let known = Dictionary(uniqueKeysWithValues: base.map { ($0.key, $0) })
+        let known = Dictionary(uniqueKeysWithValues: base.map { ($0.path, $0) })
         // Keys that the person did not change stay as they are, whatever other clients have written.
         let typed = records.filter { known[Key($0.key)]?.value != $0.value }
-        let now = Dictionary(uniqueKeysWithValues: try await current(typed.map { Key($0.key) }).map { ($0.key, $0) })
+        let now = Dictionary(uniqueKeysWithValues: try await current(typed.map { Key($0.key) }).map { ($0.path, $0) })
         let edits = typed.compactMap { record -> KeyEdit? in
             let key = Key(record.key), old = now[key]
             if old?.value == record.value { return nil }
-            return KeyEdit(key: key, value: record.value, lease: old?.summary.lease ?? 0, old: old, isOvertaken: old?.summary.modRevision != known[key]?.summary.modRevision)
+            return KeyEdit(key: key, value: record.value, lease: old?.lease ?? 0, old: old, isOvertaken: old?.modRevision != known[key]?.summary.modRevision)
         }
         let kept = Set(records.map { Key($0.key) })
-        return (edits, base.count { !kept.contains($0.key) })
+        return (edits, base.count { !kept.contains($0.path) })
     }
 
     // MARK: Writing
@@ -114,9 +114,9 @@ extension ClusterSession {
                 revision = result.header.revision
                 undo += chunk.map { edit in
                     let written = edit.value.map { value in
-                        QuarterdeckModel.KeyValue(summary: KeySummary(key: edit.key, createRevision: 0, modRevision: revision!, version: 0, lease: edit.lease), value: value)
+                        KeyValue(summary: KeySummary(key: edit.key, createRevision: 0, modRevision: revision!, version: 0, lease: edit.lease), value: value)
                     }
-                    return KeyEdit(key: edit.key, value: edit.old?.value, lease: edit.old?.summary.lease ?? 0, old: written)
+                    return KeyEdit(key: edit.key, value: edit.old?.value, lease: edit.old?.lease ?? 0, old: written)
                 }
             }
             finish(id, .done(revision: revision, detail: nil), since: start, keyText: .undo(undo))
@@ -131,7 +131,7 @@ extension ClusterSession {
     private static func overtaken(_ edits: ArraySlice<KeyEdit>, _ result: TransactionResult) -> String {
         var now: [Revision?] = []
         for case .range(let range) in result.outcomes { now.append(range.kvs.first?.modRevision) }
-        let edit = zip(edits, now).first { $0.old?.summary.modRevision != $1 }?.0
+        let edit = zip(edits, now).first { $0.old?.modRevision != $1 }?.0
         return edit.map { Format.text($0.key) } ?? "a key"
     }
 

@@ -221,7 +221,7 @@ extension ClusterSession {
                 tell(.renewing(renewals.leases))
             }
             guard let keys, keys.count > 0 else { return finish(id, .done(revision: nil, detail: nil), since: start) }
-            var removed: [QuarterdeckModel.KeyValue] = []
+            var removed: [KeyValue] = []
             var detail: String?
             if keys.count > undoLimit {
                 detail = "too many to undo"
@@ -248,15 +248,15 @@ extension ClusterSession {
     }
 
     /// All keys of a lease are deleted at one revision, so that the revision before it still has all of them.
-    private func values(of keys: [Key], under lease: LeaseID, at revision: Revision) async throws -> [QuarterdeckModel.KeyValue] {
-        var found: [QuarterdeckModel.KeyValue] = []
+    private func values(of keys: [Key], under lease: LeaseID, at revision: Revision) async throws -> [KeyValue] {
+        var found: [KeyValue] = []
         var bytes = 0
         for batch in keys.chunks(ofCount: Self.batchValues) {
             let result = try await client.txn(Transaction(then: batch.map { .range(RangeQuery(.single($0), revision: revision)) }))
             for case .range(let range) in result.outcomes {
                 for kv in range.kvs where kv.lease == lease {
                     bytes += kv.value.count
-                    found.append(QuarterdeckModel.KeyValue(kv))
+                    found.append(kv)
                 }
             }
             if bytes > Self.undoBytes { throw NodeHostError("they are larger than \(Self.undoBytes >> 20) MiB") }
@@ -292,8 +292,8 @@ extension ClusterSession {
             let guards = former.map { [Comparison(.single(key), .equal, .lease($0))] } ?? []
             let result = try await txn(id, Transaction(if: guards, then: [.put(put)], else: [.range(RangeQuery(.single(key)))]))
             guard result.succeeded else { return finish(id, .conflict(current: current(result)), since: start) }
-            var before: [QuarterdeckModel.KeyValue] = []
-            for case .put(let put) in result.outcomes { before += put.previous.map { [QuarterdeckModel.KeyValue($0)] } ?? [] }
+            var before: [KeyValue] = []
+            for case .put(let put) in result.outcomes { before += put.previous.map { [$0] } ?? [] }
             finish(id, .done(revision: result.header.revision, detail: nil), since: start, removed: before)
         } catch {
             finish(id, Self.outcome(of: error), since: start)

@@ -17,7 +17,7 @@ extension ClusterSession {
             var pages = ChosenPages(source, choice, then, pageSize: Self.keysInTransaction)
             while let page = try await pages.next() {
                 // Read only these keys, since there may be a million new ones between two of them.
-                var present: [[UInt8]: Client.KeyValue] = [:]
+                var present: [[UInt8]: KeyValue] = [:]
                 let now = try await client.txn(Transaction(then: page.map { .range(RangeQuery(.single(Key($0.key)))) }))
                 for case .range(let range) in now.outcomes { for kv in range.kvs { present[kv.key] = kv } }
                 let wanted = page.filter { present[$0.key]?.value != $0.value }
@@ -44,8 +44,8 @@ extension ClusterSession {
         }
     }
 
-    static func chunks(_ list: [Client.KeyValue]) -> [[Client.KeyValue]] {
-        var result: [[Client.KeyValue]] = []
+    static func chunks(_ list: [KeyValue]) -> [[KeyValue]] {
+        var result: [[KeyValue]] = []
         var bytes = 0
         for kv in list {
             let size = kv.key.count * 2 + kv.value.count
@@ -77,9 +77,9 @@ private struct ChosenPages {
     }
 
     /// nil: there are no more. Keys that did not exist are left out.
-    mutating func next() async throws -> [Client.KeyValue]? {
+    mutating func next() async throws -> [KeyValue]? {
         if folder != nil { return try await folder!.next() }
-        var page: [Client.KeyValue] = []
+        var page: [KeyValue] = []
         while page.count < pageSize, let name = names.popFirst() { page += try await source.range(RangeQuery(.single(name), revision: revision)).kvs }
         return page.isEmpty ? nil : page
     }

@@ -14,8 +14,8 @@ extension ClusterSession {
     }
 
     /// The current key, which a failed guard has returned.
-    func current(_ result: TransactionResult) -> QuarterdeckModel.KeyValue? {
-        for case .range(let range) in result.outcomes { return range.kvs.first.map { QuarterdeckModel.KeyValue($0) } }
+    func current(_ result: TransactionResult) -> KeyValue? {
+        for case .range(let range) in result.outcomes { return range.kvs.first }
         return nil
     }
 
@@ -25,8 +25,8 @@ extension ClusterSession {
         do {
             let result = try await txn(id, Transaction(if: comparison(key, expecting), then: [.put(command)], else: [.range(RangeQuery(.single(key)))]))
             guard result.succeeded else { return finish(id, .conflict(current: current(result)), since: start) }
-            var removed: [QuarterdeckModel.KeyValue] = []
-            for case .put(let put) in result.outcomes { removed += put.previous.map { [QuarterdeckModel.KeyValue($0)] } ?? [] }
+            var removed: [KeyValue] = []
+            for case .put(let put) in result.outcomes { removed += put.previous.map { [$0] } ?? [] }
             finish(id, .done(revision: result.header.revision, detail: nil), since: start, removed: removed)
         } catch {
             // The limit is a setting of the server (--max-request-bytes), so show its answer together with the size.
@@ -53,8 +53,8 @@ extension ClusterSession {
             let result = try await txn(id, Transaction(if: comparison(key, expecting), then: [.delete(DeleteCommand(.single(key), wantsPrevious: true))],
                                                           else: [.range(RangeQuery(.single(key)))]))
             guard result.succeeded else { return finish(id, .conflict(current: current(result)), since: start) }
-            var removed: [QuarterdeckModel.KeyValue] = []
-            for case .delete(let delete) in result.outcomes { removed += delete.previous.map { QuarterdeckModel.KeyValue($0) } }
+            var removed: [KeyValue] = []
+            for case .delete(let delete) in result.outcomes { removed += delete.previous }
             finish(id, .done(revision: result.header.revision, detail: nil), since: start, removed: removed, removedCount: Int64(removed.count))
         } catch {
             endDeletion(id, error, since: start)
@@ -65,7 +65,7 @@ extension ClusterSession {
     /// reported.
     func deleteUnguarded(_ id: RequestID, _ keys: [KeySummary]) async {
         let start = Clock.monotonicNanoseconds()
-        var removed: [QuarterdeckModel.KeyValue] = []
+        var removed: [KeyValue] = []
         var revision: Revision?
         var changedBefore = 0, changedBetween = 0
         do {
@@ -73,14 +73,14 @@ extension ClusterSession {
                 let found = try await client.range(RangeQuery(.single(seen.key)))
                 let current = found.kvs.first
                 if let current, seen.modRevision > 0, current.modRevision != seen.modRevision {
-                    if keys.count == 1 { return finish(id, .conflict(current: QuarterdeckModel.KeyValue(current)), since: start) }
+                    if keys.count == 1 { return finish(id, .conflict(current: current), since: start) }
                     changedBefore += 1
                     continue
                 }
                 let result = try await delete(id, DeleteCommand(.single(seen.key), wantsPrevious: true), seenAt: found.header.revision, count: found.count)
                 revision = result.header.revision
                 changedBetween += result.previous.count { $0.modRevision != current?.modRevision }
-                removed += result.previous.map { QuarterdeckModel.KeyValue($0) }
+                removed += result.previous
             }
             var facts: [String] = []
             if changedBefore > 0 { facts.append("\(changedBefore) had changed and stayed") }
@@ -101,8 +101,8 @@ extension ClusterSession {
                 then: [.delete(DeleteCommand(.single(from), wantsPrevious: true)), .put(PutCommand(to.bytes, value, lease: lease))],
                 else: [.range(RangeQuery(.single(from)))]))
             guard result.succeeded else { return finish(id, .conflict(current: current(result)), since: start) }
-            var removed: [QuarterdeckModel.KeyValue] = []
-            for case .delete(let delete) in result.outcomes { removed += delete.previous.map { QuarterdeckModel.KeyValue($0) } }
+            var removed: [KeyValue] = []
+            for case .delete(let delete) in result.outcomes { removed += delete.previous }
             finish(id, .done(revision: result.header.revision, detail: nil), since: start, removed: removed)
         } catch {
             finish(id, Self.outcome(of: error), since: start)
@@ -112,7 +112,7 @@ extension ClusterSession {
     /// Each key has its own guard. Keys that have changed stay, and the others are deleted.
     func deleteKeys(_ id: RequestID, _ keys: [KeySummary]) async {
         let start = Clock.monotonicNanoseconds()
-        var removed: [QuarterdeckModel.KeyValue] = []
+        var removed: [KeyValue] = []
         var revision: Revision?
         var refused = 0
         do {
@@ -128,7 +128,7 @@ extension ClusterSession {
                 revision = result.header.revision
                 for case .transaction(let nested) in result.outcomes {
                     if !nested.succeeded { refused += 1 }
-                    for case .delete(let delete) in nested.outcomes { removed += delete.previous.map { QuarterdeckModel.KeyValue($0) } }
+                    for case .delete(let delete) in nested.outcomes { removed += delete.previous }
                 }
             }
             finish(id, .done(revision: revision, detail: refused == 0 ? nil : "\(refused) had changed and stayed"), since: start, removed: removed,
@@ -145,22 +145,22 @@ extension ClusterSession {
             let found = try await client.range(RangeQuery(.prefix(prefix), countOnly: true))
             let command = DeleteCommand(.prefix(prefix), wantsPrevious: found.count <= Int64(undoLimit))
             let result = try await delete(id, command, seenAt: found.header.revision, count: found.count)
-            finish(id, .done(revision: result.header.revision, detail: nil), since: start, removed: result.previous.map { QuarterdeckModel.KeyValue($0) },
+            finish(id, .done(revision: result.header.revision, detail: nil), since: start, removed: result.previous,
                    removedCount: result.deleted)
         } catch {
             finish(id, Self.outcome(of: error), since: start)
         }
     }
 
-    func restore(_ id: RequestID, _ keys: [QuarterdeckModel.KeyValue]) async {
+    func restore(_ id: RequestID, _ keys: [KeyValue]) async {
         let start = Clock.monotonicNanoseconds()
         var revision: Revision?
         var restored = 0, existing = 0, withoutLease = 0
         do {
             for key in keys {
                 func attempt(_ lease: LeaseID) async throws -> TransactionResult {
-                    try await txn(id, Transaction(if: comparison(key.key, .absent),
-                                                     then: [.put(PutCommand(key.key.bytes, key.value, lease: lease))]))
+                    try await txn(id, Transaction(if: comparison(key.path, .absent),
+                                                     then: [.put(PutCommand(key.key, key.value, lease: lease))]))
                 }
                 let result: TransactionResult
                 do {

@@ -466,7 +466,7 @@ package final class ClusterSession: CommandRunner {
 
     func finish(
         _ id: RequestID, _ outcome: CommandResult.Outcome, since start: Int64,
-        removed: [QuarterdeckModel.KeyValue] = [], removedCount: Int64 = 0,
+        removed: [KeyValue] = [], removedCount: Int64 = 0,
         preview: TransferPreview? = nil, keyText: KeyTextAnswer? = nil
     ) {
         let microseconds = Clock.microseconds(since: start)
@@ -499,19 +499,5 @@ package final class ClusterSession: CommandRunner {
         case let error as CustomStringConvertible: error.description
         default: "\(error)"
         }
-    }
-}
-
-// MARK: Conversions
-
-extension QuarterdeckModel.KeyValue {
-    init(_ kv: Client.KeyValue) { self.init(summary: KeySummary(kv, valueSize: kv.value.count), value: kv.value) }
-}
-
-extension KeySummary {
-    init(_ kv: Client.KeyValue, valueSize: Int?) {
-        self.init(
-            key: Key(kv.key), createRevision: kv.createRevision, modRevision: kv.modRevision, version: kv.version,
-            lease: kv.lease, valueSizeBytes: valueSize)
     }
 }

@@ -69,7 +69,7 @@ final class WatchPump: Sendable {
             case .key(let key): .single(key)
             case .prefix(let prefix): .prefix(prefix)
             }
-        let batcher = FrameBatcher<QuarterdeckModel.WatchEvent>(in: tasks) { mailbox.post(.watch(id, .events($0))) }
+        let batcher = FrameBatcher<ReceivedEvent>(in: tasks) { mailbox.post(.watch(id, .events($0))) }
         watch = LastingWatch(
             client: client, range: range, from: fromRevision, wantsPrevious: true, retries: retries,
             lostAt: { monitor.lostAt($0) }
@@ -93,13 +93,7 @@ final class WatchPump: Sendable {
                 return
             }
             let now = Clock.now()
-            batcher.add(
-                batch.events.map { event in
-                    QuarterdeckModel.WatchEvent(
-                        at: now, revision: event.kv.modRevision, isDelete: event.kind == .delete,
-                        key: Key(event.kv.key), value: event.kv.value,
-                        previousValue: event.previous?.value, version: event.kv.version, lease: event.kv.lease)
-                })
+            batcher.add(batch.events.map { ReceivedEvent($0, at: now) })
             await mailbox.room()
         }
     }
@@ -111,7 +105,7 @@ final class WatchPump: Sendable {
 // MARK: Saving
 
 extension ClusterSession {
-    func saveEvents(_ id: RequestID, _ path: String, _ events: [QuarterdeckModel.WatchEvent]) async {
+    func saveEvents(_ id: RequestID, _ path: String, _ events: [ReceivedEvent]) async {
         let start = Clock.monotonicNanoseconds()
         let path = Paths.expanded(path)
         var text: [UInt8] = []
@@ -134,7 +128,7 @@ extension ClusterSession {
 
 /// Watch events as JSON lines.
 enum EventLines {
-    static func append(_ event: QuarterdeckModel.WatchEvent, to text: inout [UInt8]) {
+    static func append(_ event: ReceivedEvent, to text: inout [UInt8]) {
         func raw(_ string: String) { text.append(contentsOf: string.utf8) }
         raw(
             "{\"time\":\"\(Format.iso(event.at))\",\"revision\":\(event.revision),"
@@ -143,9 +137,9 @@ enum EventLines {
         JSONText.field("key", event.key.bytes, &text)
         if !event.isDelete {
             raw(",")
-            JSONText.field("value", event.value, &text)
-            raw(",\"version\":\(event.version)")
-            if event.lease != 0 { raw(",\"lease\":\"\(Format.hex(event.lease))\"") }
+            JSONText.field("value", event.kv.value, &text)
+            raw(",\"version\":\(event.kv.version)")
+            if event.kv.lease != 0 { raw(",\"lease\":\"\(Format.hex(event.kv.lease))\"") }
         }
         if let previous = event.previousValue {
             raw(",")

@@ -102,7 +102,7 @@ enum WorkloadValue {
         return number
     }
 
-    static func found(_ kv: Client.KeyValue) -> ConsistencyChecker.Found {
+    static func found(_ kv: KeyValue) -> ConsistencyChecker.Found {
         ConsistencyChecker.Found(write: number(kv.value), revision: kv.modRevision, version: kv.version)
     }
 }

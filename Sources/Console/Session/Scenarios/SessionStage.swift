@@ -174,9 +174,9 @@ package final class SessionStage: ScenarioStage {
         _ = try await session.client.put(key, value, options: CallOptions(timeout: .milliseconds(timeoutMilliseconds), endpoint: leader))
     }
 
-    package func key(_ name: String) async throws -> QuarterdeckModel.KeyValue? {
+    package func key(_ name: String) async throws -> KeyValue? {
         let options = CallOptions(timeout: .seconds(2), endpoint: views().agreedLeader.flatMap { endpoints[$0.id] })
-        return try await session.client.get(name, options: options).map { QuarterdeckModel.KeyValue($0) }
+        return try await session.client.get(name, options: options)
     }
 
     package func record(_ wish: SimulationWish, to path: String) async throws -> (at: Moment, command: String) { try await SimulationRecording.record(wish, to: path) }

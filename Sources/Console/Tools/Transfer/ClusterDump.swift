@@ -75,7 +75,7 @@ package struct ClusterDump: Sendable {
         }
         while true {
             try Task.checkCancellation()
-            let page: [Client.KeyValue]
+            let page: [KeyValue]
             do {
                 guard let next = try await pages.next() else { break }
                 page = next
@@ -131,7 +131,7 @@ package struct LeaseTerms {
     package init(_ client: EtcdClient) { self.client = client }
 
     /// Leases that have ended since are missing.
-    package mutating func seconds(of page: [Client.KeyValue]) async throws -> [LeaseID: Int64] {
+    package mutating func seconds(of page: [KeyValue]) async throws -> [LeaseID: Int64] {
         let wanted = Set(page.lazy.map(\.lease).filter { $0 != .none })
         if wanted.isEmpty { return [:] }
         var found = known.filter { wanted.contains($0.key) }

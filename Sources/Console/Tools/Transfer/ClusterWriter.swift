@@ -147,7 +147,7 @@ package final class ClusterWriter {
         while true {
             try Task.checkCancellation()
             do {
-                let present: [Client.KeyValue?]
+                let present: [KeyValue?]
                 if expectsNew, hasAnswered, !order.isRehearsal, first == nil, !mayBeWritten {
                     mayBeWritten = true
                     guard let found = try await writeNew(records, rest: &rest) else {
@@ -226,7 +226,7 @@ package final class ClusterWriter {
 
     /// Writes keys that do not exist, all of them or none.
     /// - Returns: nil: it is done. Else what there is.
-    private func writeNew(_ records: [TransferRecord], rest: inout Duration) async throws -> [Client.KeyValue?]? {
+    private func writeNew(_ records: [TransferRecord], rest: inout Duration) async throws -> [KeyValue?]? {
         var puts: [Transaction.Operation] = []
         for record in records { puts.append(.put(PutCommand(record.key, record.value, lease: try await lease(for: record)))) }
         let began = ContinuousClock.now
@@ -242,7 +242,7 @@ package final class ClusterWriter {
     }
 
     /// All of them were created together, and not changed since.
-    private static func areOfOneWrite(_ keys: [Client.KeyValue?]) -> Bool {
+    private static func areOfOneWrite(_ keys: [KeyValue?]) -> Bool {
         guard let revision = keys.first??.createRevision else { return false }
         return keys.allSatisfy { $0?.createRevision == revision && $0?.modRevision == revision }
     }
@@ -252,13 +252,13 @@ package final class ClusterWriter {
         try await write(Array(records[(records.count / 2)...]))
     }
 
-    private func change(_ record: TransferRecord, _ present: Client.KeyValue?) -> TransferChange {
+    private func change(_ record: TransferRecord, _ present: KeyValue?) -> TransferChange {
         guard let present else { return .added }
         let isSame = present.value == record.value && (!hasLease(record) || present.lease == ClusterWriter.id(record.lease))
         return isSame ? .same : order.keepsExisting ? .kept : .changed
     }
 
-    private func note(_ change: TransferChange, _ record: TransferRecord, _ present: Client.KeyValue?) {
+    private func note(_ change: TransferChange, _ record: TransferRecord, _ present: KeyValue?) {
         tally.count(change)
         if change == .added || change == .changed {
             tally.writtenBytes += record.key.count + record.value.count
@@ -269,7 +269,7 @@ package final class ClusterWriter {
     }
 
     /// In the order of the keys; nil for those that do not exist.
-    private func read(_ keys: [[UInt8]]) async throws -> [Client.KeyValue?] {
+    private func read(_ keys: [[UInt8]]) async throws -> [KeyValue?] {
         let queries = keys.map { Transaction.Operation.range(RangeQuery(.single(Key($0)))) }
         do {
             let result = try await client.txn(Transaction(then: queries), options: CallOptions(timeout: hasAnswered ? order.timeout : nil))
@@ -321,7 +321,7 @@ package final class ClusterWriter {
         if let end { swept = end }
     }
 
-    private func remove(_ pairs: [Client.KeyValue]) async throws {
+    private func remove(_ pairs: [KeyValue]) async throws {
         try Task.checkCancellation()
         if !order.isRehearsal {
             let began = ContinuousClock.now
@@ -349,7 +349,7 @@ package final class ClusterWriter {
     }
 
     /// Deletes keys that are as they were read, all of them or none.
-    private func delete(_ pairs: [Client.KeyValue]) async throws -> TransactionResult {
+    private func delete(_ pairs: [KeyValue]) async throws -> TransactionResult {
         let guards = pairs.map { Comparison(.single(Key($0.key)), .equal, .modRevision($0.modRevision)) }
         let deletes = pairs.map { Transaction.Operation.delete(DeleteCommand(.single(Key($0.key)))) }
         var since: ContinuousClock.Instant?

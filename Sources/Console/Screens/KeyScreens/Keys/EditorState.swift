@@ -78,7 +78,7 @@ package struct EditorState: Hashable, Sendable {
     package init(key: Key, base: KeyValue?, value: [UInt8]? = nil) {
         self.key = key
         self.base = base
-        lease = base?.summary.lease ?? 0
+        lease = base?.lease ?? 0
         format = .text
         text = TextEditor("")
         cleanState = text.state
@@ -134,7 +134,7 @@ package struct EditorState: Hashable, Sendable {
     /// Takes the merge with a change of another client, to be written over that change.
     mutating func take(_ merge: ThreeWayMerge, over theirs: KeyValue) {
         base = theirs
-        lease = theirs.summary.lease
+        lease = theirs.lease
         change = nil
         if format == .text { replace(merge.merged.joined(separator: "\n"), merge.isLaidOut ? JSONSpacing(of: theirs.value) : nil) }
         if case .object = format, let object = StoredObject(theirs.value) {
@@ -163,7 +163,7 @@ package struct EditorState: Hashable, Sendable {
     var isModified: Bool { text.state != cleanState }
 
     package mutating func heard(_ changes: [KeyChange]) {
-        for change in changes where change.summary.key == key && change.summary.modRevision > base?.summary.modRevision ?? 0 {
+        for change in changes where change.summary.key == key && change.summary.modRevision > base?.modRevision ?? 0 {
             if (self.change?.summary.modRevision ?? 0) <= change.summary.modRevision { self.change = change }
         }
     }

@@ -39,8 +39,8 @@ struct NewPlace: FormContent {
     var fields: [FieldPath] { [\.to] }
 
     init(_ key: KeyValue) {
-        (from, self.key) = (key.key, key)
-        to = .key("new name", key.key.bytes, hint: "one transaction; the lease stays; refused if the name is taken")
+        (from, self.key) = (key.path, key)
+        to = .key("new name", key.key, hint: "one transaction; the lease stays; refused if the name is taken")
     }
 
     init(_ from: Key, isPrefix: Bool, keepsOld: Bool, count: Int64?, separator: UInt8?) {

@@ -245,14 +245,14 @@ struct RenameKey: KeyWrite, Question {
 
     let verb = "rename"
     func command(_ id: RequestID) -> Command {
-        .cluster(.rename(id, from: old.key, to: name, value: old.value, lease: old.summary.lease, modRevision: old.summary.modRevision))
+        .cluster(.rename(id, from: old.path, to: name, value: old.value, lease: old.lease, modRevision: old.modRevision))
     }
 
     func done(_ answer: Answer, in model: inout Model) {
         model.say("rename ok\(answer.receipt)")
         var step: UndoStep?
         if let revision = answer.revision, let before = answer.result.removed.first {
-            let change = UndoStep.Change.renamed(from: old.key, to: name, value: before.value, lease: before.summary.lease, modRevision: revision)
+            let change = UndoStep.Change.renamed(from: old.path, to: name, value: before.value, lease: before.lease, modRevision: revision)
             step = UndoStep(title: "rename \(Format.text(old.key))", change: change)
         }
         KeysScreen.act(in: &model) { [step] in $0.wrote(step, name) }
@@ -261,7 +261,7 @@ struct RenameKey: KeyWrite, Question {
     var conflictText: String { "not renamed: the key changed, or \(Format.text(name)) exists" }
 
     func text(_ model: Model) -> QuestionText {
-        QuestionText("Rename this key?", note: [Span("ASK mode", .warn)], QuestionText.names(old.key, name))
+        QuestionText("Rename this key?", note: [Span("ASK mode", .warn)], QuestionText.names(old.path, name))
     }
 }
 
@@ -273,7 +273,7 @@ struct UndoWrite: KeyWrite, Question {
     func command(_ id: RequestID) -> Command {
         switch step.change {
         case .put(let key, let modRevision, let previous?):
-            .cluster(.put(id, key: key, value: previous.value, lease: previous.summary.lease, expecting: .modRevision(modRevision)))
+            .cluster(.put(id, key: key, value: previous.value, lease: previous.lease, expecting: .modRevision(modRevision)))
         case .put(let key, let modRevision, nil): .cluster(.delete(id, key: key, expecting: .modRevision(modRevision)))
         case .removed(let list): .cluster(.restore(id, list))
         case .renamed(let from, let to, let value, let lease, let modRevision):
@@ -349,7 +349,7 @@ extension KeysScreen {
 
     package mutating func restore(_ version: KeyVersion) {
         guard let current = state.value.current else { return }
-        send(PutKey(key: current.key, value: version.value, lease: current.summary.lease, expecting: .modRevision(current.summary.modRevision)))
+        send(PutKey(key: current.path, value: version.value, lease: current.lease, expecting: .modRevision(current.modRevision)))
     }
 }
 

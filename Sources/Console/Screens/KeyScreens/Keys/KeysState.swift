@@ -102,7 +102,7 @@ package struct ValuePane: Hashable, Sendable {
         layOut()
     }
 
-    private var decodedText: [UInt8]? { version == nil && decoded?.modRevision == current?.summary.modRevision ? decoded?.text : nil }
+    private var decodedText: [UInt8]? { version == nil && decoded?.modRevision == current?.modRevision ? decoded?.text : nil }
 
     private var modes: [ValueMode] { (decodedText == nil ? [] : [.decoded]) + (object == nil ? [] : [.yaml]) + ValuePane.modes(of: shownBytes ?? []) }
 
@@ -268,7 +268,7 @@ package struct KeysState: Hashable, Sendable {
 
     var editObstacle: String? {
         guard let key = selectedKey else { return "select a key (A adds one)" }
-        guard value.key == key, let current = value.current, current.key == key else { return "the value is still on its way" }
+        guard value.key == key, let current = value.current, current.path == key else { return "the value is still on its way" }
         return nil
     }
 

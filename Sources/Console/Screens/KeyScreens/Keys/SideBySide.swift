@@ -190,7 +190,7 @@ extension KeysScreen {
     }
 
     private mutating func now(_ key: Key) -> SideBySide.Side {
-        guard state.point == .now, let current = state.value.current, current.key == key else { return side(key, at: .now, "now") }
+        guard state.point == .now, let current = state.value.current, current.path == key else { return side(key, at: .now, "now") }
         return SideBySide.Side(name: Format.text(key), moment: "now", content: .value(current.value))
     }
 

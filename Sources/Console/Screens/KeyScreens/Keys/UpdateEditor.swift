@@ -145,13 +145,13 @@ extension KeysScreen {
                 return
             }
             state.editor!.take(conflict.merge, over: theirs)
-            say("merged: look it over, ^S writes on rev \(Format.count(theirs.summary.modRevision))", .warn)
+            say("merged: look it over, ^S writes on rev \(Format.count(theirs.modRevision))", .warn)
         case 1:
             state.editor = nil
             say("kept theirs, your edit is dropped", .dim)
             schedulePreview()
         default:
-            let theirs = conflict.theirs?.summary.modRevision, condition = theirs.map { "is still at rev \(Format.count($0))" } ?? "still does not exist"
+            let theirs = conflict.theirs?.modRevision, condition = theirs.map { "is still at rev \(Format.count($0))" } ?? "still does not exist"
             let lines = [[Span("Their change is lost from the value; it stays in the key's history.", .warn)], [Span("Your text is written only if the key \(condition).", .text)]]
             overlay = Confirmation("Overwrite theirs?", lines) { model in
                 KeysScreen.act(in: &model) { $0.write(expecting: theirs.map { .modRevision($0) } ?? .absent) }

@@ -70,7 +70,7 @@ extension KeysScreen {
             state.history = HistoryPane()
             state.previewDue = state.selectedKey == nil ? nil : now.advanced(byMilliseconds: KeysState.restMilliseconds)
         }
-        if let shown = state.value.version?.revision ?? state.value.current?.summary.modRevision, state.history.versions.contains(where: { $0.revision == shown }) {
+        if let shown = state.value.version?.revision ?? state.value.current?.modRevision, state.history.versions.contains(where: { $0.revision == shown }) {
             state.value.former = state.history.version(before: shown)
         }
         state.value.fit(columns: panels(in: bodyRect).value.content.columns)
@@ -238,7 +238,7 @@ extension KeysScreen {
         let request = newRequest()
         state.history.request = request
         // Each version costs a read, so few are read until the panel has the focus.
-        ask(.loadHistory(request, key: current.key, modRevision: current.summary.modRevision, limit: panel == .history ? HistoryPane.limit : 8))
+        ask(.loadHistory(request, key: current.path, modRevision: current.modRevision, limit: panel == .history ? HistoryPane.limit : 8))
     }
 
     package mutating func perform(_ verb: Verb) {
@@ -261,11 +261,11 @@ extension KeysScreen {
                 return say("over \(EditorState.inlineLimit >> 20) MiB: too large to edit here; v opens it in $EDITOR", .warn)
             }
             if let reason = objectObstacle { return say(reason, .warn) }
-            openEditor(EditorState(key: current.key, base: current))
+            openEditor(EditorState(key: current.path, base: current))
         case .externalEdit:
             guard let current = state.value.current else { return }
             if let reason = objectObstacle { return say(reason, .warn) }
-            openExternal(key: current.key, base: current, content: StoredObject.editable(current.value).map { Array($0.yaml.text.utf8) } ?? current.value)
+            openExternal(key: current.path, base: current, content: StoredObject.editable(current.value).map { Array($0.yaml.text.utf8) } ?? current.value)
         case .add:
             overlay = Form(NewKey(in: state.currentDirectory, separator: state.separator))
         case .rename:
@@ -310,7 +310,7 @@ extension KeysScreen {
         case .rights: if let row = state.selectedRow { open(AccessScreen.self) { $0.test(row.path) } }
         case .lease:
             guard let current = state.value.current else { return }
-            overlay = Form(LeaseForKey(current.key, former: current.summary.lease, selected: others[LeasesScreen.self].selected))
+            overlay = Form(LeaseForKey(current.path, former: current.lease, selected: others[LeasesScreen.self].selected))
         case .copyPart: askWhatToCopy()
         case .duplicate: askForPlace(keepsOld: true)
         case .past: askForPast()

@@ -198,10 +198,10 @@ struct UndoLease: Request, Question {
         case .revoked(let lease) where isWithLease: return .cluster(.leases(.revive(id, lease)))
         case .revoked(let lease):
             var keys = lease.keys
-            for index in keys.indices { keys[index].summary.lease = 0 }
+            for index in keys.indices { keys[index].lease = 0 }
             return .cluster(.restore(id, keys))
         case .attached(let previous, let modRevision):
-            return .cluster(.put(id, key: previous.key, value: previous.value, lease: previous.summary.lease, expecting: .modRevision(modRevision)))
+            return .cluster(.put(id, key: previous.path, value: previous.value, lease: previous.lease, expecting: .modRevision(modRevision)))
         }
     }
 
@@ -212,7 +212,7 @@ struct UndoLease: Request, Question {
             case .revoked(let lease) where lease.keys.isEmpty: "the lease is granted again"
             case .revoked(let lease): "\(Format.plural(Int64(lease.keys.count), "key")) written again \(isWithLease ? "with the lease" : "without a lease")"
             case .attached(let previous, _):
-                previous.summary.lease == 0 ? "\(Format.text(previous.key)) has no lease again" : "\(Format.text(previous.key)) has its former lease again"
+                previous.lease == 0 ? "\(Format.text(previous.key)) has no lease again" : "\(Format.text(previous.key)) has its former lease again"
             }
         model.say("undone: \(what)\(answer.receipt)\(detail)")
         LeasesScreen.act(in: &model) { [step] screen in

@@ -14,7 +14,7 @@ package struct WatchSession: Hashable, Sendable {
 
     /// A line of the stream: an event, or what happened to the stream itself.
     package enum Line: Hashable, Sendable {
-        case event(WatchEvent)
+        case event(ReceivedEvent)
         case note(at: Moment, text: String, isBad: Bool)
     }
 
@@ -68,7 +68,7 @@ package struct WatchSession: Hashable, Sendable {
 
     mutating func missed() { hasGap = true }
 
-    package mutating func append(_ events: [WatchEvent]) {
+    package mutating func append(_ events: [ReceivedEvent]) {
         total += Int64(events.count)
         thisSecond += events.count
         if let last = events.last { revision = max(revision ?? 0, last.revision) }
@@ -109,11 +109,11 @@ package struct WatchSession: Hashable, Sendable {
     }
 
     /// All events that match the filter, oldest first.
-    var keptEvents: [WatchEvent] { lines.kept.compactMap(\.event) }
+    var keptEvents: [ReceivedEvent] { lines.kept.compactMap(\.event) }
 }
 
 extension WatchSession.Line {
-    package var event: WatchEvent? { if case .event(let event) = self { event } else { nil } }
+    package var event: ReceivedEvent? { if case .event(let event) = self { event } else { nil } }
 }
 
 /// The events that a stream shows: part of a key or value, `put` or `del`.
@@ -131,7 +131,7 @@ package struct EventFilter: Hashable, Sendable {
         guard case .event(let event) = line else { return false }
         if text == Array("put".utf8) { return !event.isDelete || event.key.bytes.containsBytes(text) }
         if text == Array("del".utf8) { return event.isDelete || event.key.bytes.containsBytes(text) }
-        return event.key.bytes.containsBytes(name) || event.value.prefix(4_096).containsBytes(text)
+        return event.key.bytes.containsBytes(name) || event.kv.value.prefix(4_096).containsBytes(text)
     }
 }
 

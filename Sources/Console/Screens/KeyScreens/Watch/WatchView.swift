@@ -130,11 +130,11 @@ extension WatchScreen {
         var columns: [Column<WatchSession.Line>] = [
             Column("TIME", 9, rank: 3, of: \.event) { .text($0.revision <= session.past ? "—" : Format.stamp($0.at, zone: zone), .faint) },
             Column("REV", 9, .right, rank: 4, of: \.event) { .text(Format.count($0.revision), .faint) },
-            Column("OP", 3, rank: 0, of: \.event) { .text($0.isDelete ? "DEL" : "PUT", $0.isDelete ? .delete : $0.version == 1 ? .add : .dim, $0.isDelete || $0.version == 1 ? .bold : []) },
+            Column("OP", 3, rank: 0, of: \.event) { .text($0.isDelete ? "DEL" : "PUT", $0.isDelete ? .delete : $0.kv.version == 1 ? .add : .dim, $0.isDelete || $0.kv.version == 1 ? .bold : []) },
             Column("KEY", min(60, max(16, room * 30 / 100)), rank: 1, of: \.event) { event in .fitted { key(event, of: session, filter: filter, room: $0) } },
             Column("CHANGE", 20, rank: 2, isFlexible: true, of: \.event) { event in .fitted { change(event, room: $0) } },
-            Column("V", 6, .right, rank: 5, of: \.event) { .text($0.isDelete ? nil : "v\($0.version)", .dim) },
-            Column("SIZE", 7, .right, rank: 6, of: \.event) { .text($0.isDelete ? nil : Format.shortBytes(Int64($0.value.count)), .dim) },
+            Column("V", 6, .right, rank: 5, of: \.event) { .text($0.isDelete ? nil : "v\($0.kv.version)", .dim) },
+            Column("SIZE", 7, .right, rank: 6, of: \.event) { .text($0.isDelete ? nil : Format.shortBytes(Int64($0.kv.value.count)), .dim) },
         ]
         if !hasTitles { for index in columns.indices { columns[index].title = "" } }
         let empty =
@@ -152,20 +152,20 @@ extension WatchScreen {
     }
 
     /// The part that all keys of the watch share is quiet.
-    private func key(_ event: WatchEvent, of session: WatchSession, filter: String, room: Int) -> [Span] {
+    private func key(_ event: ReceivedEvent, of session: WatchSession, filter: String, room: Int) -> [Span] {
         let text = Format.text(event.key)
         guard filter.isEmpty, case .prefix(let prefix) = session.target, !prefix.bytes.isEmpty, text.cellWidth <= room else { return Span.highlighted(Format.fittedTail(text, room), filter) }
         let shared = Format.text(prefix)
         return text.hasPrefix(shared) ? [Span(shared, .dim), Span(String(text.dropFirst(shared.count)), .text)] : [Span(text, .text)]
     }
 
-    private func change(_ event: WatchEvent, room: Int) -> [Span] {
-        let new = Span(ValueText.plain(event.value, limit: 200), .text)
+    private func change(_ event: ReceivedEvent, room: Int) -> [Span] {
+        let new = Span(ValueText.plain(event.kv.value, limit: 200), .text)
         guard let previous = event.previousValue else { return event.isDelete ? [Span("deleted", .dim)] : [new] }
         if event.isDelete { return [Span("was ", .dim), Span(ValueText.plain(previous, limit: 200), .dim)] }
-        if previous == event.value { return [Span("same value written again", .dim)] }
+        if previous == event.kv.value { return [Span("same value written again", .dim)] }
         // Many rows are compared for each frame.
-        if max(previous.count, event.value.count) < 512, let changes = ValueChange.between(previous, event.value) { return changes.spans(width: room) }
+        if max(previous.count, event.kv.value.count) < 512, let changes = ValueChange.between(previous, event.kv.value) { return changes.spans(width: room) }
         let old = ValueText.plain(previous, limit: 200)
         return [Span(Format.fitted(old, max(8, (room - 3) / 2)), .dim), Span(" → ", .faint), new]
     }
@@ -179,12 +179,12 @@ extension WatchScreen {
             return
         }
         let title = Format.fittedTail(Format.text(event.key), rect.content.columns - 16)
-        let inside = canvas.panel(rect, title: [Span(title, .title, .bold)], right: event.isDelete ? [Span("deleted", .delete)] : [Span(Format.bytes(event.value.count), .dim)])
-        let lease = event.lease == 0 ? "no lease" : "lease \(Format.hex(event.lease))"
-        let version = event.isDelete ? "deleted" : event.version == 1 ? "created" : "version \(event.version)"
+        let inside = canvas.panel(rect, title: [Span(title, .title, .bold)], right: event.isDelete ? [Span("deleted", .delete)] : [Span(Format.bytes(event.kv.value.count), .dim)])
+        let lease = event.kv.lease == 0 ? "no lease" : "lease \(Format.hex(event.kv.lease))"
+        let version = event.isDelete ? "deleted" : event.kv.version == 1 ? "created" : "version \(event.kv.version)"
         canvas.text("\(version) at revision \(Format.count(event.revision))" + (event.isDelete ? "" : "; \(lease)"), inside.column, inside.row, width: inside.columns, .ink(.dim))
         // A deleted key has the value that it had.
-        let value = Array((event.isDelete ? event.previousValue ?? [] : event.value).prefix(8_192))
+        let value = Array((event.isDelete ? event.previousValue ?? [] : event.kv.value).prefix(8_192))
         guard !value.isEmpty || !event.isDelete else { return }
         let document = ValueDocument(value, mode: ValuePane.modes(of: value)[0], limit: value.count, columns: inside.columns)
         for (line, row) in document.rows.prefix(max(0, inside.rows - 2)).enumerated() { canvas.spans(row.spans, inside.column, inside.row + 2 + line, width: inside.columns) }

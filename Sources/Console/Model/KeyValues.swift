@@ -1,0 +1,45 @@
+@_exported import struct Client.KeyValue
+@_exported import struct Client.WatchEvent
+
+import Base
+
+// The console uses the client library's types for keys and their changes.
+extension KeyValue {
+    package init(summary: KeySummary, value: [UInt8]) {
+        self.init(
+            key: summary.key.bytes, value: value, createRevision: summary.createRevision,
+            modRevision: summary.modRevision, version: summary.version, lease: summary.lease)
+    }
+
+    /// The key, as the tree and the lists hold it.
+    package var path: Key { Key(key) }
+
+    package var summary: KeySummary { KeySummary(self, valueSize: value.count) }
+}
+
+extension KeySummary {
+    /// `valueSize` is nil if the key was read without its value.
+    package init(_ kv: KeyValue, valueSize: Int?) {
+        self.init(
+            key: kv.path, createRevision: kv.createRevision, modRevision: kv.modRevision, version: kv.version,
+            lease: kv.lease, valueSizeBytes: valueSize)
+    }
+}
+
+/// A watch event with the time at which the console received it. etcd does not record timestamps.
+public struct ReceivedEvent: Hashable, Sendable {
+    public var at: Moment
+    public var change: WatchEvent
+
+    public init(_ change: WatchEvent, at: Moment) {
+        self.change = change
+        self.at = at
+    }
+
+    public var kv: KeyValue { change.kv }
+    public var revision: Revision { change.kv.modRevision }
+    public var key: Key { change.kv.path }
+    public var isDelete: Bool { change.kind == .delete }
+    /// nil if the event created the key, or if the earlier version is compacted.
+    public var previousValue: [UInt8]? { change.previous?.value }
+}
