@@ -190,7 +190,8 @@ let console = [
             "NIOHTTP1", "NIOPosix",
         ]),
     module(
-        "Console/Screens/KeyScreens", ["Auth", "Base", "Kubernetes", "Model", "ScreenKit", "Widgets", "Algorithms"]),
+        "Console/Screens/KeyScreens",
+        ["Auth", "Base", "Kubernetes", "Model", "ScreenKit", "Widgets", "YAML", "Algorithms"]),
     module("Console/Screens/ClusterScreens", ["KeyScreens", "Model", "ScreenKit", "Widgets", "Algorithms"]),
     module("Console/Screens/FailoverScreens", ["Base", "KeyScreens", "Model", "ScreenKit", "Widgets"]),
     module(
@@ -359,8 +360,10 @@ let suites = [
     tests("TunnelTests", ["Client", "Processes", "System", "TestCertificates", "TestSupport", "Tunnels"]),
     tests(
         "UITests",
-        ["Auth", "Base", "ClusterScreens", "FailoverScreens", "KeyScreens", "Model", "ScreenKit", "UI", "Widgets"],
-        exclude: ["Goldens"]),
+        [
+            "Auth", "Base", "ClusterScreens", "FailoverScreens", "KeyScreens", "Model", "ScreenKit", "UI", "Widgets",
+            "YAML",
+        ], exclude: ["Goldens"]),
 ]
 
 /// `Tests/quick` builds only the tests that it runs.

@@ -110,20 +110,6 @@ import Testing
             #expect(diff.compactMap { if case .removed = $0 { nil } else { $0.text } } == new, "seed \(seed)")
         }
     }
-
-    @Test func mergeTakesBothSidesAndCountsConflicts() {
-        let base = ["{", "  a", "  b", "  c", "  d", "}"]
-        let mine = ["{", "  a", "  B1", "  c", "  d", "}"]
-        let theirs = ["{", "  a", "  b", "  c", "  D2", "}"]
-        let clean = ThreeWayMerge(base: base, mine: mine, theirs: theirs)
-        #expect(clean.merged == ["{", "  a", "  B1", "  c", "  D2", "}"])
-        #expect(clean.conflicts == 0 && clean.clean == 1)
-        let clash = ThreeWayMerge(base: base, mine: mine, theirs: ["{", "  a", "  B2", "  c", "  D2", "}"])
-        #expect(clash.merged == ["{", "  a", "  B1", "  c", "  D2", "}"])
-        #expect(clash.conflicts == 1 && clash.clean == 1)
-        #expect(ThreeWayMerge(base: base, mine: base, theirs: theirs).merged == theirs)
-        #expect(ThreeWayMerge(base: base, mine: mine, theirs: base).merged == mine)
-    }
 }
 
 extension LineDiff.Line {

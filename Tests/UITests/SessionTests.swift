@@ -109,6 +109,8 @@ import Testing
         session.press(KeyPress("m"))
         #expect(Self.value(session, "/app/web/cfg/flags") == theirs, "merge is reviewed before it is written")
         session.press(.control("s"))
+        #expect(Self.value(session, "/app/web/cfg/flags") == theirs, "both changed ttl")
+        session.press(.control("y"), .control("s"))
         #expect(Self.value(session, "/app/web/cfg/flags")?.contains("60") == true)
         #expect(Self.value(session, "/app/web/cfg/flags")?.contains("us") == false, "their change of another line is kept")
         #expect(session.model.keys.editor == nil)

@@ -7,13 +7,22 @@ import QuarterdeckWidgets
 struct ConflictPage: Overlay {
     /// The present value. nil: the key was deleted.
     var theirs: KeyValue?
-    var merge: ThreeWayMerge
+    /// nil: the values cannot be merged.
+    var merge: ValueMerge?
+    /// The lines that each side changed.
+    var myChanges: [LineDiff.Line]
+    var theirChanges: [LineDiff.Line]
     private(set) var cursor = ListCursor()
+
+    static let cannotMerge = "these values cannot be merged: one is binary, or of another kind"
 
     /// - Parameter base: empty if the key is new.
     init(base: [UInt8], mine: [UInt8], theirs: KeyValue?) {
         self.theirs = theirs
-        merge = ConflictPage.merge(base: base, mine: mine, theirs: theirs?.value ?? [])
+        merge = theirs.flatMap { ValueMerge(base: base, mine: mine, theirs: $0.value) }
+        let old = base.isEmpty ? [] : Self.lines(base)
+        myChanges = LineDiff.diff(old, Self.lines(mine))
+        theirChanges = LineDiff.diff(old, Self.lines(theirs?.value ?? []))
         cursor.resize(to: 3)
     }
 
@@ -38,17 +47,23 @@ struct ConflictPage: Overlay {
         canvas.within(layout.window) { canvas in KeysScreen.seen(in: model).drawConflict(self, &canvas, layout.body) }
     }
 
-    /// JSON is merged with a line for each member, even if it is stored on one line.
-    static func merge(base: [UInt8], mine: [UInt8], theirs: [UInt8]) -> ThreeWayMerge {
-        if let merge = StoredObject.merge(base: base, mine: mine, theirs: theirs) { return merge }
-        func lines(_ bytes: [UInt8], _ asJSON: Bool) -> [String] {
-            let text = asJSON ? (try? JSON.formatted(bytes)) ?? "" : String(decoding: bytes, as: UTF8.self)
-            return text.unicodeScalars.split(separator: "\n", omittingEmptySubsequences: false).map { String($0) }
-        }
-        let asJSON = ValueDocument.isJSON(mine) && ValueDocument.isJSON(theirs) && (base.isEmpty || ValueDocument.isJSON(base))
-        var merge = ThreeWayMerge(base: base.isEmpty ? [] : lines(base, asJSON), mine: lines(mine, asJSON), theirs: lines(theirs, asJSON))
-        merge.isLaidOut = asJSON
-        return merge
+    private static func lines(_ value: [UInt8]) -> [String] {
+        StoredObject.editable(value).map { LineDiff.rawLines(Array($0.yaml.text.utf8)) } ?? LineDiff.lines(value)
+    }
+
+    var verdict: String {
+        if theirs == nil { return "The key is gone: keeping mine creates it again." }
+        guard let merge else { return "No merge is possible: one value is binary, or of another kind." }
+        let conflicts = merge.conflicts == 0 ? "No conflict" : Format.plural(Int64(merge.conflicts), "conflict")
+        let clean = Format.plural(Int64(merge.cleanChanges), "change")
+        return "\(conflicts), \(clean) of theirs merge\(merge.cleanChanges == 1 ? "s" : "") cleanly."
+    }
+
+    var mergeChoice: String {
+        if theirs == nil { return "keep my text; ^S creates the key again" }
+        guard let merge else { return "merge: not possible" }
+        return merge.conflicts == 0
+            ? "merge: take both, review, save on theirs" : "merge: take both, decide each conflict in the editor"
     }
 }
 
@@ -65,7 +80,7 @@ extension KeysScreen {
             let added = diff.compactMap { if case .added(let line) = $0 { trimmed(line) } else { nil } }
             return added.isEmpty ? removed(diff).map { ("- " + $0, .delete) } : added.map { ("+ " + $0, .add) }
         }
-        let mine = LineDiff.diff(page.merge.base, page.merge.mine), theirs = LineDiff.diff(page.merge.base, page.merge.theirs)
+        let (mine, theirs) = (page.myChanges, page.theirChanges)
         var seen: Set<String> = []
         let gone = (removed(mine) + removed(theirs)).filter { seen.insert($0).inserted }
         let base = state.editor?.base.map { Format.count($0.summary.modRevision) } ?? "none", other = page.theirs.map { Format.count($0.summary.modRevision) } ?? "deleted"
@@ -78,14 +93,9 @@ extension KeysScreen {
             if index > 0 { for row in inside.row...inside.row + room { canvas.glyph("│", x - 2, row, .ink(.border)) } }
         }
         let foot = inside.endRow - 5
-        let conflicts = page.merge.conflicts, clean = page.merge.clean
-        let verdict =
-            page.theirs == nil
-            ? "The key is gone: keeping mine creates it again."
-            : "\(conflicts == 0 ? "No conflict" : Format.plural(Int64(conflicts), "conflict")), \(Format.plural(Int64(clean), "change")) of theirs merge\(clean == 1 ? "s" : "") cleanly."
-        canvas.text(verdict, inside.column, foot, width: inside.columns, .ink(.text))
+        canvas.text(page.verdict, inside.column, foot, width: inside.columns, .ink(.text))
         let choices: [(String, String)] = [
-            ("m", conflicts == 0 ? "merge: take both, review, save on theirs" : "merge: keep mine where both changed, theirs elsewhere; review, then ^S"),
+            ("m", page.mergeChoice),
             ("t", "take theirs and drop my edit"),
             ("o", "overwrite theirs with mine (asks again)"),
             ("Esc", "back to the editor; nothing has been written"),

@@ -23,6 +23,7 @@ package struct EditorState: Hashable, Sendable {
             case incompleteHex
             case object(StoredObject)
             case brokenObject(String)
+            case undecided(String)
         }
 
         /// The state of the text that was checked.
@@ -42,7 +43,11 @@ package struct EditorState: Hashable, Sendable {
 
     package var key: Key
     /// The value that was edited. nil: the key is new.
-    var base: KeyValue?
+    var base: KeyValue? { bases[text.form] }
+    /// By the `form` of the text. After the undo of a merge, the text is based on the old value again.
+    private var bases: [KeyValue?]
+    /// The markers of the last merge, if it had conflicts.
+    private(set) var markers: ConflictMarkers?
     package var lease: LeaseID
     private(set) var format: Format
     package var text: TextEditor
@@ -77,7 +82,7 @@ package struct EditorState: Hashable, Sendable {
 
     package init(key: Key, base: KeyValue?, value: [UInt8]? = nil) {
         self.key = key
-        self.base = base
+        bases = [base]
         lease = base?.lease ?? 0
         format = .text
         text = TextEditor("")
@@ -115,6 +120,7 @@ package struct EditorState: Hashable, Sendable {
     private mutating func replace(_ shown: String, _ spacing: JSONSpacing?) {
         if spacings.count > EditorState.formLimit { spacings[spacings.count - EditorState.formLimit] = nil }
         spacings.append(spacing)
+        bases.append(base)
         text.replaceAll(shown, form: spacings.count - 1)
     }
 
@@ -122,6 +128,11 @@ package struct EditorState: Hashable, Sendable {
     package mutating func load(_ value: [UInt8]) -> Bool {
         if case .object = format {
             replace(String(decoding: value, as: UTF8.self), nil)
+            return true
+        }
+        // $EDITOR got the text with its markers, without the blanks of the value.
+        if undecided != nil, let shown = String(validating: value, as: UTF8.self) {
+            replace(shown, spacing)
             return true
         }
         let (shown, spacing, format) = EditorState.layout(value)
@@ -132,27 +143,27 @@ package struct EditorState: Hashable, Sendable {
     }
 
     /// Takes the merge with a change of another client, to be written over that change.
-    mutating func take(_ merge: ThreeWayMerge, over theirs: KeyValue) {
-        base = theirs
+    mutating func take(_ merge: ValueMerge, over theirs: KeyValue) {
         lease = theirs.lease
         change = nil
-        if format == .text { replace(merge.merged.joined(separator: "\n"), merge.isLaidOut ? JSONSpacing(of: theirs.value) : nil) }
-        if case .object = format, let object = StoredObject(theirs.value) {
-            format = .object(object)
-            replace(merge.merged.joined(separator: "\n"), nil)
-        }
+        format = StoredObject.editable(theirs.value).map(Format.object) ?? .text
+        replace(merge.text, merge.isLaidOut ? JSONSpacing(of: theirs.value) : nil)
+        bases[text.form] = theirs
+        markers = merge.conflicts > 0 ? merge.markers : markers
         cleanState = nil
+        goToConflict()
     }
 
     /// The key was deleted, and saving creates it again.
     mutating func startOver() {
-        base = nil
+        bases[text.form] = nil
         change = nil
         cleanState = nil
     }
 
     /// The bytes to write; nil while `fault` says why there are none.
     package var bytes: [UInt8]? {
+        guard undecided == nil else { return nil }
         if case .object(let object) = format { return try? object.encoded(text.text) }
         guard format == .text else { return HexText.parse(text.text) }
         let bytes = Array(text.text.utf8)
@@ -181,6 +192,10 @@ package struct EditorState: Hashable, Sendable {
             if let due = judgeAt, now < due { return }
         }
         judgeAt = nil
+        if let undecided {
+            verdict = Verdict(state: text.state, kind: .undecided(undecided))
+            return
+        }
         if case .object(let object) = format {
             verdict = judged(object)
             return

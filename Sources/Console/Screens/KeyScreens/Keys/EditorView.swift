@@ -27,6 +27,7 @@ extension KeysScreen {
             canvas.textRight(String(index + 1), endingAt: inside.column + gutter - 1, y, .ink(index == cursor.line ? .dim : .faint))
             let line = editor.text.lines[index]
             let isHere = index == cursor.line
+            let isMarker = editor.markers?.isMarker(line) ?? false
             var column = isHere ? Self.firstColumn(line, cursor: cursor.column, width: width) : 0
             let start = inside.column + gutter
             var x = start
@@ -40,7 +41,8 @@ extension KeysScreen {
                     canvas.text("…", start + width, y, .ink(.faint))
                     break
                 }
-                canvas.text(text, x, y, .ink(look == .plain ? Self.editorSlot(line[column]) : look == .tab ? .faint : .change))
+                let slot = look == .plain ? Self.editorSlot(line[column]) : look == .tab ? .faint : .change
+                canvas.text(text, x, y, isMarker ? .ink(.warn, .bold) : .ink(slot))
                 x += cells
                 column += 1
             }
@@ -101,7 +103,7 @@ extension KeysScreen {
         case .hex: return [Span("hex · \(Format.bytes(verdict.size ?? 0))", .dim)]
         case .incompleteHex: return [Span("hex digits are not complete", .warn)]
         case .object(let object): return [Span("valid \(object.kind)", .ok), Span(" · \(object.apiVersion) · stored as \(object.encoding.rawValue)", .dim)] + size
-        case .brokenObject(let message): return [Span(message, .warn)]
+        case .brokenObject(let message), .undecided(let message): return [Span(message, .warn)]
         }
     }
 }

@@ -62,6 +62,8 @@ package struct KeysScreen: Screen {
         EditorVerb.row(.redo, "editor-redo", .editor, .control("r"), "redo", "the change again", rank: 4),
         EditorVerb.row(.format, "editor-format", .editor, KeyPress(.function(2)), "format", "lay the JSON out", rank: 5),
         EditorVerb.row(.copyPath, "editor-path", .editor, KeyPress(.function(3)), "path", "copy the JSON path under the cursor", rank: 7),
+        EditorVerb.row(.keepMine, "editor-keep-mine", .editor, .control("y"), nil, "in a conflict: keep your lines"),
+        EditorVerb.row(.keepTheirs, "editor-keep-theirs", .editor, .control("t"), nil, "in a conflict: keep theirs"),
         EditorVerb.row(.cancel, "editor-cancel", .editor, KeyPress(.escape), "cancel", "leave the editor", rank: 6),
     ]
 
@@ -204,6 +206,7 @@ enum KeysVerb: ScreenVerb {
 
 enum EditorVerb: ScreenVerb {
     case save, external, undo, redo, format, copyPath, cancel
+    case keepMine, keepTheirs
 }
 
 extension Panel {

@@ -17,13 +17,6 @@ extension StoredObject {
         return StoredObject(value)?.yaml.plainLines
     }
 
-    /// Merges two edits by the lines of their YAML. nil: not all values are editable objects.
-    static func merge(base: [UInt8], mine: [UInt8], theirs: [UInt8]) -> ThreeWayMerge? {
-        guard let mine = editable(mine), let theirs = editable(theirs), let base = editable(base) else { return nil }
-        func lines(_ object: StoredObject) -> [String] { LineDiff.rawLines(Array(object.yaml.text.utf8)) }
-        return ThreeWayMerge(base: lines(base), mine: lines(mine), theirs: lines(theirs))
-    }
-
     package var warning: [[Span]] {
         [
             [Span("For emergencies: this goes past the API server.", .bad, .bold)],
@@ -81,6 +74,7 @@ extension KeysScreen {
 extension EditorState {
     /// Why the text cannot be written.
     package var fault: String {
+        if let undecided { return "not written: \(undecided)" }
         guard case .object(let object) = format else { return "the hex digits are not complete" }
         if case .brokenObject(let reason) = judged(object).kind { return "not written: \(reason)" }
         return ""
@@ -88,7 +82,8 @@ extension EditorState {
 
     /// The text for `$EDITOR`. nil: `fault` has the reason.
     var externalContent: [UInt8]? {
-        if case .object = format { Array(text.text.utf8) } else { bytes }
+        if case .object = format { return Array(text.text.utf8) }
+        return undecided == nil ? bytes : Array(text.text.utf8)
     }
 
     func judged(_ object: StoredObject) -> Verdict {

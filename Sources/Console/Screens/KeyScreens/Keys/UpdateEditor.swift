@@ -54,6 +54,10 @@ extension KeysScreen {
         switch verb {
         case .undo: state.editor?.text.undo()
         case .redo: state.editor?.text.redo()
+        case .keepMine, .keepTheirs:
+            guard state.editor?.conflicts.isEmpty == false else { return say("this text has no conflict", .dim) }
+            state.editor?.decide(for: verb == .keepMine ? .mine : .theirs)
+            console.toast = nil
         default: performOnWhole(verb)
         }
     }
@@ -82,7 +86,7 @@ extension KeysScreen {
             // Text that was typed and removed again is not worth a question.
             let hasEdit = editor.isModified && editor.bytes != editor.base?.value ?? []
             if hasEdit { overlay = Confirmation(DiscardEdit()) } else { state.editor = nil }
-        case .undo, .redo: break
+        case .undo, .redo, .keepMine, .keepTheirs: break
         }
     }
 
@@ -144,8 +148,10 @@ extension KeysScreen {
                 say("it was deleted: ^S creates it again", .warn)
                 return
             }
-            state.editor!.take(conflict.merge, over: theirs)
-            say("merged: look it over, ^S writes on rev \(Format.count(theirs.modRevision))", .warn)
+            guard let merge = conflict.merge else { return say(ConflictPage.cannotMerge, .warn) }
+            state.editor!.take(merge, over: theirs)
+            let next = merge.conflicts > 0 ? "decide each conflict, then" : "look it over,"
+            say("merged: \(next) ^S writes on rev \(Format.count(theirs.modRevision))", .warn)
         case 1:
             state.editor = nil
             say("kept theirs, your edit is dropped", .dim)

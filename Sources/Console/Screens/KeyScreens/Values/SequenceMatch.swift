@@ -27,6 +27,19 @@ enum SequenceMatch {
         return result
     }
 
+    /// The parts between the matches: `old` was replaced by `new`.
+    static func differences<Element: Hashable>(
+        _ old: [Element], _ new: [Element]
+    ) -> [(old: Range<Int>, new: Range<Int>)] {
+        var result: [(old: Range<Int>, new: Range<Int>)] = []
+        var next = (old: 0, new: 0)
+        for match in matches(old, new, tableLimit: 2_000) + [(old: old.count, new: new.count)] {
+            if match != next { result.append((next.old..<match.old, next.new..<match.new)) }
+            next = (match.old + 1, match.new + 1)
+        }
+        return result
+    }
+
     /// Its time and memory are quadratic.
     private static func table(_ a: [Int], _ b: [Int]) -> [(old: Int, new: Int)] {
         let width = b.count + 1

@@ -96,6 +96,20 @@ package struct TextEditor: Hashable, Sendable {
         place(at: Place(line: 0, column: 0))
     }
 
+    /// Replaces whole lines as one step of undo, and puts the cursor at their beginning.
+    mutating func replaceLines(_ range: ClosedRange<Int>, with new: [[Character]]) {
+        var start = Place(line: range.lowerBound, column: 0)
+        var end = Place(line: range.upperBound, column: lines[range.upperBound].count)
+        // Without new lines, one line end goes too.
+        if new.isEmpty, end.line + 1 < lines.count {
+            end = Place(line: end.line + 1, column: 0)
+        } else if new.isEmpty, start.line > 0 {
+            start = Place(line: start.line - 1, column: lines[start.line - 1].count)
+        }
+        replace(start..<end, with: new.isEmpty ? [[]] : new, isTyping: false)
+        place(at: Place(line: range.lowerBound, column: 0))
+    }
+
     private mutating func replace(_ range: Range<Place>, with inserted: [[Character]], isTyping typing: Bool,
                                   lineEnd end: LineEnd? = nil, form newForm: Int? = nil) {
         let removed = slice(range)

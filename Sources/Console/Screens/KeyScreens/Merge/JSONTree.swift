@@ -1,0 +1,72 @@
+import QuarterdeckModel
+
+/// A JSON value without its blanks. Names and scalars keep their spelling.
+enum JSONTree: Hashable {
+    case scalar([UInt8])
+    case array([JSONTree])
+    case object([Merger.Field<JSONTree>])
+
+    /// Returns nil unless the bytes are an object or an array.
+    init?(_ bytes: [UInt8]) {
+        guard ValueDocument.looksLikeJSON(bytes), let tokens = try? JSON.tokens(bytes) else { return nil }
+        var rest = tokens.map { Array(bytes[$0.range]) }.filter { $0 != [.comma] && $0 != [.colon] }[...]
+        self.init(reading: &rest)
+    }
+
+    /// The scanner has checked the syntax and limited the depth.
+    private init(reading tokens: inout ArraySlice<[UInt8]>) {
+        let token = tokens.removeFirst()
+        switch token {
+        case [.openBrace]:
+            var fields: [Merger.Field<JSONTree>] = []
+            while let name = tokens.popFirst(), name != [.closeBrace] {
+                fields.append(Merger.Field(name: name, value: JSONTree(reading: &tokens)))
+            }
+            self = .object(fields)
+        case [.openBracket]:
+            var items: [JSONTree] = []
+            while tokens.first != [.closeBracket] { items.append(JSONTree(reading: &tokens)) }
+            tokens.removeFirst()
+            self = .array(items)
+        default:
+            self = .scalar(token)
+        }
+    }
+
+    var bytes: [UInt8] {
+        func list(_ open: UInt8, _ parts: [[UInt8]], _ close: UInt8) -> [UInt8] {
+            [open] + Array(parts.joined(separator: [.comma])) + [close]
+        }
+        return switch self {
+        case .scalar(let text): text
+        case .array(let items): list(.openBracket, items.map(\.bytes), .closeBracket)
+        case .object(let fields): list(.openBrace, fields.map { $0.name + [.colon] + $0.value.bytes }, .closeBrace)
+        }
+    }
+}
+
+extension Merger {
+    /// Merges objects by field and arrays by position. `base` is nil if both sides added the value.
+    func json(_ base: JSONTree?, _ mine: JSONTree, _ theirs: JSONTree) -> JSONTree {
+        merge(base ?? .scalar([]), mine, theirs) {
+            switch (base, mine, theirs) {
+            case (.object(let base)?, .object(let mine), .object(let theirs)):
+                fields(base, mine, theirs, combine: json).map(JSONTree.object)
+            case (nil, .object(let mine), .object(let theirs)):
+                fields([], mine, theirs, combine: json).map(JSONTree.object)
+            case (.array(let base)?, .array(let mine), .array(let theirs)):
+                .array(list(base, mine, theirs, combine: json))
+            default: nil
+            }
+        }
+    }
+}
+
+extension UInt8 {
+    fileprivate static let comma = UInt8(ascii: ",")
+    fileprivate static let colon = UInt8(ascii: ":")
+    fileprivate static let openBrace = UInt8(ascii: "{")
+    fileprivate static let closeBrace = UInt8(ascii: "}")
+    fileprivate static let openBracket = UInt8(ascii: "[")
+    fileprivate static let closeBracket = UInt8(ascii: "]")
+}
