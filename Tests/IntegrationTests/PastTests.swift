@@ -143,7 +143,7 @@ extension Integration.PastTests {
                 #expect(try await cluster.etcdctl("get", key, "--print-value-only") == value + "\n")
             }
             bench.press(.init("U"))
-            try await bench.wait("the undo") { bench.screen.contains("undone: edit of 139 keys") }
+            try await bench.wait("the undo") { bench.screen.contains("undone: edit 139 keys") }
             #expect(try await cluster.etcdctl("get", "/app/102", "--print-value-only") == "theirs\n")
             #expect(try await cluster.etcdctl("get", "/app/new") == "")
             await bench.end()

@@ -22,6 +22,12 @@ import Testing
         session.tell(.finished(result))
     }
 
+    private func wrote(_ session: inout Session, _ items: [WrittenKeys.Item], detail: String? = nil) throws {
+        var result = CommandResult(request: try last(session).request, outcome: .done(revision: 9, detail: detail))
+        result.written = WrittenKeys(items)
+        session.tell(.finished(result))
+    }
+
     /// Up to the page that shows what changes.
     private func edited(_ session: inout Session, _ text: String) throws {
         session.press(KeyPress("2"), KeyPress("E"))
@@ -42,9 +48,13 @@ import Testing
         for text in ["− one", "+ uno", "/app/c", "1 left out stay", "write 2 keys"] { #expect(session.screen.contains(text), "\(text)\n\(session.screen)") }
         session.press(KeyPress("y"))
         #expect(try last(session).act == .write(edits))
-        let undo = [KeyEdit(key: Key("/app/a"), value: Array("one".utf8), old: nil)]
-        try answer(&session, .undo(undo))
+        let created = WrittenKeys.Item(Key("/app/c"), before: nil, revision: 9)
+        try wrote(&session, [.init(Key("/app/a"), before: base[0], revision: 9), created])
         session.press(KeyPress("U"))
+        let undo = [
+            KeyEdit(key: Key("/app/a"), value: base[0].value, old: KeyValue(key: base[0].key, modRevision: 9)),
+            KeyEdit(key: created.key, value: nil, old: KeyValue(key: created.key.bytes, modRevision: 9)),
+        ]
         #expect(try last(session).act == .write(undo))
     }
 
@@ -54,12 +64,15 @@ import Testing
         try edited(&session, "/app/a: uno\n/app/c: three\n")
         try answer(&session, .edits(edits, leftOut: 1))
         session.press(KeyPress("y"))
-        let undo = [KeyEdit(key: Key("/app/a"), value: Array("one".utf8), old: nil)]
-        try answer(&session, .undo(undo), .done(revision: 9, detail: "/app/c changed meanwhile"))
+        try wrote(&session, [.init(Key("/app/a"), before: base[0], revision: 9)], detail: "/app/c changed meanwhile")
         #expect(session.screen.contains("1 of 2 keys written, then /app/c changed meanwhile"), "\(session.screen)")
         #expect(session.model.screens[KeysScreen.self].edited != nil)
         session.press(KeyPress("U"))
-        #expect(try last(session).act == .write(undo))
+        let undo = session.commands.last { $0.changesCluster }
+        guard case .put(_, Key("/app/a"), base[0].value, _, .modRevision(9))? = undo else {
+            Issue.record("\(String(describing: undo))")
+            return
+        }
     }
 
     /// A mistake in the text, or a key that somebody wrote meanwhile, costs no work.
@@ -76,7 +89,7 @@ import Testing
         #expect(try last(session).act == .compare(text: content, base: base))
         try answer(&session, .edits(edits, leftOut: 0))
         session.press(KeyPress("y"))
-        try answer(&session, .undo([]), .failed("/app/a changed meanwhile: nothing was written"))
+        try answer(&session, nil, .failed("/app/a changed meanwhile: nothing was written"))
         session.press(KeyPress("E"))
         #expect(try last(session).act == .compare(text: content, base: base))
         try answer(&session, .edits(edits, leftOut: 0))

@@ -34,6 +34,8 @@ struct FakeCluster {
     /// What was before is compacted.
     var keptFrom: Revision = 1
     var bookmarks: Set<Key> = []
+    /// Writes of several keys at once are carried out. Otherwise a test answers them.
+    var writesEdits = false
 
     func position(_ key: Key) -> Int {
         var low = 0, high = entries.count
@@ -118,7 +120,26 @@ struct FakeCluster {
         }
     }
 
+    /// The session lists the keys of a write with several transactions.
     private mutating func carryOut(_ command: ClusterCommand) -> [DataEvent] {
+        let (before, known) = (self, changes.count)
+        return perform(command).map { event in
+            guard case .finished(var result) = event else { return event }
+            switch command {
+            case .move, .restore, .past, .leases(.revive): break
+            default: return event
+            }
+            result.written = WrittenKeys(
+                changes[known...].map { change in
+                    let key = change.summary.key
+                    let old = before.entry(key).map { KeyValue(summary: $0.summary, value: $0.value) }
+                    return .init(key, before: old, revision: change.isDelete ? nil : change.summary.modRevision)
+                })
+            return .finished(result)
+        }
+    }
+
+    private mutating func perform(_ command: ClusterCommand) -> [DataEvent] {
         seen.append(command)
         func done(_ id: RequestID, removed: [KeyValue] = [], count: Int64 = 0, detail: String? = nil) -> [DataEvent] {
             [.finished(CommandResult(request: id, outcome: .done(revision: revision, detail: detail), durationMicroseconds: 1_900, removed: removed, removedCount: count))]
@@ -173,8 +194,8 @@ struct FakeCluster {
         case .move(let id, let move):
             let list = entries.filter { move.isPrefix ? $0.summary.key.hasPrefix(move.from) : $0.summary.key == move.from }
             for item in list {
-                put(Key(move.to.bytes + item.summary.key.bytes.dropFirst(move.from.bytes.count)), item.value, lease: item.summary.lease)
                 if !move.keepsOld { delete(item.summary.key) }
+                put(Key(move.to.bytes + item.summary.key.bytes.dropFirst(move.from.bytes.count)), item.value, lease: item.summary.lease)
             }
             return done(id, detail: "\(list.count) moved")
         case .deleteKeys(let id, let list):
@@ -202,6 +223,10 @@ struct FakeCluster {
             return done(id)
         case .registry, .report: return []
         case .past(let command): return carryOut(command)
+        case .keyText(let command) where writesEdits:
+            guard case .write(let edits) = command.act else { return [] }
+            for edit in edits { if let value = edit.value { put(edit.key, value) } else { delete(edit.key) } }
+            return done(command.request)
         // Its answers are the test's.
         case .transfer, .keyText: return []
         case .bookmarks(let command):

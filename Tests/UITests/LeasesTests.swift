@@ -172,7 +172,7 @@ import Testing
             session.type(key)
             #expect(session.cluster.entry(Key("/locks/build/7a31"))?.value == Array("runner-12".utf8))
             #expect(session.cluster.keys(of: lease).count == (isWithLease ? 2 : 0))
-            #expect(session.model.leases.undoSteps.isEmpty)
+            #expect(session.model.console.undo.last == nil)
         }
     }
 

@@ -220,6 +220,7 @@ import Testing
 
     @Test func aDirectoryIsRenamedCopiedAndRenamedBack() {
         var session = SessionTests.at("/app/web/cfg/limits")
+        session.cluster.writesEdits = true
         session.press(KeyPress("h"), KeyPress("R"))
         for _ in 0..<5 { session.press(.backspace) }
         session.type("/old")

@@ -144,7 +144,7 @@ import Testing
         session.press(KeyPress("U"))
         session.wait()
         #expect(Self.value(session, "/app/batch/job/40") == "queued")
-        #expect(session.screen.contains("▸ batch/"))
+        #expect(session.model.keys.selectedRow?.path == Key("/app/batch/job/"))
     }
 
     @Test func theCountMustHaveArrivedBeforeAPrefixIsDeleted() {

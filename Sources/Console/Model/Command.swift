@@ -102,6 +102,8 @@ public struct CommandResult: Hashable, Sendable {
     public var preview: TransferPreview?
     /// Of `KeyTextCommand`.
     public var keyText: KeyTextAnswer?
+    /// Of commands that write keys in several transactions.
+    public var written: WrittenKeys?
 
     public init(request: RequestID, outcome: Outcome, durationMicroseconds: Int = 0, removed: [KeyValue] = [], removedCount: Int64 = 0) {
         self.request = request

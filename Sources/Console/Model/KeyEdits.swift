@@ -50,8 +50,6 @@ public enum KeyTextAnswer: Hashable, Sendable {
     case text([UInt8], [KeyValue])
     /// `leftOut`: the number of keys that are missing in the text. They stay as they are.
     case edits([KeyEdit], leftOut: Int)
-    /// The edits that undo the write.
-    case undo([KeyEdit])
 }
 
 /// Commands for the bookmarks of a cluster.

@@ -20,6 +20,7 @@ package struct Console: Sendable {
     package var toast: Toast?
     package var sheet = LessonSheet()
     package var pending: [PendingRequest] = []
+    package var undo = UndoHistory()
     var requests: Set<RequestID> { Set(pending.map(\.id)) }
     /// The commands for the runtime, in order.
     package fileprivate(set) var commands: [Command] = []
@@ -106,7 +107,9 @@ extension ConsoleUser {
         }
         // An older receipt would seem to be that of this write.
         if command.changesCluster { console.toast = nil }
-        console.pending.append(PendingRequest(id: id, request: request, since: now))
+        var pending = PendingRequest(id: id, request: request, since: now, screen: screen)
+        if case .cluster(let command) = command, command.changesData { pending.dataCommand = command }
+        console.pending.append(pending)
         console.commands.append(command)
         return id
     }

@@ -7,6 +7,8 @@ package protocol Request: Sendable {
     var verb: String { get }
     /// Shown if the guard refused the write.
     var conflictText: String { get }
+    /// The entry of the undo history that this request takes back.
+    var reverts: RequestID? { get }
     func command(_ id: RequestID) -> Command
     func done(_ answer: Answer, in model: inout Model)
     /// The guard refused the write, since another client changed the key. `current` is its present value.
@@ -21,6 +23,7 @@ package protocol Request: Sendable {
 }
 
 extension Request {
+    package var reverts: RequestID? { nil }
     package var conflictText: String { "\(verb) refused: another client changed the keys" }
     package func conflicted(with current: KeyValue?, in model: inout Model) { model.say(conflictText, .warn) }
     package func lackedSpace(in model: inout Model) { model.say("\(verb) refused: the cluster has no space left", .bad) }
@@ -47,6 +50,10 @@ package struct PendingRequest: Sendable {
     package var id: RequestID
     package var request: any Request
     package var since: Moment
+    /// The screen that was shown.
+    package var screen: ViewID
+    /// The command, if it changes keys, leases, users or roles.
+    package var dataCommand: ClusterCommand?
     /// The runtime is finding out whether it was carried out.
     package var isUnanswered = false
 
@@ -100,6 +107,7 @@ extension Model {
     package mutating func receive(_ result: CommandResult) {
         guard let index = console.pending.firstIndex(where: { $0.id == result.request }) else { return }
         let pending = console.pending.remove(at: index), request = pending.request
+        console.undo.ended(pending, with: result)
         let isOfForm = (overlay as? Form)?.isWaiting(for: result.request) == true
         if isOfForm { console.toast = nil }
         // First, so that an overlay that the answer opens stays.

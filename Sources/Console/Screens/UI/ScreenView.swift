@@ -206,8 +206,10 @@ extension Model {
             let label = key.label(glyphs)
             let hint = replayHint(of: entry.verb) ?? ownHint(entry.verb) ?? (rect.columns >= 110 ? full : Catalogue.short(full))
             let group = entry.context == .everywhere ? (entry.verb == .filter || entry.verb == .enlarge ? 0 : 2) : (entry.changes && entry.context != .editor ? 1 : 0)
+            // A screen's own hint is about the present moment, so it stays when room is short.
+            let rank = ownHint(entry.verb) == nil ? entry.rank : min(entry.rank, 11)
             hints.append(Hint(spans: [Span(label, .ink(isOff ? .faint : .key, isOff ? [] : .bold)), Span(" " + hint, isOff ? .faint : .dim)],
-                              rank: entry.rank, group: group, width: label.cellWidth + 1 + hint.cellWidth))
+                              rank: rank, group: group, width: label.cellWidth + 1 + hint.cellWidth))
         }
         if isSmall, contexts.contains(.everywhere) {
             // Keys for the tabs and panels that are not visible.

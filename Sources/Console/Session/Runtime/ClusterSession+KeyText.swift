@@ -93,7 +93,7 @@ extension ClusterSession {
     // MARK: Writing
 
     private func write(_ edits: [KeyEdit], _ id: RequestID, since start: Int64) async {
-        var undo: [KeyEdit] = []
+        var written = WrittenKeys()
         var revision: Revision?
         do {
             for chunk in Self.chunks(edits) {
@@ -109,21 +109,24 @@ extension ClusterSession {
                         }, else: chunk.map { .range(RangeQuery(.single($0.key), keysOnly: true)) }))
                 guard result.succeeded else {
                     let reason = "\(Self.overtaken(chunk, result)) has changed"
-                    return finish(id, undo.isEmpty ? .failed(reason + ": nothing was written") : .done(revision: revision, detail: reason), since: start, keyText: .undo(undo))
+                    let outcome: CommandResult.Outcome =
+                        written.count == 0
+                        ? .failed(reason + ": nothing was written") : .done(revision: revision, detail: reason)
+                    return finish(id, outcome, since: start, written: written)
                 }
                 revision = result.header.revision
-                undo += chunk.map { edit in
-                    let written = edit.value.map { value in
-                        KeyValue(summary: KeySummary(key: edit.key, createRevision: 0, modRevision: revision!, version: 0, lease: edit.lease), value: value)
-                    }
-                    return KeyEdit(key: edit.key, value: edit.old?.value, lease: edit.old?.lease ?? 0, old: written)
+                for edit in chunk {
+                    written.add(.init(edit.key, before: edit.old, revision: edit.value == nil ? nil : revision))
                 }
             }
-            finish(id, .done(revision: revision, detail: nil), since: start, keyText: .undo(undo))
+            finish(id, .done(revision: revision, detail: nil), since: start, written: written)
         } catch {
+            var outcome = Self.outcome(of: error)
             // The part that was written can be undone, so the command has succeeded.
-            let reason = Self.text(of: error)
-            finish(id, undo.isEmpty ? Self.outcome(of: error) : .done(revision: revision, detail: reason), since: start, keyText: .undo(undo))
+            if case .failed(let reason) = outcome, written.count > 0 {
+                outcome = .done(revision: revision, detail: reason)
+            }
+            finish(id, outcome, since: start, written: written)
         }
     }
 

@@ -10,7 +10,8 @@ extension ClusterSession {
 
     func bringBack(_ id: RequestID, _ choice: KeyChoice, _ from: KeyPoint) async {
         let start = Clock.monotonicNanoseconds()
-        var written = 0, same = 0, changed = 0
+        var written = WrittenKeys()
+        var same = 0, changed = 0
         var revision: Revision?
         do {
             let (source, then) = try await keys.places.source(of: from, own: keys.source)
@@ -31,16 +32,20 @@ extension ClusterSession {
                     }
                     let result = try await txn(id, Transaction(then: each))
                     revision = result.header.revision
-                    for case .transaction(let nested) in result.outcomes { if nested.succeeded { written += 1 } else { changed += 1 } }
+                    for case (let old, .transaction(let nested)) in zip(chunk, result.outcomes) {
+                        let item = WrittenKeys.Item(old.path, before: present[old.key], revision: revision)
+                        if nested.succeeded { written.add(item) } else { changed += 1 }
+                    }
                 }
             }
-            var facts = ["\(written) brought back"]
+            var facts = ["\(written.count) brought back"]
             if same > 0 { facts.append("\(same) were the same") }
             if changed > 0 { facts.append("\(changed) changed at that moment and stayed") }
-            if written + same + changed == 0 { return finish(id, .failed("nothing was there"), since: start) }
-            finish(id, .done(revision: revision, detail: facts.joined(separator: ", ")), since: start)
+            if written.count + same + changed == 0 { return finish(id, .failed("nothing was there"), since: start) }
+            finish(id, .done(revision: revision, detail: facts.joined(separator: ", ")), since: start, written: written)
         } catch {
-            finish(id, Self.outcome(of: error, written > 0 ? " (\(written) were brought back before)" : ""), since: start)
+            let before = written.count > 0 ? " (\(written.count) were brought back before)" : ""
+            finish(id, Self.outcome(of: error, before), since: start, written: written)
         }
     }
 

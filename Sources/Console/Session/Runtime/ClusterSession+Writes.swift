@@ -155,6 +155,7 @@ extension ClusterSession {
     func restore(_ id: RequestID, _ keys: [KeyValue]) async {
         let start = Clock.monotonicNanoseconds()
         var revision: Revision?
+        var written = WrittenKeys()
         var restored = 0, existing = 0, withoutLease = 0
         do {
             for key in keys {
@@ -171,14 +172,17 @@ extension ClusterSession {
                 }
                 revision = result.header.revision
                 if result.succeeded { restored += 1 } else { existing += 1 }
+                if result.succeeded { written.add(.init(key.path, before: nil, revision: revision)) }
             }
             guard existing == 0 || restored > 0 else { return finish(id, .conflict(current: nil), since: start) }
             var facts: [String] = []
             if existing > 0 { facts.append("\(existing) exist again and stayed as they are") }
             if withoutLease > 0 { facts.append("\(withoutLease) without their lease, which is gone") }
-            finish(id, .done(revision: revision, detail: facts.isEmpty ? nil : facts.joined(separator: ", ")), since: start)
+            let detail = facts.isEmpty ? nil : facts.joined(separator: ", ")
+            finish(id, .done(revision: revision, detail: detail), since: start, written: written)
         } catch {
-            finish(id, Self.outcome(of: error, restored > 0 ? " (\(restored) of \(keys.count) are back)" : ""), since: start)
+            let before = restored > 0 ? " (\(restored) of \(keys.count) are back)" : ""
+            finish(id, Self.outcome(of: error, before), since: start, written: written)
         }
     }
 }

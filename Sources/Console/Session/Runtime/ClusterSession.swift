@@ -467,7 +467,7 @@ package final class ClusterSession: CommandRunner {
     func finish(
         _ id: RequestID, _ outcome: CommandResult.Outcome, since start: Int64,
         removed: [KeyValue] = [], removedCount: Int64 = 0,
-        preview: TransferPreview? = nil, keyText: KeyTextAnswer? = nil
+        preview: TransferPreview? = nil, keyText: KeyTextAnswer? = nil, written: WrittenKeys? = nil
     ) {
         let microseconds = Clock.microseconds(since: start)
         // The revision of a deletion is lost with its answer.
@@ -480,6 +480,7 @@ package final class ClusterSession: CommandRunner {
             removedCount: removedCount)
         result.preview = preview
         result.keyText = keyText
+        result.written = written
         mailbox.post(.finished(result))
         journal.ended(id, outcome, microseconds: microseconds, removedCount: removedCount)
     }

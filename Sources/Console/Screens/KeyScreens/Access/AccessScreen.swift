@@ -60,9 +60,11 @@ package struct AccessScreen: Screen {
         case .authentication:
             if state.control?.isEnabled == nil { return state.control?.failure.map { "not known whether it is on: \($0)" } ?? "not known yet whether it is on" }
             return nil
-        case .undo: return state.undoSteps.isEmpty ? "nothing to undo: no change made here yet that can be taken back" : nil
+        case .undo: return undoObstacle
         }
     }
+
+    package func hint(of verb: Verb) -> String? { verb == .own(OwnVerb(AccessVerb.undo)) ? undoHint : nil }
 
     package static let lists: [Panel: PanelList<AccessScreen>] = [
         .users: PanelList(\.state.userList.cursor, head: 0, hasFilter: true), .roles: PanelList(\.state.roleList.cursor, head: 0, hasFilter: true),

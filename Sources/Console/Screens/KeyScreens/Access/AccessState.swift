@@ -4,14 +4,6 @@ import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// How to take back what was done to users and roles here.
-package struct AccessUndo: Hashable, Sendable {
-    package var title: String
-    package var steps: [AccessStep]
-
-    package static let limit = 50
-}
-
 /// State of the Access view.
 package struct AccessState: Sendable {
     /// The owner of the rights that are shown.
@@ -34,7 +26,6 @@ package struct AccessState: Sendable {
     /// The key that is asked about.
     var test = TextField(holdsKey: true)
     var isTyping = false
-    package var undoSteps: [AccessUndo] = []
 
     package var user: AccessControl.User? { users.indices.contains(userList.selection) ? users[userList.selection] : nil }
     package var role: AccessControl.Role? { roles.indices.contains(roleList.selection) ? roles[roleList.selection] : nil }

@@ -9,7 +9,9 @@ struct ChangeAccess: Request, Question {
     var lines: [[Span]]
     var steps: [AccessStep]
     var receipt: String
-    var isUndo = false
+    var reverts: RequestID?
+
+    private var isUndo: Bool { reverts != nil }
 
     func command(_ id: RequestID) -> Command { .cluster(.access(.change(id, steps))) }
 
@@ -18,13 +20,15 @@ struct ChangeAccess: Request, Question {
             let back = screen.state.control?.inverse(of: steps)
             for step in steps { screen.state.control?.apply(step) }
             screen.state.rebuild()
-            if isUndo { screen.state.undoSteps.removeLast(min(1, screen.state.undoSteps.count)) }
-            var end = ""
-            if !isUndo, let back, !back.isEmpty {
-                screen.state.undoSteps.append(AccessUndo(title: receipt, steps: back))
-                if screen.state.undoSteps.count > AccessUndo.limit { screen.state.undoSteps.removeFirst() }
-                end = " · U undoes"
+            let redo = back.flatMap { screen.state.control?.inverse(of: $0) }
+            screen.console.undo.amend(answer.result.request) { entry in
+                entry.title = receipt
+                guard let back else { return }
+                (entry.reversal, entry.obstacle) = (.access(steps: back, redo: redo), nil)
             }
+            // Nothing has changed, as when a user gets a role that they had.
+            if back?.isEmpty == true { screen.console.undo.passOver(answer.result.request) }
+            let end = !isUndo && back?.isEmpty == false ? " · U undoes" : ""
             screen.say("\(receipt)\(answer.receipt)\(end)")
         }
     }
@@ -47,6 +51,18 @@ struct ChangeAccess: Request, Question {
 }
 
 extension AccessScreen {
+    /// etcd has no guards for users and roles, so the undo compares them as they were last read.
+    mutating func undo(_ entry: UndoEntry, _ steps: [AccessStep], redo: [AccessStep]?) {
+        guard state.control?.inverse(of: steps) == redo else {
+            console.undo.amend(entry.id) { $0.obstacle = "Another client has changed it since." }
+            return say("cannot undo \(entry.title): another client has changed it since", .warn)
+        }
+        propose(
+            ChangeAccess(
+                verb: "undo", title: "Undo?", lines: [[Span("This takes back: \(entry.title)", .text, .bold)]],
+                steps: steps, receipt: "undone: \(entry.title)", reverts: entry.id))
+    }
+
     mutating func askDelete(_ user: AccessControl.User) {
         var lines: [[Span]] = [[Span(user.name.text, .text, .bold), Span(user.roles.map { $0.isEmpty ? "  no roles" : "  " + $0.map(\.text).joined(separator: " ") } ?? "", .dim)]]
         lines.append([Span("Its sessions end at once. Its password is lost: there is no undo.", .text)])

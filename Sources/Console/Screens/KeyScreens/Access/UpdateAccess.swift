@@ -106,9 +106,7 @@ extension AccessScreen {
             }
         case .revoke: if let row = selectedRight { askRevoke(row) }
         case .authentication: switchAuthentication()
-        case .undo:
-            guard let step = state.undoSteps.last else { return }
-            propose(ChangeAccess(verb: "undo", title: "Undo?", lines: [[Span(step.title, .text, .bold)]], steps: step.steps, receipt: "undone: \(step.title)", isUndo: true))
+        case .undo: undo()
         }
     }
 

@@ -59,26 +59,20 @@ struct WriteEditedKeys: Request, Question {
     func command(_ id: RequestID) -> Command { .cluster(.keyText(KeyTextCommand(id, .write(edits)))) }
 
     func done(_ answer: Answer, in model: inout Model) {
-        let step = undoStep(answer.result)
         if let reason = answer.detail {
-            guard case .undo(let written)? = answer.result.keyText else { return }
+            guard let written = answer.result.written else { return }
             model.say("\(Format.count(written.count)) of \(Format.plural(Int64(edits.count), "key")) written, then \(reason) · U undoes, E shows the rest", .warn)
-            return KeysScreen.act(in: &model) { $0.wrote(step) }
+            return KeysScreen.act(in: &model) { $0.wrote() }
         }
         model.say("\(Format.plural(Int64(edits.count), "key")) written\(answer.receipt) · U undoes")
         KeysScreen.act(in: &model) { screen in
             screen.state.edited = nil
             screen.state.marks = []
-            screen.wrote(step)
+            screen.wrote()
         }
     }
 
     func failed(_ message: String, in model: inout Model) { model.say("edit failed: \(message) · E shows your text", .bad) }
-
-    private func undoStep(_ result: CommandResult) -> UndoStep? {
-        guard case .undo(let undo)? = result.keyText, !undo.isEmpty else { return nil }
-        return UndoStep(title: "edit of \(Format.plural(Int64(undo.count), "key"))", change: .edited(undo))
-    }
 
     func text(_ model: Model) -> QuestionText {
         QuestionText("Write \(Format.plural(Int64(edits.count), "key"))?", note: [Span("ASK mode", .warn)], [[Span("U undoes it, unless another client writes them first.", .dim)]])

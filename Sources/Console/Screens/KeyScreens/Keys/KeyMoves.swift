@@ -13,8 +13,7 @@ struct MoveKeys: Request, Question {
 
     func done(_ answer: Answer, in model: inout Model) {
         model.say((answer.detail ?? "\(verb) ok") + answer.receipt)
-        let step = move.keepsOld ? nil : UndoStep(title: "rename \(Format.text(move.from))", change: .moved(from: move.from, to: move.to))
-        KeysScreen.act(in: &model) { [step] in $0.wrote(step, move.to) }
+        KeysScreen.act(in: &model) { $0.wrote(move.to) }
     }
 
     func text(_ model: Model) -> QuestionText {

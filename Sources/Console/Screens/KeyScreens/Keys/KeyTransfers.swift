@@ -32,7 +32,7 @@ struct ImportKeys: Request, Question {
     func done(_ answer: Answer, in model: inout Model) {
         model.say((answer.detail ?? "imported") + answer.receipt)
         KeysScreen.act(in: &model) { screen in
-            screen.wrote(nil)
+            screen.wrote()
             if screen.state.following != .live { screen.reload() }
         }
     }

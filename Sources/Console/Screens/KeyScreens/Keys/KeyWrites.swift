@@ -4,31 +4,9 @@ import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-package struct UndoStep: Hashable, Sendable {
-    package enum Change: Hashable, Sendable {
-        /// `key` was written at `modRevision`. nil: it did not exist before.
-        case put(key: Key, modRevision: Revision, previous: KeyValue?)
-        case removed([KeyValue])
-        case renamed(from: Key, to: Key, value: [UInt8], lease: LeaseID, modRevision: Revision)
-        /// All keys of a directory were renamed.
-        case moved(from: Key, to: Key)
-        /// The edits that restore the former values.
-        case edited([KeyEdit])
-    }
-
-    package var title: String
-    package var change: Change
-
-    package static let limit = 100
-}
-
 extension KeysScreen {
-    /// - Parameter step: nil: the write cannot be undone.
-    mutating func wrote(_ step: UndoStep?, _ key: Key? = nil) {
-        if let step {
-            state.undoSteps.append(step)
-            if state.undoSteps.count > UndoStep.limit { state.undoSteps.removeFirst() }
-        }
+    /// - Parameter key: the cursor goes to it.
+    mutating func wrote(_ key: Key? = nil) {
         // The value on the screen is read again after our own write, even if no watch follows the keys.
         if let key, state.selectedKey != key, screen == .keys, state.search == nil, !lacksRight(toRead: key) { state.reveal = key }
         state.history.key = nil
@@ -74,8 +52,7 @@ struct PutKey: KeyWrite {
         KeysScreen.act(in: &model) { screen in
             // Another key may be in the editor by now.
             if isFromEditor, screen.state.editor?.savingRequest == answer.result.request { screen.state.editor = nil }
-            let change = answer.revision.map { UndoStep.Change.put(key: key, modRevision: $0, previous: answer.result.removed.first) }
-            screen.wrote(change.map { UndoStep(title: "put \(Format.text(key))", change: $0) }, key)
+            screen.wrote(key)
         }
     }
 
@@ -141,19 +118,18 @@ struct DeleteKeys: KeyWrite, Question {
     }
 
     fileprivate static func deleted(_ list: [KeySummary], isOne: Bool, _ answer: Answer, _ model: inout Model) {
-        let count = answer.result.removedCount, removed = answer.result.removed
+        let count = answer.result.removedCount
         let detail = answer.detail.map { " · \($0)" } ?? ""
-        let name = isOne ? Format.text(list[0].key) : Format.plural(Int64(removed.count), "key")
         if !isOne {
             model.say("deleted \(Format.count(count)) of \(Format.plural(Int64(list.count), "key"))\(answer.receipt)\(detail)")
         } else if count == 0 {
-            model.say("nothing to delete: \(name) was gone", .warn)
+            model.say("nothing to delete: \(Format.text(list[0].key)) was gone", .warn)
         } else {
             model.say("delete ok\(answer.receipt)\(detail)")
         }
         KeysScreen.act(in: &model) { screen in
             if !isOne { screen.state.marks = [] }
-            screen.wrote(removed.isEmpty ? nil : UndoStep(title: "delete \(name)", change: .removed(removed)))
+            screen.wrote()
         }
     }
 
@@ -207,12 +183,10 @@ struct DeletePrefix: KeyWrite, Question {
     func command(_ id: RequestID) -> Command { .cluster(.deletePrefix(id, prefix: prefix, undoLimit: Self.undoLimit)) }
 
     func done(_ answer: Answer, in model: inout Model) {
-        let removed = answer.result.removed
-        let canUndo = Int64(removed.count) == answer.result.removedCount
+        let canUndo = answer.result.removedCount == 0 || model.console.undo.last?.reversal != nil
         let undo = !canUndo ? "too many to undo" : model.lacksSpace ? "undo needs space first" : "U undoes"
         model.say("deleted \(Format.plural(answer.result.removedCount, "key"))\(answer.receipt) · \(undo)")
-        let step = canUndo && !removed.isEmpty ? UndoStep(title: "delete \(Format.text(prefix))", change: .removed(removed)) : nil
-        KeysScreen.act(in: &model) { $0.wrote(step) }
+        KeysScreen.act(in: &model) { $0.wrote() }
     }
 
     var waitsFor: String? { count == nil ? "wait for the count" : nil }
@@ -250,12 +224,7 @@ struct RenameKey: KeyWrite, Question {
 
     func done(_ answer: Answer, in model: inout Model) {
         model.say("rename ok\(answer.receipt)")
-        var step: UndoStep?
-        if let revision = answer.revision, let before = answer.result.removed.first {
-            let change = UndoStep.Change.renamed(from: old.path, to: name, value: before.value, lease: before.lease, modRevision: revision)
-            step = UndoStep(title: "rename \(Format.text(old.key))", change: change)
-        }
-        KeysScreen.act(in: &model) { [step] in $0.wrote(step, name) }
+        KeysScreen.act(in: &model) { $0.wrote(name) }
     }
 
     var conflictText: String { "not renamed: the key changed, or \(Format.text(name)) exists" }
@@ -263,51 +232,6 @@ struct RenameKey: KeyWrite, Question {
     func text(_ model: Model) -> QuestionText {
         QuestionText("Rename this key?", note: [Span("ASK mode", .warn)], QuestionText.names(old.path, name))
     }
-}
-
-struct UndoWrite: KeyWrite, Question {
-    var step: UndoStep
-
-    let verb = "undo"
-
-    func command(_ id: RequestID) -> Command {
-        switch step.change {
-        case .put(let key, let modRevision, let previous?):
-            .cluster(.put(id, key: key, value: previous.value, lease: previous.lease, expecting: .modRevision(modRevision)))
-        case .put(let key, let modRevision, nil): .cluster(.delete(id, key: key, expecting: .modRevision(modRevision)))
-        case .removed(let list): .cluster(.restore(id, list))
-        case .renamed(let from, let to, let value, let lease, let modRevision):
-            .cluster(.rename(id, from: to, to: from, value: value, lease: lease, modRevision: modRevision))
-        case .edited(let edits): .cluster(.keyText(KeyTextCommand(id, .write(edits))))
-        case .moved(let from, let to): .cluster(.move(id, KeyMove(from: to, to: from, isPrefix: true, keepsOld: false)))
-        }
-    }
-
-    func done(_ answer: Answer, in model: inout Model) {
-        model.say("undone: \(step.title)\(answer.receipt)" + (answer.detail.map { " · \($0)" } ?? ""))
-        KeysScreen.act(in: &model) { screen in
-            switch step.change {
-            case .put(let key, _, _), .moved(let key, _): screen.wrote(nil, key)
-            case .removed, .renamed, .edited: screen.wrote(nil)
-            }
-        }
-    }
-
-    func failed(_ message: String, in model: inout Model) {
-        model.say("undo failed: \(message)", .bad)
-        KeysScreen.act(in: &model) { $0.state.undoSteps.append(step) }
-    }
-
-    // Undoing twice is refused, since each step requires that nothing changed after it.
-    func unknown(_ message: String, in model: inout Model) { failed("may or may not have happened: \(message)", in: &model) }
-
-    var conflictText: String { "cannot undo \(step.title): another client has changed it since" }
-
-    func text(_ model: Model) -> QuestionText {
-        QuestionText("Undo?", note: [Span("ASK mode", .warn)], [[Span(step.title, .text, .bold)], [Span("Only if nothing changed it since.", .dim)]])
-    }
-
-    func confirmed(in model: inout Model) { KeysScreen.act(in: &model) { $0.undo() } }
 }
 
 extension KeysScreen {
@@ -344,8 +268,6 @@ extension KeysScreen {
         let text = KeyNotation.write((bytes.isEmpty ? path.bytes[...] : bytes).suffix(200))
         return text.count <= 40 ? text : String(text.suffix(12))
     }
-
-    package mutating func undo() { if let step = state.undoSteps.popLast() { send(UndoWrite(step: step)) } }
 
     package mutating func restore(_ version: KeyVersion) {
         guard let current = state.value.current else { return }

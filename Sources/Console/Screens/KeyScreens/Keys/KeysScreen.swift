@@ -75,6 +75,8 @@ package struct KeysScreen: Screen {
         return (own.verb as? KeysVerb).flatMap { obstacle(to: $0) }
     }
 
+    package func hint(of verb: Verb) -> String? { verb == .own(OwnVerb(KeysVerb.undo)) ? undoHint : nil }
+
     private func obstacle(to verb: KeysVerb) -> String? {
         let isKey = state.selectedKey != nil
         let isNothing = state.selectedRow.map(\.isGap) ?? true
@@ -96,7 +98,7 @@ package struct KeysScreen: Screen {
             guard let version = state.historyVersion else { return "no earlier version selected" }
             if state.history.list.selection == 0 { return "that is the value now" }
             return version.version == 0 ? "that is a deletion: D deletes" : state.history.list.obstacle(at: now)
-        case .undo: return state.undoSteps.isEmpty ? "nothing to undo: no change made here yet" : nil
+        case .undo: return undoObstacle
         case .watch, .rights: return obstacle(toSeeing: verb == .watch ? .watch : .access) ?? (isNothing ? "select a key or a directory" : nil)
         case .mark: return isKey ? nil : "only keys can be marked; D on a directory deletes all of it"
         case .bringBack:

@@ -217,8 +217,6 @@ package struct KeysState: Hashable, Sendable {
     var deletedRequest: RequestID?
     /// The value of the selected row is asked for when the selection has rested.
     var previewDue: Moment?
-    /// The writes of this screen that can be undone, newest last.
-    package var undoSteps: [UndoStep] = []
 
     static let restMilliseconds: Int64 = 40
 

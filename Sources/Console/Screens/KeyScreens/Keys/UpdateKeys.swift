@@ -272,9 +272,7 @@ extension KeysScreen {
             if state.selectedRow?.isDirectory == true { return askForPlace(keepsOld: false) }
             if let current = state.value.current { overlay = Form(NewPlace(current)) }
         case .delete: askDelete()
-        case .undo:
-            guard let step = state.undoSteps.last else { return }
-            if mode == .ask { overlay = Confirmation(UndoWrite(step: step)) } else { undo() }
+        case .undo: undo()
         case .mark:
             if let key = state.selectedKey {
                 state.toggleMark(key)

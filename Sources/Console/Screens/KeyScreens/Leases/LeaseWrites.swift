@@ -75,13 +75,14 @@ struct RevokeLease: Request, Question {
 
     func done(_ answer: Answer, in model: inout Model) {
         let removed = answer.result.removed, count = answer.result.removedCount
-        let canUndo = Int64(removed.count) == count
+        let canUndo = model.console.undo.last?.obstacle == nil
         let keys = count == 0 ? "no key went" : "\(Format.plural(count, "key")) deleted"
         let end = canUndo ? "U undoes" : answer.detail ?? "no undo"
         model.say("revoked …\(LeaseText.short(lease)), \(keys) · \(end)\(answer.receipt)", canUndo ? .ok : .warn)
         LeasesScreen.act(in: &model) { [self] screen in
             let granted = reading?.state?.grantedSeconds ?? screen.state.facts[lease]?.state?.grantedSeconds ?? 60
-            if canUndo { screen.record(.revoked(RevokedLease(id: lease, grantedSeconds: granted, keys: removed))) }
+            let revoked = RevokedLease(id: lease, grantedSeconds: granted, keys: removed)
+            if canUndo { screen.console.undo.amend(answer.result.request) { $0.reversal = .lease(revoked) } }
             screen.perform(.refresh)
         }
     }
@@ -142,18 +143,6 @@ extension LeasesScreen {
         let isHarmless = keys?.count == 0 && keys?.refusal == nil && mode != .ask
         overlay = Confirmation(RevokeLease(lease: lease, request: request, isProven: !isHarmless), proof: isHarmless ? nil : RevokeLease.proof(lease))
     }
-
-    package mutating func record(_ step: LeaseUndo) {
-        state.undoSteps.append(step)
-        if state.undoSteps.count > LeaseUndo.limit { state.undoSteps.removeFirst() }
-    }
-
-    mutating func askUndo(_ step: LeaseUndo) {
-        switch step {
-        case .revoked(let lease): overlay = ReviveChoice(lease: lease)
-        case .attached: propose(UndoLease(step: step, isWithLease: false))
-        }
-    }
 }
 
 // MARK: Undoing
@@ -161,12 +150,14 @@ extension LeasesScreen {
 /// A lease that was revoked cannot come back as it was: its owner has given it up. Its keys can, in two ways.
 struct ReviveChoice: Overlay {
     var lease: RevokedLease
+    var entry: RequestID
 
     mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool {
         switch key.code {
         case .escape, .character("n"), .character("q"): return false
-        case .character("l"): model.send(UndoLease(step: .revoked(lease), isWithLease: true))
-        case .character("w") where !lease.keys.isEmpty: model.send(UndoLease(step: .revoked(lease), isWithLease: false))
+        case .character("l"): model.send(UndoLease(lease: lease, isWithLease: true, reverts: entry))
+        case .character("w") where !lease.keys.isEmpty:
+            model.send(UndoLease(lease: lease, isWithLease: false, reverts: entry))
         default: return true
         }
         return false
@@ -187,43 +178,29 @@ struct ReviveChoice: Overlay {
     }
 }
 
-struct UndoLease: Request, Question {
-    var step: LeaseUndo
+struct UndoLease: Request {
+    var lease: RevokedLease
     var isWithLease: Bool
+    var reverts: RequestID?
 
     let verb = "undo"
 
     func command(_ id: RequestID) -> Command {
-        switch step {
-        case .revoked(let lease) where isWithLease: return .cluster(.leases(.revive(id, lease)))
-        case .revoked(let lease):
-            var keys = lease.keys
-            for index in keys.indices { keys[index].lease = 0 }
-            return .cluster(.restore(id, keys))
-        case .attached(let previous, let modRevision):
-            return .cluster(.put(id, key: previous.path, value: previous.value, lease: previous.lease, expecting: .modRevision(modRevision)))
-        }
+        if isWithLease { return .cluster(.leases(.revive(id, lease))) }
+        var keys = lease.keys
+        for index in keys.indices { keys[index].lease = 0 }
+        return .cluster(.restore(id, keys))
     }
 
     func done(_ answer: Answer, in model: inout Model) {
         let detail = answer.detail.map { " · \($0)" } ?? ""
-        let what =
-            switch step {
-            case .revoked(let lease) where lease.keys.isEmpty: "the lease is granted again"
-            case .revoked(let lease): "\(Format.plural(Int64(lease.keys.count), "key")) written again \(isWithLease ? "with the lease" : "without a lease")"
-            case .attached(let previous, _):
-                previous.lease == 0 ? "\(Format.text(previous.key)) has no lease again" : "\(Format.text(previous.key)) has its former lease again"
-            }
-        model.say("undone: \(what)\(answer.receipt)\(detail)")
-        LeasesScreen.act(in: &model) { [step] screen in
-            screen.state.undoSteps.removeAll { $0 == step }
-            if case .revoked(let lease) = step, isWithLease { screen.state.granted = lease.id }
+        let count = Format.plural(Int64(lease.keys.count), "key")
+        let keys = "\(count) written again \(isWithLease ? "with the lease" : "without a lease")"
+        model.say("undone: \(lease.keys.isEmpty ? "the lease is granted again" : keys)\(answer.receipt)\(detail)")
+        LeasesScreen.act(in: &model) { screen in
+            if isWithLease { screen.state.granted = lease.id }
             screen.perform(.refresh)
         }
-    }
-
-    func text(_ model: Model) -> QuestionText {
-        QuestionText("Undo?", note: [Span("ASK mode", .warn)], [[Span("The key gets the lease that it had, if nothing changed it since.", .text)], [], sameByHand])
     }
 }
 
@@ -235,7 +212,6 @@ struct AttachKey: Request, Question {
     var target: LeaseTarget
     /// Its keys, if they were read.
     var former: LeaseID?
-    /// Asked for in Keys: there it is undone, too.
     var isFromKeys: Bool
 
     let verb = "attach"
@@ -250,16 +226,10 @@ struct AttachKey: Request, Question {
             case .new(let seconds): "\(name) goes in \(LeaseText.seconds(seconds)) unless its new lease is renewed (view 7)"
             }
         model.say(text + answer.receipt)
-        guard let previous = answer.result.removed.first, let revision = answer.revision else { return }
         if isFromKeys {
-            KeysScreen.act(in: &model) { [key] in
-                $0.wrote(UndoStep(title: "lease of \(Format.text(key))", change: .put(key: key, modRevision: revision, previous: previous)), key)
-            }
+            KeysScreen.act(in: &model) { $0.wrote(key) }
         } else {
-            LeasesScreen.act(in: &model) { screen in
-                screen.record(.attached(previous: previous, modRevision: revision))
-                screen.keysChanged()
-            }
+            LeasesScreen.act(in: &model) { $0.keysChanged() }
         }
     }
 

@@ -32,14 +32,14 @@ package struct LeasesScreen: Screen {
         LeasesVerb.row(.keep, "keep-renewing", .leases, "T", "keep alive", "renew the lease for as long as this console runs, or no longer", rank: 17),
         LeasesVerb.row(.revoke, "revoke-lease", .leases, "D", "revoke", "end the lease now and delete its keys", rank: 14),
         LeasesVerb.row(.attach, "attach-key", .leases, "L", "attach key", "attach a key to this lease", rank: 19),
-        LeasesVerb.row(.undo, "undo-lease", .leases, "U", "undo", "take the last revocation or attachment made here back", rank: 20),
+        LeasesVerb.row(.undo, "undo-lease", .leases, "U", "undo", "take the last change made here back", rank: 20),
     ]
 
     package func obstacle(to verb: Verb) -> String? {
         guard case .own(let own) = verb, let verb = own.verb as? LeasesVerb else { return nil }
         switch verb {
         case .grant, .order: return nil
-        case .undo: return state.undoSteps.isEmpty ? "nothing to undo: no lease revoked and no key attached here yet" : nil
+        case .undo: return undoObstacle
         case .watch: return state.selectedKey == nil ? "no key is selected" : nil
         case .renew, .keep, .revoke, .attach, .copy:
             if state.selected == nil { return "no lease is selected" }
@@ -47,6 +47,8 @@ package struct LeasesScreen: Screen {
             return state.leases.obstacle(at: now)
         }
     }
+
+    package func hint(of verb: Verb) -> String? { verb == .own(OwnVerb(LeasesVerb.undo)) ? undoHint : nil }
 
     package mutating func stepBack() -> Bool {
         guard panel != .leaseList else { return false }

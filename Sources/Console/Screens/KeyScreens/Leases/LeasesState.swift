@@ -57,15 +57,6 @@ enum LeaseOrder: Hashable, Sendable, CaseIterable {
     }
 }
 
-/// How to take back what was done to leases here.
-package enum LeaseUndo: Hashable, Sendable {
-    case revoked(RevokedLease)
-    /// The key was attached at `modRevision`; before it was `previous`.
-    case attached(previous: KeyValue, modRevision: Revision)
-
-    package static let limit = 20
-}
-
 /// State of the Leases view.
 package struct LeasesState: Hashable, Sendable {
     package var list: LeaseList?
@@ -87,7 +78,6 @@ package struct LeasesState: Hashable, Sendable {
     var renewing: [LeaseID] = []
     /// Granted here, and to be selected when it is in the list.
     var granted: LeaseID?
-    package var undoSteps: [LeaseUndo] = []
 
     /// Leases whose facts are kept at most.
     private static let factLimit = 4_000

@@ -161,7 +161,7 @@ extension LeasesScreen {
             state.rebuild()
             state.leases.cursor.select(0)
             say("sorted by \(state.order.title)", .dim)
-        case .undo: if let step = state.undoSteps.last { askUndo(step) }
+        case .undo: undo()
         case .watch: if let key = state.selectedKey { open(WatchScreen.self) { $0.openWatch(.key(key), from: nil) } }
         case .renew, .keep, .revoke, .attach, .copy:
             guard let lease = state.selected else { return }

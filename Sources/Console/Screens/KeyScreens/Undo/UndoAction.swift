@@ -1,0 +1,110 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// `U` in Keys, Leases and Access. They share one history, and `U` always acts on its newest entry.
+extension ConsoleUser {
+    var undoObstacle: String? {
+        if let write = console.pending.last(where: { $0.dataCommand != nil }) {
+            return "wait for the answer to \(write.request.verb)"
+        }
+        return console.undo.last == nil ? "nothing to undo: no change made here yet" : nil
+    }
+
+    var undoHint: String? { console.undo.last?.action(nameColumns: size.columns >= 110 ? 28 : 14) }
+
+    mutating func undo() {
+        guard let entry = console.undo.last else { return }
+        if entry.obstacle != nil || entry.reversal == nil {
+            overlay = BlockedUndo(entry)
+        } else if entry.home != screen {
+            // The user sees what will change before it does.
+            go(to: entry.home)
+            say("the last change was made in \(entry.home.title): U will \(entry.action(nameColumns: 28))", .warn)
+        } else {
+            afterwards { entry.start(in: &$0) }
+        }
+    }
+}
+
+extension UndoEntry {
+    fileprivate var home: ViewID {
+        switch reversal {
+        case .lease: .leases
+        case .access: .access
+        case .keys, nil: screen == .leases ? .leases : .keys
+        }
+    }
+
+    /// What `U` does: `restore 26 keys in /config/qa/`.
+    func action(nameColumns: Int) -> String {
+        guard obstacle == nil, let reversal else { return "cannot undo \(Format.fittedTail(title, nameColumns + 6))" }
+        switch reversal {
+        case .lease(let lease):
+            return "restore lease …\(LeaseText.short(lease.id))"
+        case .access:
+            return "undo: \(Format.fittedTail(title, nameColumns + 6))"
+        case .keys(let items) where items.isRename:
+            return "rename back \(Self.name(items.compactMap(\.before?.path), nameColumns))"
+        case .keys(let items):
+            let isRestore = items.allSatisfy { $0.revision == nil }
+            let verb = isRestore ? "restore" : items.allSatisfy { $0.before == nil } ? "delete" : "revert"
+            return "\(verb) \(Self.name(items.map(\.key), nameColumns))"
+        }
+    }
+
+    /// One key, or the number of keys with the directory that holds them all.
+    private static func name(_ keys: [Key], _ columns: Int) -> String {
+        let place = keys.sharedPath.map { Format.fittedTail(Format.text($0), columns) }
+        if keys.count == 1, let place { return place }
+        return Format.plural(Int64(keys.count), "key") + (place.map { " in \($0)" } ?? "")
+    }
+
+    fileprivate func start(in model: inout Model) {
+        switch reversal {
+        case .keys(let items): model.propose(UndoKeys(entry: self, items: items))
+        case .lease(let lease): model.overlay = ReviveChoice(lease: lease, entry: id)
+        case .access(let steps, let redo): AccessScreen.act(in: &model) { $0.undo(self, steps, redo: redo) }
+        case nil: break
+        }
+    }
+}
+
+/// The newest entry cannot be undone. `U` reaches older ones only after the user has agreed to leave this one.
+struct BlockedUndo: Overlay {
+    private struct PassOver: Question {
+        let entry: UndoEntry
+
+        func text(_ model: Model) -> QuestionText {
+            var lines = [[Span(entry.title, .text, .bold)], [Span(entry.obstacle ?? "", .warn)], []]
+            let next = model.console.undo.entries.dropLast().last?.action(nameColumns: 36)
+            lines.append([Span(next.map { "Next for U: \($0)" } ?? "No older change is left to undo.", .text)])
+            if entry.reversal != nil { lines.append([Span("r", .key, .bold), Span(" tries this undo again.", .text)]) }
+            return QuestionText("Leave this change as it is?", note: [Span("not undone", .warn)], lines)
+        }
+
+        func confirmed(in model: inout Model) {
+            model.console.undo.passOver(entry.id)
+            model.say("left as it is: \(entry.title)", .dim)
+        }
+    }
+
+    private let entry: UndoEntry
+    private var confirmation: Confirmation
+
+    init(_ entry: UndoEntry) {
+        self.entry = entry
+        confirmation = Confirmation(PassOver(entry: entry))
+    }
+
+    mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool {
+        guard key.code == .character("r"), entry.reversal != nil else { return confirmation.handle(key, in: &model) }
+        var again = entry
+        again.obstacle = nil
+        again.start(in: &model)
+        return false
+    }
+
+    func draw(_ canvas: inout Canvas, _ model: Model) { confirmation.draw(&canvas, model) }
+}
