@@ -82,6 +82,8 @@ struct ExporterCommand: ParsableCommand {
     /// Prometheus says how long it waits. The answer has to be there before that.
     static func limit(of question: HTTPQuestion, _ limit: Duration) -> Duration {
         guard let seconds = question.headers["x-prometheus-scrape-timeout-seconds"].flatMap({ Double($0) }), seconds > 0, seconds < 86_400 else { return limit }
-        return min(limit, .seconds(seconds * 0.9))
+        // Writing, sending and parsing the page take time too. Prometheus' own exporters leave half a second for it.
+        let margin = min(seconds / 2, max(0.5, seconds / 10))
+        return min(limit, .seconds(seconds - margin))
     }
 }
