@@ -106,6 +106,23 @@ extension Integration.UnansweredWriteTests {
         }
     }
 
+    /// etcd 3.5.1 crashes if a read-only transaction times out while it is served.
+    @Test func readsOfSeveralKeysThatTimeOutLeaveEtcdRunning() async throws {
+        try await withRealEtcd { endpoint, _ in
+            let client = try EtcdClient(endpoints: [endpoint])
+            let keys = (0..<100).map { Key("/k\($0)") }
+            _ = try await client.txn(Transaction(then: keys.map { .put(PutCommand($0.bytes, $0.bytes)) }))
+            var lookup = KeyLookup(client)
+            lookup.usesTransaction = KeyLookup.survivesCancellation(version: try await client.status().version)
+            for step in 1...200 as ClosedRange<Int64> {
+                lookup.options = CallOptions(timeout: TimeSpan(nanoseconds: step * 20_000))
+                _ = try? await lookup.read(keys)
+            }
+            #expect(try await KeyLookup(client).existing(keys).map(\.value) == keys.map(\.bytes))
+            await client.close()
+        }
+    }
+
     @Test func writesWhoseAnswerIsLostCountAsWritten() async throws {
         try await withRealEtcd { endpoint, _ in
             let desk = try Desk(endpoint)

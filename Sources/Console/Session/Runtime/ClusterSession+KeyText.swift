@@ -49,8 +49,7 @@ extension ClusterSession {
         }
         for first in stride(from: 0, to: keys.count, by: Self.keysInTransaction) {
             let chunk = keys[first..<min(first + Self.keysInTransaction, keys.count)]
-            let result = try await client.txn(Transaction(then: chunk.map { .range(RangeQuery(.single($0))) }))
-            for case .range(let range) in result.outcomes { found += range.kvs }
+            found += try await KeyLookup(client).existing(chunk)
             try Self.checkSize(found)
         }
         return found

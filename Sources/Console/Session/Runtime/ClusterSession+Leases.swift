@@ -4,6 +4,7 @@ import Client
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlayground
+import QuarterdeckTransfer
 
 /// Leases: the list of all, the state of some, and changes by the person.
 extension ClusterSession {
@@ -129,7 +130,7 @@ extension ClusterSession {
         if let keys = reading.keys, keys.refusal == nil {
             do {
                 for batch in keys.first.chunks(ofCount: Self.batchNames) {
-                    _ = try await client.txn(Transaction(then: batch.map { .range(RangeQuery(.single($0), isSerializable: true, keysOnly: true)) }))
+                    _ = try await KeyLookup(client, keysOnly: true).existing(batch)
                 }
             } catch { obstacle = Self.text(of: error) }
         }
@@ -252,12 +253,9 @@ extension ClusterSession {
         var found: [KeyValue] = []
         var bytes = 0
         for batch in keys.chunks(ofCount: Self.batchValues) {
-            let result = try await client.txn(Transaction(then: batch.map { .range(RangeQuery(.single($0), revision: revision)) }))
-            for case .range(let range) in result.outcomes {
-                for kv in range.kvs where kv.lease == lease {
-                    bytes += kv.value.count
-                    found.append(kv)
-                }
+            for kv in try await KeyLookup(client, at: revision).existing(batch) where kv.lease == lease {
+                bytes += kv.value.count
+                found.append(kv)
             }
             if bytes > Self.undoBytes { throw NodeHostError("they are larger than \(Self.undoBytes >> 20) MiB") }
         }

@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckTransfer
 
 /// Restores keys from an earlier revision or another place. Each key is written only if it has not changed since it was read just before.
 extension ClusterSession {
@@ -19,8 +20,7 @@ extension ClusterSession {
             while let page = try await pages.next() {
                 // Read only these keys, since there may be a million new ones between two of them.
                 var present: [[UInt8]: KeyValue] = [:]
-                let now = try await client.txn(Transaction(then: page.map { .range(RangeQuery(.single(Key($0.key)))) }))
-                for case .range(let range) in now.outcomes { for kv in range.kvs { present[kv.key] = kv } }
+                for kv in try await KeyLookup(client).existing(page.map(\.path)) { present[kv.key] = kv }
                 let wanted = page.filter { present[$0.key]?.value != $0.value }
                 same += page.count - wanted.count
                 for chunk in Self.chunks(wanted) {

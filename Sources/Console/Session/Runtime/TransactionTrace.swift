@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckTransfer
 
 /// Finds the effect of a transaction that got no answer.
 ///
@@ -24,7 +25,7 @@ struct TransactionTrace: Sendable {
 
     /// For a key that other clients write all the time.
     private static let versionLimit = 64
-    /// etcd takes 128 operations in a transaction.
+    /// The reads that are under way at the same time.
     private static let keysInRead = 100
 
     func look() async throws -> Inquiry.Finding<TransactionResult> {
@@ -62,8 +63,7 @@ struct TransactionTrace: Sendable {
         var found: Keys = [:]
         for first in stride(from: 0, to: list.count, by: Self.keysInRead) {
             let some = list[first..<min(first + Self.keysInRead, list.count)]
-            let result = try await client.txn(Transaction(then: some.map { .range(RangeQuery(.single($0))) }))
-            for case .range(let range) in result.outcomes { for kv in range.kvs { found[Key(kv.key)] = kv } }
+            for kv in try await KeyLookup(client).existing(some) { found[Key(kv.key)] = kv }
         }
         return found
     }

@@ -85,6 +85,8 @@ package final class ClusterWriter {
     private var granted: Set<LeaseID> = []
     /// One that was never reached is not waited for.
     private var hasAnswered = false
+    /// The version of the member that was asked. nil: not asked yet.
+    private var serverVersion: String?
     /// The last keys were new, so the next ones are probably, too: they are written by the request that looks for them.
     private var expectsNew = true
     /// Everything before it was looked through for keys to remove.
@@ -270,11 +272,16 @@ package final class ClusterWriter {
 
     /// In the order of the keys; nil for those that do not exist.
     private func read(_ keys: [[UInt8]]) async throws -> [KeyValue?] {
-        let queries = keys.map { Transaction.Operation.range(RangeQuery(.single(Key($0)))) }
+        var lookup = KeyLookup(client)
+        lookup.options = CallOptions(timeout: hasAnswered ? order.timeout : nil)
+        if hasAnswered, serverVersion == nil {
+            serverVersion = (try? await client.status(options: lookup.options).version) ?? ""
+        }
+        lookup.usesTransaction = KeyLookup.survivesCancellation(version: serverVersion ?? "")
         do {
-            let result = try await client.txn(Transaction(then: queries), options: CallOptions(timeout: hasAnswered ? order.timeout : nil))
+            let present = try await lookup.read(keys.map { Key($0) })
             hasAnswered = true
-            return result.outcomes.map { if case .range(let range) = $0 { range.kvs.first } else { nil } }
+            return present
         } catch let error as EtcdError where keys.count > 1 && KeyPages.isTooHeavy(error) {
             // What is there may be much larger than what arrives.
             let half = keys.count / 2
