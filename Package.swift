@@ -99,7 +99,7 @@ func support(_ path: String, _ imports: [String] = []) -> Target {
 
 func tests(_ name: String, _ imports: [String], exclude: [String] = [], settings: [SwiftSetting] = []) -> Target {
     .testTarget(
-        name: name, dependencies: imports.map(dependency), path: "Tests/\(name)", exclude: exclude,
+        name: name, dependencies: (imports + ["CSerialTests"]).map(dependency), path: "Tests/\(name)", exclude: exclude,
         swiftSettings: unoptimized + settings)
 }
 
@@ -251,6 +251,7 @@ let console = [
 ]
 
 let tools = [
+    .target(name: moduleName("CSerialTests"), path: "Tests/CSerialTests"),
     tool(
         "Torture",
         [

@@ -4,7 +4,12 @@ import QuarterdeckTestSupport
 import Testing
 
 /// Everything in here starts real processes. One test at a time: two cores then suffice for the timing of elections.
-@Suite(.serialized) struct Integration {}
+@Suite(.serialized, .enabled(if: isProgramChosen, "Tests/run runs these with the release build")) struct Integration {}
+
+/// A plain `swift test` has only a debug build of the program, which is too slow for the times that these tests check.
+private let isProgramChosen = ["QUARTERDECK_BINARY", "QUARTERDECK_TESTS"].contains {
+    ProcessInfo.processInfo.environment[$0]?.isEmpty == false
+}
 
 /// A directory that is gone with its last reference.
 final class Scratch: Sendable {
