@@ -72,8 +72,8 @@ struct ElectionScript {
                                          verdict: ConsistencyVerdict(acknowledgedWrites: acknowledged, confirmedWrites: acknowledged, checkedReads: acknowledged, violations: violations))))
     }
 
-    /// Fifty writes a second; those that fall into an outage wait for its end, the first three fail.
-    mutating func canary(_ from: Int64, _ to: Int64, outages: [(from: Int64, to: Int64)]) {
+    /// Fifty writes a second; those that fall into an outage wait for its end, except the first `failures`.
+    mutating func canary(_ from: Int64, _ to: Int64, outages: [(from: Int64, to: Int64)], failures: Int = 3) {
         add(from, .isCanaryOn(true))
         var batch: [Int64: [CanaryWrite]] = [:]
         var due = from
@@ -81,7 +81,7 @@ struct ElectionScript {
         while due < to {
             var write = CanaryWrite(dueMicroseconds: absolute(due), tookMicroseconds: 1_900 + due / 20_000 % 7 * 90, outcome: .acknowledged, revision: 48_000 + due / 20_000)
             if let outage = outages.first(where: { due + 1_900 >= $0.from && due < $0.to }) {
-                if failed < 3, outage.to - outage.from > 500_000 {
+                if failed < failures, outage.to - outage.from > 500_000 {
                     failed += 1
                     write = CanaryWrite(dueMicroseconds: absolute(due), tookMicroseconds: 900_000, outcome: .failed)
                 } else {

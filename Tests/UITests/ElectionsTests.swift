@@ -24,6 +24,15 @@ import Testing
         return script
     }
 
+    @Test func failedWritesDoNotCoverTheLengthOfTheOutage() {
+        var script = ElectionScript(start: Self.start, leader: 1, term: 11)
+        script.kill(10_000_000, leader: 1, heir: 3, term: 11)
+        script.canary(0, 16_000_000, outages: [(10_000_000, 11_092_000)], failures: 45)
+        var session = Self.session(script)
+        session.press(KeyPress("4"))
+        #expect(session.screen.contains("✕ 1,092 ms without an answer "), "\(session.screen)")
+    }
+
     @Test func aKillIsToldWithCausePhasesAndCost() throws {
         let elections = Self.session(Self.killed()).model.elections
         let election = try #require(elections.elections.last)

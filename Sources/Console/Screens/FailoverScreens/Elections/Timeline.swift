@@ -207,16 +207,20 @@ extension ElectionsScreen {
         let isOn = isCanaryOn || workload.isOn,
             last = isOn ? elections.clock : max(writes.isEmpty ? 0 : elections.writes[writes.upperBound - 1].dueMicroseconds, load.last.map { $0.at.microseconds + 1_000_000 } ?? 0)
         if let columns = axis.columns(from: first, to: min(last, elections.clock)) { for column in columns { canvas.glyph("─", column, row, .ink(.ok)) } }
+        var labels: [(text: String, column: Int)] = []
         for election in elections.listed {
             guard let gap = gap(of: election), let columns = axis.columns(from: gap.from, to: gap.to) else { continue }
             for column in columns { canvas.glyph("╌", column, row, .ink(.warn)) }
             let text = " \(Format.exact(gap.to - gap.from)) without an answer "
-            if text.cellWidth + 4 <= columns.count { canvas.text(text, columns.lowerBound + (columns.count - text.cellWidth) / 2, row, .ink(.warn)) }
+            let margin = (columns.count - text.cellWidth) / 2
+            if margin >= 2 { labels.append((text, columns.lowerBound + margin)) }
             if election.electedAt != nil, let end = axis.column(of: gap.to) { canvas.glyph("●", end, row, .ink(.ok)) }
         }
         for write in elections.writes[writes] where write.outcome == .failed {
             if let column = axis.column(of: write.dueMicroseconds) { canvas.glyph("✕", column, row, .ink(.bad, .bold)) }
         }
+        // Last, since a mark over a digit would change the number.
+        for label in labels { canvas.text(label.text, label.column, row, .ink(.warn)) }
     }
 
     // MARK: Phases
