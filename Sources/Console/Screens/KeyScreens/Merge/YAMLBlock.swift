@@ -82,8 +82,9 @@ extension Merger {
         return head + entries.flatMap(\.lines) + tail
     }
 
-    private func field(_ base: YAMLBlock.Entry?, _ mine: YAMLBlock.Entry, _ theirs: YAMLBlock.Entry) -> YAMLBlock.Entry
-    {
+    private func field(
+        _ base: YAMLBlock.Entry?, _ mine: YAMLBlock.Entry, _ theirs: YAMLBlock.Entry
+    ) -> YAMLBlock.Entry {
         let base = base ?? YAMLBlock.Entry(first: [])
         let comments = list(base.comments, mine.comments, theirs.comments)
         let lines = merge([base.first] + base.rest, [mine.first] + mine.rest, [theirs.first] + theirs.rest) {
