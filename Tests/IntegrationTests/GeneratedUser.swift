@@ -92,7 +92,8 @@ final class GeneratedUser {
             _ = try await other.delete(DeleteCommand(.single(Key(prefix + name))))
             keys[name] = nil
         }
-        let (found, expected) = (try await stored(), keys.mapValues(\.text))
+        let found = try await stored()
+        let expected = keys.mapValues(\.text)
         if found != expected {
             throw Mismatch(description: "after \(step): \(found), not \(expected)\n\(bench.screen)")
         }
