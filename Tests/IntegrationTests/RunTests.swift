@@ -91,10 +91,11 @@ extension Integration.RunTests {
 
     /// Also children that left the group and the session, and one that is stopped.
     @Test func nothingOutlivesAKilledRun() async throws {
+        // With `&`, dash does not use vfork. A shell whose child is stopped inside vfork never reaches the state T.
         let folder = try ServiceFolder(
             """
             deaf: trap '' INT TERM HUP; (setsid sh -c 'trap "" TERM; echo away; while :; do sleep 0.05; done; : MARK' &); while :; do sleep 0.05; done; : MARK
-            stopped: echo $$; while :; do sleep 0.05; done; : MARK
+            stopped: echo $$; while :; do sleep 0.05 & wait; done; : MARK
             """)
         let run = try folder.start()
         try await eventually("the services\n\(run.output)\(run.errors)") { run.output.contains("deaf | away") && run.output.contains(/stopped \| \d+\n/) }
