@@ -125,7 +125,11 @@ final class GeneratedUser {
         let revision = try await other.get(prefix + name)?.modRevision
         bench.type(":go \(prefix)\(name)\n")
         try await bench.wait("\(name) on the screen", seconds: 20) {
-            screen.reveal == nil && screen.selectedRow?.path == Key(prefix + name)
+            // A change that arrives late can remove the selected row. A user would then go there again.
+            if screen.reveal == nil, screen.selectedRow?.path != Key(prefix + name) {
+                bench.type(":go \(prefix)\(name)\n")
+            }
+            return screen.reveal == nil && screen.selectedRow?.path == Key(prefix + name)
                 && (revision == nil || screen.value.current?.modRevision == revision)
         }
         return names
