@@ -95,6 +95,12 @@ import Testing
         #expect(SessionTests.value(session, Self.key) == "12")
     }
 
+    @Test func aPutWhoseEarlierVersionIsUnknownIsNotUndoneByADeletion() {
+        let id = RequestID(number: 1)
+        let put = ClusterCommand.put(id, key: Key("k"), value: [], lease: 0, expecting: .modRevision(3))
+        #expect(put.writtenKeys(by: CommandResult(request: id, outcome: .done(revision: 9, detail: nil))) == nil)
+    }
+
     @Test func aWriteThatIsTooLargeKeepsOnlyItsCount() {
         let value = KeyValue(value: [UInt8](repeating: 0, count: 1 << 20))
         let written = WrittenKeys((0..<40).map { .init(Key("k\($0)"), before: value, revision: nil) })

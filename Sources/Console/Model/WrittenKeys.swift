@@ -64,6 +64,10 @@ extension ClusterCommand {
             return revision.map { WrittenKeys(items($0)) }
         }
         switch self {
+        case .put(_, _, _, _, .modRevision) where result.removed.isEmpty:
+            // The put replaced a version that the result does not have. Undo must not delete the key.
+            if case .done = result.outcome { return nil }
+            return WrittenKeys()
         case .put(_, let key, _, _, _), .leases(.attach(_, let key, _, _)):
             return single { [WrittenKeys.Item(key, before: result.removed.first, revision: $0)] }
         case .rename(_, let from, let to, _, _, _):
