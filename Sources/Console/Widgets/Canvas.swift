@@ -23,8 +23,10 @@ extension [Span] {
 package struct Canvas {
     package var grid: CellGrid
     package private(set) var clip: Rect
+    private let audit: DrawingAudit?
 
-    package init(size: Size) {
+    package init(size: Size, audit: DrawingAudit? = nil) {
+        self.audit = audit
         grid = CellGrid(size: size)
         clip = Rect(column: 0, row: 0, columns: grid.size.columns, rows: grid.size.rows)
     }
@@ -40,6 +42,7 @@ package struct Canvas {
     @discardableResult
     package mutating func text(_ text: String, _ column: Int, _ row: Int, _ style: Style = .plain) -> Int {
         guard row >= clip.row, row < clip.endRow else { return text.cellWidth }
+        if let audit { report(text, column, row, to: audit) }
         var x = column
         let end = clip.endColumn
         if let count = CharacterWidth.plainCount(text) {
@@ -71,6 +74,13 @@ package struct Canvas {
         return x - column
     }
 
+    private func report(_ text: String, _ column: Int, _ row: Int, to audit: DrawingAudit) {
+        let all = column..<column + text.cellWidth, shown = all.clamped(to: clip.column..<clip.endColumn)
+        guard !shown.isEmpty else { return }
+        audit.willWrite(text, shown, row, in: grid)
+        if shown != all { audit.clipped(text, to: shown.lowerBound - column..<shown.upperBound - column, row) }
+    }
+
     @discardableResult
     package mutating func text(_ text: String, _ column: Int, _ row: Int, width: Int, _ style: Style = .plain) -> Int {
         self.text(Format.fitted(text, width), column, row, style)
@@ -98,12 +108,18 @@ package struct Canvas {
 
     package mutating func glyph(_ scalar: Unicode.Scalar, _ column: Int, _ row: Int, _ style: Style) {
         guard clip.contains(Position(column: column, row: row)) else { return }
+        audit?.willWrite(String(scalar), column..<column + 1, row, in: grid)
         grid.set(column, row, scalar: scalar.value, style: style)
     }
 
     package mutating func fill(_ rect: Rect, _ scalar: Unicode.Scalar = " ", _ style: Style = .plain) {
         let area = rect.intersection(clip)
         guard !area.isEmpty else { return }
+        if let audit, scalar != " " {
+            for row in area.row..<area.endRow {
+                audit.willWrite(String(scalar), area.column..<area.endColumn, row, in: grid)
+            }
+        }
         for row in area.row..<area.endRow { grid.set(area.column..<area.endColumn, row, style: style) { scalar.value } }
     }
 
