@@ -125,6 +125,10 @@ extension Integration.LessonTests {
         let terminal = try open(["scenario", path, "--screen"], port: Ports.base(3), in: scratch)
         try terminal.wait("the first caption", seconds: 60) { $0.text.contains(" 1/3") && $0.text.contains("^n next") }
         try turn(terminal, to: "2/3")
+        // A frame that is read in part has the new page with the old footer, and a page at work drops the key.
+        try terminal.wait("the end of the step", seconds: 60) {
+            $0.text.contains(", after n") && $0.text.contains("^n next")
+        }
         try turn(terminal, to: "3/3", waitingFor: "^n close")
         #expect(terminal.screen.text.contains("The scenario passed") && terminal.screen.text.contains("✓ running nodes: 2"))
         terminal.send(Self.next)
