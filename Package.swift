@@ -181,6 +181,7 @@ let console = [
     module(
         "Console/Support/Tunnels",
         ["Base", "CProcesses", "Client", "Platform", "Processes", "System", "YAML", "NIOCore"]),
+    module("Console/Support/Values", ["Base", "Crypto", "Kubernetes", "Model", "YAML"]),
     module("Console/Tools/Procfile", ["Model", "Platform", "Processes", "System"]),
     module("Console/Tools/Transfer", ["Base", "Client", "Model", "Platform", "System", "YAML"]),
     module(
@@ -191,7 +192,7 @@ let console = [
         ]),
     module(
         "Console/Screens/KeyScreens",
-        ["Auth", "Base", "Kubernetes", "Model", "ScreenKit", "Widgets", "YAML", "Algorithms"]),
+        ["Auth", "Base", "Kubernetes", "Model", "ScreenKit", "Values", "Widgets", "YAML", "Algorithms"]),
     module("Console/Screens/ClusterScreens", ["KeyScreens", "Model", "ScreenKit", "Widgets", "Algorithms"]),
     module("Console/Screens/FailoverScreens", ["Base", "KeyScreens", "Model", "ScreenKit", "Widgets"]),
     module(
@@ -228,8 +229,8 @@ let console = [
         "Console/Session",
         [
             "Auth", "Backup", "Base", "CProcesses", "Client", "Connections", "Incidents", "Kubernetes", "Model",
-            "Platform", "Playground", "Processes", "Server", "Simulation", "Store", "System", "Transfer", "YAML",
-            "Algorithms",
+            "Platform", "Playground", "Processes", "Server", "Simulation", "Store", "System", "Transfer", "Values",
+            "YAML", "Algorithms", "HeapModule",
         ]),
     module(
         "Console/Terminal",
@@ -362,8 +363,8 @@ let suites = [
     tests(
         "UITests",
         [
-            "Auth", "Base", "ClusterScreens", "FailoverScreens", "KeyScreens", "Model", "ScreenKit", "UI", "Widgets",
-            "YAML",
+            "Auth", "Base", "ClusterScreens", "FailoverScreens", "KeyScreens", "Model", "ScreenKit", "UI", "Values",
+            "Widgets", "YAML",
         ], exclude: ["Goldens"]),
 ]
 

@@ -21,28 +21,28 @@ import Testing
             night.report(at: 720).markdown == """
                 # shop, 2026-12-25 03:12:00 UTC
 
-                The disk of n1 was slow: fsync on n1 took 1.90s, so n2 replaced n1 as the leader, in term 3.
+                The disk of n1 was slow: fsync on n1 took 1,900 ms, so n2 replaced n1 as the leader, in term 3.
 
                 ## What clients felt
 
-                - Writes waited for a leader for about 1.20s.
+                - Writes waited for a leader for about 1,200 ms.
 
                 ## Time line
 
-                - 03:12:00 to 03:12:05: fsync on n1 took 1.90s
+                - 03:12:00 to 03:12:05: fsync on n1 took 1,900 ms
                 - 03:12:00: n2 replaced n1 as the leader, in term 3
 
                 ## Ruled out
 
-                - Slow links of n1, n2 and n3: no measured round trip took more than 1ms.
+                - Slow links of n1, n2 and n3: no measured round trip took more than 1 ms.
                 - A crash of n1, n2 or n3: the same process ran before and after.
                 - A full database: the largest had 5% of its quota.
-                - Wrong clocks: they differed by at most 200ms.
+                - Wrong clocks: they differed by at most 200 ms.
                 - A compaction: none ran.
 
                 ## Will it happen again?
 
-                - This is the only such incident in 13m05s of recording.
+                - This is the only such incident in 13 min 5 s of recording.
 
                 ## What to do
 
@@ -58,7 +58,7 @@ import Testing
             night.pass(5) { if $0.node == 1 { $0.walFsync = Night.histogram(2, 150) } }
         }
         #expect(night.cause(at: 720) == "unknown -")
-        #expect(night.report(at: 720)["Time line"].contains("fsync on n1 took 128ms to 256ms"))
+        #expect(night.report(at: 720)["Time line"].contains("fsync on n1 took 128 ms to 256 ms"))
         #expect(!night.report(at: 720)["Ruled out"].contains("disk"))
     }
 
@@ -72,7 +72,7 @@ import Testing
             night.pass(5) { if $0.node == 1 { ($0.walFsync, $0.lateHeartbeats) = (Night.histogram(9_000), 2) } }
         }
         #expect(night.cause(at: 720) == "member-silent n1")
-        #expect(night.report(at: 720).summary.contains("Its disk or its whole process stood still: fsync on n1 took 9.00s"))
+        #expect(night.report(at: 720).summary.contains("Its disk or its whole process stood still: fsync on n1 took 9,000 ms"))
     }
 
     /// etcd answers no status request while a commit waits.

@@ -27,7 +27,7 @@ import Testing
         write(quarters: 20, &night)
         let report = night.history.report(.space, zone: 0)
         // 1,700 MB are left, at 40 MB an hour.
-        #expect(report.summary.contains("has 300.0 MB, 15% of its quota of 2.0 GB. It grew by 200.0 MB") && report.summary.contains("full in 1d18h"), "\(report.summary)")
+        #expect(report.summary.contains("has 300.0 MB, 15% of its quota of 2.0 GB. It grew by 200.0 MB") && report.summary.contains("full in 1 d 18 h"), "\(report.summary)")
         #expect(report["What takes"].contains("History: about 181.8 MB, or 60%"), "\(report["What takes"])")
         #expect(report["Prefixes with"].hasPrefix("/app/status/*: 18,000 puts") && report["Prefixes that grow"] == "/jobs/*: 2,000 more keys, about 20.0 MB")
         #expect(report["What to do"].contains("set --auto-compaction-retention") && report["What to do"].contains("the client that writes /app/status/*"))
@@ -38,7 +38,7 @@ import Testing
         write(quarters: 8, &night)
         for index in 0..<3 { (night.cluster.members[index].dbSizeBytes, night.cluster.members[index].dbSizeInUseBytes) = (20_000_000, 20_000_000) }
         write(quarters: 4, &night)
-        #expect(night.history.report(.space, zone: 0).summary.contains("It grew by 40.0 MB in the last 59m55s"))
+        #expect(night.history.report(.space, zone: 0).summary.contains("It grew by 40.0 MB in the last 59 min 55 s"))
     }
 
     @Test func freePagesOfOurEngineDoNotCountAgainstItsQuota() {
@@ -48,7 +48,7 @@ import Testing
         night.nextFile()
         write(quarters: 20, &night)
         let report = night.history.report(.space, zone: 0)
-        #expect(report.summary.contains("has 300.0 MB, 15% of its quota") && report.summary.contains("full in 1d18h"), "\(report.summary)")
+        #expect(report.summary.contains("has 300.0 MB, 15% of its quota") && report.summary.contains("full in 1 d 18 h"), "\(report.summary)")
         #expect(report["What takes"].contains("do not count against the quota") && report["What to do"].contains("Defragment"))
     }
 

@@ -80,14 +80,14 @@ extension Integration.AdministrationTests {
             console.type("7")
             try await console.wait("both leases, those that end next first") {
                 let state = $0.model.screens[LeasesScreen.self]
-                return state.rows == [short, long] && state.selectedFacts?.keys?.count == 2 && $0.screen.contains("900s")
+                return state.rows == [short, long] && state.selectedFacts?.keys?.count == 2 && $0.screen.contains("900 s")
             }
-            #expect(console.screen.contains("svc/a") && console.screen.contains("40s"))
+            #expect(console.screen.contains("svc/a") && console.screen.contains("40 s"))
 
             // Renewed once, then kept.
             try await console.wait("some time to pass") { _ in try await client.lease(short).remainingSeconds <= 37 }
             console.type("R")
-            try await console.wait("the receipt") { $0.screen.contains("has 40s again") }
+            try await console.wait("the receipt") { $0.screen.contains("has 40 s again") }
             #expect(try await client.lease(short).remainingSeconds >= 38)
             console.type("T")
             try await console.wait("that it is kept") { $0.screen.contains("RENEWS 1") && $0.screen.contains("from here") }

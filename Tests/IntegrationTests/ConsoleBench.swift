@@ -64,13 +64,18 @@ final class ConsoleBench {
 
     func wait(_ what: String, seconds: Double = 60, _ condition: () -> Bool) async throws {
         try await eventually("\(what):\n\(screen)", seconds: seconds) {
-            for event in mailbox.take() {
-                if case .logs(let lines) = event { journal += lines.filter { $0.part == "journal" }.map(\.text) }
-                act(.data(event))
-            }
-            act(.tick)
+            pump()
             return condition()
         }
+    }
+
+    /// Gives the console all answers that have arrived.
+    func pump() {
+        for event in mailbox.take() {
+            if case .logs(let lines) = event { journal += lines.filter { $0.part == "journal" }.map(\.text) }
+            act(.data(event))
+        }
+        act(.tick)
     }
 
     func end() async { await runner.stop() }

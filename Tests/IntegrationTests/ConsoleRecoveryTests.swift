@@ -187,7 +187,9 @@ extension Integration {
                 terminal.send("2")
                 try terminal.wait("the keys", seconds: 30) { $0.line(with: "fill/") != nil && $0.text.contains("NOSPACE") }
                 try go(to: "a", terminal)
-                try terminal.wait("the key's value") { $0.isSelected("a") && $0.text.contains("goes") }
+                try terminal.wait("the key's value") {
+                    $0.isSelected("a") && $0.text.contains("goes") && $0.text.contains("no lease")
+                }
                 terminal.send("D")
                 try terminal.wait("the question") { $0.text.contains("Undo needs space first.") }
                 terminal.send("a\r")
@@ -213,7 +215,9 @@ extension Integration {
                     let terminal = try PseudoTerminal(
                         [quarterdeck, "attach", cluster.endpoints[0]], environment: ["HOME": cluster.scratch.path, "VISUAL": editor, "EDITOR": editor])
                     terminal.send("2")
-                    try terminal.wait("the key", seconds: 30) { $0.text.contains("short-value") }
+                    try terminal.wait("the key", seconds: 30) {
+                        $0.text.contains("short-value") && $0.text.contains("no lease")
+                    }
                     terminal.send("v")
                     try terminal.wait("the question", seconds: 60) { $0.text.contains("Write this change?") }
                     terminal.send("y")

@@ -65,7 +65,7 @@ extension Integration.ConsoleTests {
         terminal.send("go \(key)")
         try terminal.wait(for: "▸ go \(key)")
         terminal.send(.enter)
-        try terminal.wait("\(key) selected and its value") { $0.isSelected(key) && $0.text.contains("\(key) ─") && $0.text.contains(value) }
+        try terminal.wait("\(key) selected and its value") { $0.isSelected(key) && $0.text.contains("\(key) ─") && $0.text.contains(value) && $0.text.contains(" lease") }
     }
 
     @Test(.enabled(if: EtcdTools.isWanted, EtcdTools.advice)) func aSessionFromTheFirstScreenToQuit() async throws {

@@ -8,7 +8,7 @@ extension Integration {
 }
 
 extension Integration.GeneratedUserTests {
-    private static var seeds: ClosedRange<UInt64> {
+    static var seeds: ClosedRange<UInt64> {
         let ends = ProcessInfo.processInfo.environment["USER_SEEDS"]?.split(separator: "-").compactMap { UInt64($0) }
         guard let ends, ends.count == 2, ends[0] <= ends[1] else { return 1...4 }
         return ends[0]...ends[1]

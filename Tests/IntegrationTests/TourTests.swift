@@ -153,7 +153,7 @@ private struct Stop {
             (stop.way, stop.keys) = (steps, keys + stop.keys.dropFirst(way.count))
             return stop
         }
-        let onKey = (stops + editor).map { after([(":go 0-tour\r", "0-tour"), ("\r", Tour.value)], "h", $0) }
+        let onKey = (stops + editor).map { after([(":go 0-tour\r", "0-tour"), ("\r", "version 2, ")], "h", $0) }
         return onKey + stops.filter { !$0.keys.hasPrefix(way + "\t") }.map { after([(":go zoo/\r", "zoo/")], "", $0) }
     }
 }

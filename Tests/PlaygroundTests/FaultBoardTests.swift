@@ -138,7 +138,7 @@ private func board(_ host: ScriptedHost, in tasks: TaskTree = .started()) -> (Fa
         #expect(heard.lists == [[slow], [slow, .isolate(2)], [.isolate(2)]])
         // A node that is cut off tells so itself.
         guard case .faultOn("n5 disk: fsync +20 ms") = heard.told[0], case .faultOff(let off) = heard.told[1] else { return #expect(Bool(false), "\(heard.told)") }
-        #expect(off.hasPrefix("n5 disk: fsync +20 ms, after ") && heard.told.count == 2)
+        #expect(off.hasPrefix("ended after ") && off.hasSuffix(": n5 disk: fsync +20 ms") && heard.told.count == 2)
         await #expect(throws: NodeHostError.self) { try await board.heal(slow) }
     }
 

@@ -174,7 +174,7 @@ import Testing
         cluster.backup?.full = BackupState.Full(at: now.advanced(byMilliseconds: -600_000), revision: 7, bytes: 100, proof: .proven)
         cluster.backup?.changes = BackupState.Reach(revision: 9, at: now.advanced(byMilliseconds: -12_000))
         session.tell(.cluster(cluster))
-        #expect(session.screen.contains("backup 12s ago, proven"))
+        #expect(session.screen.contains("backup 12 s ago, proven"))
     }
 
     /// What was read before the Latency screen was opened is there when it is.

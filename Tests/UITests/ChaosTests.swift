@@ -107,7 +107,7 @@ import Testing
         session.type("64k")
         session.press(.tab)
         session.type("1m30s")
-        #expect(session.screen.contains("n2 → n3 delay 60 ms ±7, loss 1.5 %, at most 64.0 kB/s, for 1m30s"))
+        #expect(session.screen.contains("n2 → n3 delay 60 ms ±7, loss 1.5 %, at most 64.0 kB/s, for 1 min 30 s"))
         session.press(.enter)
         let wire = WireFault(delayMilliseconds: 60, jitterMilliseconds: 7, lossPercent: 1.5, bytesPerSecond: 64_000)
         #expect(Self.added(session).map(\.fault) == [.wire(from: ids[1], to: ids[2], wire)])

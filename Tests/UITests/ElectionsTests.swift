@@ -96,7 +96,7 @@ import Testing
         #expect(pending.causeText == "kill n1 (you)" && pending.electedAt == nil)
         #expect(session.model.elections.elections.isEmpty)
         session.press(KeyPress("4"))
-        #expect(session.screen.contains("No leader for 900ms: writes wait.") && session.screen.contains("You killed n1, which led term 11."))
+        #expect(session.screen.contains("No leader for 900 ms: writes wait.") && session.screen.contains("You killed n1, which led term 11."))
         for (at, event) in Self.killed().sorted where at > 10_900_000 { session.advance(to: Self.killed().moment(at)); session.tell(event) }
         #expect(session.model.elections.pending == nil && session.model.elections.elections.count == 1)
     }
@@ -169,8 +169,8 @@ import Testing
         // Nothing of the winner: what the cluster's events say.
         let outline = try #require(played { _ in true }.elections.last)
         #expect(outline.isOutline && outline.leader == ElectionScript.id(3) && outline.previous == ElectionScript.id(1))
-        #expect(outline.causeText == "n1 killed (you)")
-        #expect(outline.noLeader == 1_092_000)
+        #expect(outline.causeText == "kill n1 (you)")
+        #expect(outline.noLeader == 1_100_000 && outline.noWrites == 1_092_000)
         #expect(Election.Phase.allCases.allSatisfy { outline.duration($0) == nil })
         // Nothing of the voters: what the candidate counted.
         let counted = played { $0.node != ElectionScript.id(3) }

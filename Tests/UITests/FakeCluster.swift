@@ -1,4 +1,6 @@
 import Base
+import QuarterdeckValues
+import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
@@ -147,7 +149,7 @@ struct FakeCluster {
         func refuse(_ id: RequestID, _ key: Key) -> [DataEvent] {
             [.finished(CommandResult(request: id, outcome: .conflict(current: entry(key).map { KeyValue(summary: $0.summary, value: $0.value) }), durationMicroseconds: 1_500))]
         }
-        func holds(_ expectation: Expectation, _ key: Key) -> Bool {
+        func holds(_ expectation: QuarterdeckModel.Expectation, _ key: Key) -> Bool {
             switch expectation {
             case .modRevision(let revision): entry(key)?.summary.modRevision == revision
             case .absent: entry(key) == nil
@@ -158,6 +160,7 @@ struct FakeCluster {
         switch command {
         case .lesson: return []
         case .loadDirectory(let request): return [.directory(at(request.revision).directory(request))]
+        case .preview(let command): return [.preview(preview(command))]
         case .loadValue(let id, let key, let point):
             if let failure { return [.value(id, key: key, value: nil, failure: failure)] }
             let then = if case .revision(let revision) = point { at(revision) } else { self }
@@ -172,9 +175,11 @@ struct FakeCluster {
             return [.count(id, prefix: prefix, count: Int64(list.count), samples: list.prefix(samples).map(\.summary.key), leased: list.count { $0.summary.lease != 0 }, failure: nil)]
         case .search(let id, let prefix, let pattern, let limit, _):
             let found = entries.filter { entry in
-                entry.summary.key.hasPrefix(prefix) && (pattern.isInValues ? entry.value : entry.summary.key.bytes).containsBytes(pattern.bytes)
+                guard entry.summary.key.hasPrefix(prefix) else { return false }
+                if pattern.kind == .words { return WordSearch(pattern).rank(entry.summary.key.bytes) != nil }
+                return (pattern.isInValues ? entry.value : entry.summary.key.bytes).containsBytes(pattern.bytes)
             }
-            return [.searchResults(id, keys: found.prefix(limit).map(\.summary), scanned: Int64(entries.count), isFinished: true, failure: nil)]
+            return [.searchResults(id, keys: found.prefix(pattern.kind == .words ? .max : limit).map(\.summary), scanned: Int64(entries.count), isFinished: true, failure: nil)]
         case .put(let id, let key, let value, let lease, let expecting):
             guard holds(expecting, key) else { return refuse(id, key) }
             let removed = old(key)
@@ -299,7 +304,12 @@ struct Session {
     mutating func press(_ code: KeyPress.Code) { act(.key(KeyPress(code))) }
     mutating func type(_ text: String) { for character in text { act(.key(character == "\n" ? KeyPress(.enter) : character == "\t" ? KeyPress(.tab) : KeyPress(character))) } }
 
-    var grid: CellGrid { view(model) }
+    /// Every screen that a test looks at is checked for text over text, and for numbers that are cut.
+    var grid: CellGrid {
+        let audit = DrawingAudit(), grid = drawing(of: model, audit: audit)
+        for fault in audit.faults { Issue.record("\(grid.size.columns)x\(grid.size.rows): \(fault)") }
+        return grid.shown(in: model.glyphs)
+    }
     var screen: String { grid.lines.joined(separator: "\n") }
 }
 
@@ -367,7 +377,7 @@ enum Sample {
     static func live(_ session: inout Session, seconds: Int = 60) {
         session.tell(.cluster(session.model.cluster))
         var revision = session.model.cluster.revision ?? 0
-        session.tell(.events([ClusterEvent(id: 1, at: session.model.now, kind: .note("3 nodes started in 210ms", isBad: false)), ClusterEvent(id: 2, at: session.model.now.advanced(byMilliseconds: 300), kind: .elected(leader: "n1", previous: nil, fromTerm: nil, term: 11, unavailableMilliseconds: nil, toleranceMilliseconds: nil)), ClusterEvent(id: 3, at: session.model.now.advanced(byMilliseconds: 900), kind: .workload(isOn: true))]))
+        session.tell(.events([ClusterEvent(id: 1, at: session.model.now, kind: .note("3 nodes started in 210 ms", isBad: false)), ClusterEvent(id: 2, at: session.model.now.advanced(byMilliseconds: 300), kind: .elected(leader: "n1", previous: nil, fromTerm: nil, term: 11, unavailableMilliseconds: nil, toleranceMilliseconds: nil)), ClusterEvent(id: 3, at: session.model.now.advanced(byMilliseconds: 900), kind: .workload(isOn: true))]))
         for second in 0..<seconds {
             var state = session.model.cluster
             revision += Int64(300 + (second * 37) % 140 + (second % 7 == 0 ? 90 : 0))

@@ -155,11 +155,11 @@ import Testing
         #expect(Format.shortBytes(12_400_000) == "12.4M")
         #expect(Format.milliseconds(420) == "0.42")
         #expect(Format.milliseconds(1_940) == "1.9")
-        #expect(Format.milliseconds(1_083_000) == "1083")
-        #expect(Format.span(milliseconds: 1_083) == "1.08s")
-        #expect(Format.age(milliseconds: 7_860_000) == "2h11m")
+        #expect(Format.milliseconds(1_083_000) == "1,083")
+        #expect(Format.span(milliseconds: 1_083) == "1,083 ms")
+        #expect(Format.span(milliseconds: 7_860_000) == "2 h 11 min")
         #expect(Format.clock(Moment(milliseconds: 1_763_923_327_000), zone: 0) == "18:42:07")
-        #expect(Format.stamp(Moment(milliseconds: 1_763_923_327_114), zone: 3_600) == "42:07.114")
+        #expect(Format.stamp(Moment(milliseconds: 1_763_923_327_114), zone: 3_600) == "19:42:07.114")
         #expect(Format.text([0x61, 0xff, 0x0a, 0xc3, 0xa9, 0xe2, 0x80, 0xae]) == "a\\xff\\né\\u{202e}")
     }
 }

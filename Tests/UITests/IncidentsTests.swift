@@ -7,10 +7,10 @@ import Testing
 /// The recorded past in a console that is attached to the cluster.
 @Suite struct IncidentsTests {
     private static let report = Report(
-        title: "shop, 03:12:00 UTC", summary: "The disk of n1 was slow: fsync on n1 took 1.90s, so n2 replaced n1 as the leader, in term 3.",
+        title: "shop, 03:12:00 UTC", summary: "The disk of n1 was slow: fsync on n1 took 1,900 ms, so n2 replaced n1 as the leader, in term 3.",
         sections: [
-            .init("What clients felt", ["Writes waited for a leader for about 1.20s."]),
-            .init("Time line", ["03:12:00 to 03:12:05: fsync on n1 took 1.90s", "03:12:00: n2 replaced n1 as the leader, in term 3"]),
+            .init("What clients felt", ["Writes waited for a leader for about 1,200 ms."]),
+            .init("Time line", ["03:12:00 to 03:12:05: fsync on n1 took 1,900 ms", "03:12:00: n2 replaced n1 as the leader, in term 3"]),
             .init("What to do", ["Find out what else used the disk of n1 at that time: a backup, a volume snapshot, a neighbour."]),
         ])
 
@@ -19,7 +19,9 @@ import Testing
         var session = Session(size, kind: .attached)
         let now = session.model.now, last = now.advanced(byMilliseconds: -3_600_000)
         let incidents = [
-            RecordedPast.Incident(at: last.advanced(byMilliseconds: -86_400_000), title: "n3 did not run (connection refused)"), .init(at: last, title: "fsync on n1 took 1.90s"),
+            RecordedPast.Incident(
+                at: last.advanced(byMilliseconds: -86_400_000), title: "n3 did not run (connection refused)"),
+            .init(at: last, title: "fsync on n1 took 1,900 ms"),
         ]
         session.tell(.recorded(RecordedPast(start: now.advanced(byMilliseconds: -3 * 86_400_000), end: now, folder: "/var/lib/quarterdeck-record", incidents: incidents)))
         return (session, last)

@@ -40,7 +40,7 @@ import Testing
         let start = session.model.now
         session.tell(.following(.stopped(since: start, reason: "etcdserver: permission denied", nextTry: start.advanced(byMilliseconds: 60_000))))
         Self.wait(&session, seconds: 50)
-        #expect(session.screen.contains("Changes have not been followed for 50s") && session.screen.contains("Again in 10s."))
+        #expect(session.screen.contains("Changes have not been followed for 50 s") && session.screen.contains("Again in 10 s."))
         #expect(session.screen.contains("keys have stopped") && !session.screen.contains("◷ live"))
         session.press(KeyPress("1"))
         #expect(!session.screen.contains("◷ live"), "nor is it live for the other views")
@@ -58,7 +58,7 @@ import Testing
             session.tell(.watch(WatchID(number: 1), .stopped(reason: "etcdserver: permission denied", nextTry: session.model.now.advanced(byMilliseconds: 5_000))))
             Self.wait(&session, seconds: 2)
         }
-        #expect(session.screen.contains("has been interrupted for 40s: etcdserver: permission denied. Again in 3s."))
+        #expect(session.screen.contains("has been interrupted for 40 s: etcdserver: permission denied. Again in 3 s."))
         #expect(session.screen.contains("▲ a watch has stopped") && !session.screen.contains("◷ live"))
         #expect(session.grid.lines.count { $0.contains("▲ stands still: ") } == 1, "one interruption, one line")
         session.press(.function(5))
@@ -173,7 +173,7 @@ import Testing
     @Test func theTreeBeginsWithWhatMayBeRead() {
         var session = Self.limited()
         #expect(session.model.keys.tree.rows.map(\.path) == [Key("/app/web/"), Key("/svc/api/")])
-        #expect(session.screen.contains("▸ /app/web/") && session.screen.contains("You may read only") && session.screen.contains(" 16 keys "))
+        #expect(session.screen.contains("› /app/web/") && session.screen.contains("You may read only") && session.screen.contains(" 16 keys "))
         session.press(KeyPress(":"))
         session.type("go /app/web/cfg/motd\n")
         session.wait(400)

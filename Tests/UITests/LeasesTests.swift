@@ -81,7 +81,7 @@ import Testing
 
     @Test func leasesOfAKindAreSummedUp() {
         let lines = Self.play(.few).grid.lines
-        #expect(lines.contains { $0.split(separator: " ").suffix(6) == ["30s", "7", "8", "every", "10s", "1"] }, "7 leases, 8 keys, 1 lease that is not renewed any more")
+        #expect(lines.contains { $0.split(separator: " ").suffix(8) == ["30", "s", "7", "8", "every", "10", "s", "1"] }, "7 leases, 8 keys, 1 lease that is not renewed any more")
     }
 
     // MARK: What it costs the cluster
@@ -196,7 +196,7 @@ import Testing
         session.wait(500)
         #expect(session.screen.contains("RENEWS 1"))
         session.press(KeyPress("1"), .control("c"))
-        #expect(session.screen.contains("A lease that this console renews ends within 30s, with 2 keys."))
+        #expect(session.screen.contains("A lease that this console renews ends within 30 s, with 2 keys."))
         session.press(KeyPress("n"), KeyPress("7"), KeyPress("T"))
         #expect(session.commands.contains(where: { if case .leases(.keepRenewing(_, lease, isOn: false)) = $0 { true } else { false } }))
         #expect(!session.screen.contains("RENEWS"))
@@ -216,7 +216,7 @@ import Testing
         keys.type("30s\n")
         let given = keys.cluster.entry(Key("/app/web/cfg/motd"))!
         #expect(given.summary.lease != 0 && given.value == Array("Welcome aboard.\nMind the step.".utf8))
-        #expect(keys.screen.contains("goes in 30s unless its new lease is renewed"))
+        #expect(keys.screen.contains("goes in 30 s unless its new lease is renewed"))
         keys.press(KeyPress("U"))
         #expect(keys.cluster.entry(Key("/app/web/cfg/motd"))?.summary.lease == 0)
     }

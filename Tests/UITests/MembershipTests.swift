@@ -178,8 +178,8 @@ extension Sample {
 
     @Test(arguments: [
         ("≠●● 2/3", "n1 is cut off from the others (it has no leader, and they have one). " + outlook),
-        ("‖●● 2/3", "n1 has not answered for 12s, and n3 receives nothing from it. " + outlook),
-        ("✕●● 2/3", "n1 has not answered for 12s, and n3 has no connection to it. " + outlook),
+        ("‖●● 2/3", "n1 has not answered for 12 s, and n3 receives nothing from it. " + outlook),
+        ("✕●● 2/3", "n1 has not answered for 12 s, and n3 has no connection to it. " + outlook),
     ])
     func aMemberThatTheClusterLacksDoesNotCount(pips: String, cause: String) {
         var session = Self.trouble { state, now in

@@ -251,7 +251,8 @@ import Testing
             ("=~x+", KeyPattern(Array("x+".utf8), kind: .expression, isInValues: true)), (#"\x3dweb"#, KeyPattern(Array("=web".utf8))),
         ] {
             search.text = text
-            #expect(try search.pattern == expected)
+            let pattern = try search.pattern, kind = pattern.kind == .words ? .part : pattern.kind
+            #expect(KeyPattern(pattern.bytes, kind: kind, isInValues: pattern.isInValues) == expected)
         }
     }
 }

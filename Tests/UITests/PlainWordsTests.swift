@@ -28,12 +28,9 @@ import Testing
         session.tell(.cluster(session.model.cluster))
         session.press(KeyPress("2"))
         session.wait()
-        let grid = session.grid
-        for offer in ["A  adds a key in it", "D  deletes all of it"] {
-            let row = grid.lines.firstIndex { $0.contains(offer) }!, line = grid.lines[row]
-            let column = line.distance(from: line.startIndex, to: line.firstRange(of: offer)!.lowerBound)
-            #expect(grid[column, row].foreground == .slot(.faint), "\(offer)")
-        }
+        #expect(
+            session.screen.contains("/ filter") && !session.screen.contains("A add")
+                && !session.screen.contains("D delete"))
     }
 
     // MARK: Watches

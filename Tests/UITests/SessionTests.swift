@@ -86,7 +86,7 @@ import Testing
         #expect(session.commands.contains { if case .put(_, Key("/app/web/cfg/motd"), _, 0, .modRevision(revision)) = $0 { true } else { false } })
         #expect(Self.value(session, "/app/web/cfg/motd") == "Welcome aboard.!\nMind the step.")
         #expect(session.model.keys.editor == nil)
-        #expect(session.screen.contains("put ok 1.9ms rev"))
+        #expect(session.screen.contains("put ok 1.9 ms rev"))
         session.press(KeyPress("U"))
         #expect(Self.value(session, "/app/web/cfg/motd") == "Welcome aboard.\nMind the step.")
         #expect(session.screen.contains("undone: put /app/web/cfg/motd"))
@@ -366,7 +366,7 @@ import Testing
         #expect(session.model.keys.selection == 1)
         session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: 5, row: first))))
         session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: 5, row: first))))
-        #expect(session.screen.contains("▸ /"))
+        #expect(session.screen.contains("› /"))
         session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: 5, row: first))))
         session.wait()
         #expect(session.screen.contains("▾ /"))
@@ -401,9 +401,9 @@ import Testing
 
     @Test func anElectionReadsAsOneLine() {
         let screen = Scene.play(.overview, Size(columns: 80, rows: 24)).screen
-        #expect(screen.contains("♛  n3 leads term 12, after n1; no writes for 1.08s"))
+        #expect(screen.contains("♛  n3 leads term 12, after n1; no writes for 1,083 ms"))
         let event = ClusterEvent(
             id: 1, at: Moment(milliseconds: 0), kind: .elected(leader: "n3", previous: "n1", fromTerm: 11, term: 12, unavailableMilliseconds: 1_080, toleranceMilliseconds: nil))
-        #expect(EventText(event).spans(width: 40).map(\.text).joined() == "♛  n3 leads; no writes for 1.08s")
+        #expect(EventText(event).spans(width: 40).map(\.text).joined() == "♛  n3 leads; no writes for 1,080 ms")
     }
 }

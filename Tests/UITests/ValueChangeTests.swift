@@ -46,7 +46,7 @@ import Testing
 
     @Test func theRootIsTheTitleAndItsDirectoriesAreThere() {
         var session = Self.open(["/app/config", "/jobs/a", "/locks/b"])
-        #expect(session.screen.contains("Keys / ━") && session.screen.contains("▸ app/") && !session.screen.contains("▾ /"))
+        #expect(session.screen.contains("Keys / ━") && session.screen.contains("› app/") && !session.screen.contains("▾ /"))
         #expect(session.model.keys.selectedRow?.path == Key("/app/"))
         // The root can still be selected, for everything that acts on all keys.
         session.press(KeyPress("k"))

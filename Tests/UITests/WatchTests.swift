@@ -54,7 +54,7 @@ import Testing
             session.tell(.watch(WatchID(number: 1), .events((0..<10_000).map { Self.event(Int64(second * 10_000 + $0)) })))
             session.wait(1_000)
         }
-        #expect(session.screen.contains("10,000 ev/s · 1 in 256 drawn, all counted"))
+        #expect(session.screen.contains("10,000 ev/s · 1 in 512 drawn, all counted"))
         #expect(session.screen.contains("30,000"))
         session.press(KeyPress(" "))
         #expect(!session.screen.contains("1 in"), "held: every event is there")

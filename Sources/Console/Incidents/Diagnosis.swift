@@ -46,7 +46,7 @@ struct Diagnosis {
         /// `, so n3 replaced n2 as the leader, in term 5`, if the member led.
         private func consequence(of member: String?) -> String { elections.first { $0.member == member }.map { ", so \($0.text)" } ?? "" }
 
-        private func length(_ finding: Finding) -> String { (finding.isOver ? "for " : "for at least ") + Format.age(milliseconds: max(1_000, finding.until - finding.from)) }
+        private func length(_ finding: Finding) -> String { (finding.isOver ? "for " : "for at least ") + Format.span(seconds: max(1_000, finding.until - finding.from) / 1_000) }
 
         var alarm: Diagnosis? {
             if let corrupt = own.of(.corrupt).first {

@@ -81,7 +81,7 @@ struct IncidentReport {
         lines += findings.of(.down).map { "Clients of \($0.member ?? "a member") had to use another member, \(times($0))." }
         let stalls = Dictionary(grouping: findings.of(.stalledReads)) { $0.member ?? "" }
         for (member, stalls) in stalls.sorted(by: { $0.key < $1.key }) where !findings.of(.down).contains(where: { $0.member == member }) {
-            let total = Format.age(milliseconds: stalls.reduce(0) { $0 + ($1.until - $1.from) })
+            let total = Format.span(milliseconds: stalls.reduce(0) { $0 + ($1.until - $1.from) })
             lines.append("Linearizable reads through \(member) got no answer for about \(total), from \(time(stalls[0].from)) on.")
         }
         for (kind, text) in [(Finding.Kind.failedCalls, "ended with an error of the server's"), (.slowApplies, "took more than 100 ms to apply")] {
@@ -96,7 +96,7 @@ struct IncidentReport {
 
     private func outlook(_ incident: Incident) -> [String] {
         let main = incident.main, same = history.incidents.filter { $0.main.kind == main.kind && $0.main.member == main.member }.map(\.span.lowerBound)
-        let length = Format.age(milliseconds: history.span.upperBound - history.span.lowerBound), others = same.filter { $0 != incident.span.lowerBound }
+        let length = Format.span(milliseconds: history.span.upperBound - history.span.lowerBound), others = same.filter { $0 != incident.span.lowerBound }
         var lines = [
             others.isEmpty
                 ? "This is the only such incident in \(length) of recording."
@@ -104,7 +104,7 @@ struct IncidentReport {
         ]
         if !incident.isOver { lines.append("It was not over at \(time(incident.span.upperBound)), where its data end.") }
         if !findings.of(.noSpace, .nearlyFull).isEmpty, let busiest = coverage.writes.prefixes.max(by: { $0.bytes < $1.bytes }), busiest.bytes > 0 {
-            lines.append("Most bytes at that time went to \(busiest.name): \(Format.bytes(Int(busiest.bytes))) in \(Format.age(milliseconds: coverage.writes.spanMilliseconds)).")
+            lines.append("Most bytes at that time went to \(busiest.name): \(Format.bytes(Int(busiest.bytes))) in \(Format.span(milliseconds: coverage.writes.spanMilliseconds)).")
         }
         return lines
     }

@@ -27,7 +27,7 @@ struct SpaceReport {
     var report: Report {
         guard let now = sizes.last else { return Report(title: "\(name): space", summary: "The recording has no size of a database: no member reported one.") }
         let size = "The database of \(now.member) has \(bytes(now.limitedBytes))" + (quota.map { ", \(now.limitedBytes * 100 / $0)% of its quota of \(bytes($0))." } ?? ".")
-        let span = Format.age(milliseconds: writes.spanMilliseconds) + (writes.isEstimate ? ", estimated from samples" : "")
+        let span = Format.span(milliseconds: writes.spanMilliseconds) + (writes.isEstimate ? ", estimated from samples" : "")
         return Report(
             title: "\(name): space, \(Format.dayAndClock(now.at, zone: zone))", summary: "\(size) \(forecast)",
             sections: [
@@ -50,7 +50,7 @@ struct SpaceReport {
         // The quota of Quarterdeck's engine does not limit the file, which may show an old peak.
         let goesByFile = wasCompacted && now.isQuotaOnUsedBytes != true
         let (before, after) = goesByFile ? (first.bytes, now.bytes) : (first.usedBytes ?? first.bytes, now.usedBytes ?? now.bytes)
-        let span = Format.age(milliseconds: now.at - first.at)
+        let span = Format.span(milliseconds: now.at - first.at)
         guard after > before else { return "It has not grown in the last \(span)." }
         let growth = "It grew by \(bytes(after - before)) in the last \(span)."
         guard let quota else { return "\(growth) Its quota is not known." }
@@ -58,7 +58,7 @@ struct SpaceReport {
         let left = Double(quota - after) / Double(after - before) * Double(now.at - first.at)
         guard left < 365 * Double(SpaceReport.dayMilliseconds) else { return "\(growth) At that rate the quota lasts for more than a year." }
         let full = now.at.advanced(byMilliseconds: Int64(left))
-        return "\(growth) At that rate the quota is full in \(Format.age(milliseconds: Int64(left))), at about \(Format.dayAndClock(full, zone: zone).dropLast(3))."
+        return "\(growth) At that rate the quota is full in \(Format.span(milliseconds: Int64(left))), at about \(Format.dayAndClock(full, zone: zone).dropLast(3))."
     }
 
     // MARK: History

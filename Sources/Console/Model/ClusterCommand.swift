@@ -7,6 +7,8 @@ public enum ClusterCommand: Hashable, Sendable {
     case loadDirectory(DirectoryRequest)
     /// Answer: `.value`.
     case loadValue(RequestID, key: Key, at: KeyPoint)
+    /// Answer: `.preview`.
+    case preview(PreviewCommand)
     /// Walk back over the versions of a key from `modRevision`, newest first, `limit` at most. Answer: `.history`.
     case loadHistory(RequestID, key: Key, modRevision: Revision, limit: Int)
     /// Answer: `.lease`.
@@ -15,6 +17,7 @@ public enum ClusterCommand: Hashable, Sendable {
     case countPrefix(RequestID, prefix: Key, samples: Int)
     /// Scan for keys under `prefix` that match the pattern (an empty one matches all), as of `revision` (0: now), in pages of bounded size, until `limit` keys
     /// are found or the prefix ends. Answers: `.searchResults`, any number, the last with `isFinished`. A new search cancels the running one.
+    /// A search for words reads all keys, and reports each one that is among the best `limit` so far.
     case search(RequestID, prefix: Key, pattern: KeyPattern, limit: Int, revision: Revision)
     case cancelSearch
     /// Follow changes of all keys that may be read (no values). Answers: `.changes`, batched by frame, and `.following`.
@@ -164,7 +167,7 @@ extension ClusterCommand {
         case .leases(let command): command.change
         case .access(let command): command.change
         case .loadDirectory, .loadValue, .loadHistory, .loadLease, .countPrefix, .search, .cancelSearch, .followKeys, .tryAccess, .readOld, .openWatch, .closeWatch,
-            .saveEvents, .scrapeMetrics, .registry, .bookmarks, .record, .readLog, .endLog, .replay, .report, .refresh, .lesson:
+            .saveEvents, .scrapeMetrics, .registry, .bookmarks, .record, .readLog, .endLog, .replay, .report, .refresh, .lesson, .preview:
             nil
         }
     }

@@ -172,6 +172,7 @@ public enum DataEvent: Sendable {
     case recentPast([RecordedEvent])
     case report(Report.Topic, Report)
     case directory(DirectoryPage)
+    case preview(PreviewNews)
     /// `value` and `failure` both nil: the key does not exist (at that revision).
     case value(RequestID, key: Key, value: KeyValue?, failure: String?)
     /// Newest first. `compactRevision`: older versions may have existed, and are compacted.

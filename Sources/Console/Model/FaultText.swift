@@ -113,7 +113,7 @@ public enum FaultText {
     }
 
     private static func signed(_ milliseconds: Int) -> String {
-        (milliseconds < 0 ? "-" : "+") + span(Int64(milliseconds.magnitude))
+        (milliseconds < 0 ? "-" : "+") + Format.period(milliseconds: Int64(milliseconds.magnitude))
     }
 
     /// `30s`, `1m30s`, `500ms`: the notation that `milliseconds(of:)` reads.
@@ -172,9 +172,9 @@ package enum FaultAct: CaseIterable, Hashable, Sendable {
         switch self {
         case .kill: "as SIGKILL: nothing flushed"
         case .stop: "hands leadership over first"
-        case .pause: "still, with connections open"
+        case .pause: "frozen; connections stay open"
         case .tear: "power loss: last record torn"
-        case .cut: "link one way · node off peers"
+        case .cut: "one link, or a node's links"
         case .groups: "into groups: n1 n2 | n3"
         case .flaky: "delay jitter loss dup rate"
         case .disk: "slow · stuck · full · errors"

@@ -54,31 +54,14 @@ package enum Format {
         }
     }
 
-    /// Microseconds as milliseconds with the precision that matters: 0.42, 1.9, 41.0, 1083.
+    /// Microseconds as milliseconds with the precision that matters: 0.42, 1.9, 41.0, 1,083.
     package static func milliseconds(_ microseconds: Int) -> String {
         switch microseconds {
         case ..<1_000:
             "\((microseconds + 5) / 1_000)." + pad((microseconds + 5) / 10 % 100, 2)
         case ..<100_000: tenths((microseconds + 50) / 100, 10)
-        default: String(microseconds / 1_000 + (microseconds % 1_000 >= 500 ? 1 : 0))
+        default: count(microseconds / 1_000 + (microseconds % 1_000 >= 500 ? 1 : 0))
         }
-    }
-
-    /// A time span: 340ms, 1.08s, 41s, 2m05s, 2h11m, 3d4h.
-    package static func span(milliseconds: Int64) -> String {
-        let ms = max(0, milliseconds)
-        if ms < 1_000 { return "\(ms)ms" }
-        if ms < 10_000 { return "\(ms / 1_000)." + pad(Int(ms % 1_000 / 10), 2) + "s" }
-        return age(milliseconds: ms)
-    }
-
-    /// How long ago, whole units: 0s, 41s, 2m05s, 2h11m, 3d4h.
-    package static func age(milliseconds: Int64) -> String {
-        let seconds = Int(max(0, milliseconds) / 1_000)
-        if seconds < 60 { return "\(seconds)s" }
-        if seconds < 3_600 { return "\(seconds / 60)m" + pad(seconds % 60, 2) + "s" }
-        if seconds < 86_400 { return "\(seconds / 3_600)h" + pad(seconds % 3_600 / 60, 2) + "m" }
-        return "\(seconds / 86_400)d\(seconds % 86_400 / 3_600)h"
     }
 
     /// `18:42:07` in the person's time zone.
@@ -98,19 +81,13 @@ package enum Format {
         words.count < 2 ? words.joined() : words.dropLast().joined(separator: ", ") + " \(conjunction) \(words[words.count - 1])"
     }
 
-    /// `42:07.114`: minutes, seconds and milliseconds.
-    package static func stamp(_ moment: Moment, zone: Int) -> String {
-        let seconds = daySeconds(moment, zone)
-        return pad(seconds % 3_600 / 60, 2) + ":" + pad(seconds % 60, 2) + "." + pad(Int(floorMod(moment.milliseconds, 1_000)), 3)
-    }
-
     /// `18:42:07.114`.
-    package static func longStamp(_ moment: Moment, zone: Int) -> String { clock(moment, zone: zone) + "." + pad(Int(floorMod(moment.milliseconds, 1_000)), 3) }
+    package static func stamp(_ moment: Moment, zone: Int) -> String { clock(moment, zone: zone) + "." + pad(Int(floorMod(moment.milliseconds, 1_000)), 3) }
 
     /// `2025-11-23T18:42:07.114Z`, for files.
     package static func iso(_ moment: Moment) -> String {
         let seconds = (moment.milliseconds - floorMod(moment.milliseconds, 1_000)) / 1_000
-        return "\(CivilDate(unixSeconds: seconds).text)T\(longStamp(moment, zone: 0))Z"
+        return "\(CivilDate(unixSeconds: seconds).text)T\(stamp(moment, zone: 0))Z"
     }
 
     private static func daySeconds(_ moment: Moment, _ zone: Int) -> Int {
@@ -189,7 +166,7 @@ package enum Format {
 
     package static func plural(_ count: Int64, _ word: String) -> String { "\(Format.count(count)) \(word)\(count == 1 ? "" : "s")" }
 
-    /// `text` cut to `width` cells, with `…` for the missing part.
+    /// `text` cut to `width` cells, with `…` for the missing part. A number is shown whole or not at all.
     package static func fitted(_ text: String, _ width: Int) -> String {
         if CharacterWidth.of(text) <= width { return text }
         guard width > 0 else { return "" }
@@ -201,7 +178,19 @@ package enum Format {
             result.append(character)
             used += w
         }
-        return result + "…"
+        return String(result.dropLast(cutDigits(result, text.dropFirst(result.count)))) + "…"
+    }
+
+    /// The characters at the end of `head` that begin a number which continues in `rest`. A part of a number would
+    /// read as another number. IDs and other long runs of digits are not numbers.
+    private static func cutDigits(_ head: String, _ rest: Substring) -> Int {
+        func isDigit(_ character: Character?) -> Bool { character.map { $0.isASCII && $0.isNumber } ?? false }
+        func isPart(_ character: Character) -> Bool { isDigit(character) || character == "," || character == "." }
+        let begun = head.reversed().prefix(while: isPart).reversed().drop { !isDigit($0) }
+        let following = rest.prefix(16).prefix(while: isPart)
+        guard following.contains(where: isDigit), begun.count + following.count < 16 else { return 0 }
+        let neighbours = [head.dropLast(begun.count).last, rest.dropFirst(following.count).first]
+        return neighbours.contains { $0?.isLetter == true } ? 0 : begun.count
     }
 
     /// `text` in lines of at most `width` cells, broken at blanks.

@@ -5,12 +5,15 @@ public struct KeyPattern: Hashable, Sendable {
         case part
         /// A regular expression as `grep -E` takes it, in either case unless there are capitals.
         case expression
+        /// The letters of each of `words` in their order, as in fzf. Keys that contain `bytes` match best.
+        case words
     }
 
     public var bytes: [UInt8]
     public var kind: Kind
     /// Search the values instead of the names.
     public var isInValues: Bool
+    public var words: [[UInt8]] = []
 
     public init(_ bytes: [UInt8], kind: Kind = .part, isInValues: Bool = false) {
         self.bytes = bytes

@@ -61,7 +61,7 @@ package actor FaultBoard {
         try check(fault)
         let now = Clock.now()
         let ends = milliseconds.map { now.advanced(byMilliseconds: $0) }
-        let until = milliseconds.map { ", for \(FaultText.span($0))" } ?? ""
+        let until = milliseconds.map { ", for \(Format.period(milliseconds: $0))" } ?? ""
         if let index = active.firstIndex(where: { $0.fault == fault }) {
             active[index].ends = ends
             setTimer(active[index].id, milliseconds)
@@ -184,7 +184,7 @@ package actor FaultBoard {
 
     private func tellEnd(of fault: ActiveFault) {
         guard let text = FaultText.event(fault.fault, name) else { return }
-        report(.event(.faultOff("\(text), after \(FaultText.span(Clock.now() - fault.since))")))
+        report(.event(.faultOff("ended after \(Format.span(milliseconds: Clock.now() - fault.since)): \(text)")))
     }
 
     private func forget(_ isOver: (ActiveFault) -> Bool) {

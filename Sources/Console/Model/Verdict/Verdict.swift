@@ -169,7 +169,7 @@ private struct Judge {
         switch member.process {
         case .starting: return found(.starting)
         case .paused(let since): return found(.paused, since: since, "paused from here")
-        case .cutOff(let since): return found(.cutOff, since: since, "its links are cut from here")
+        case .cutOff(let since): return found(.cutOff, since: since, "this console cut its links to the other nodes")
         case .ended(let since, let reason):
             verdict.hasEnded = true
             return found(.down, since: since, reason)

@@ -41,7 +41,7 @@ package struct Answer: Sendable {
     var isFound = false
 
     /// `1.9ms`
-    package var took: String { isFound ? "after all" : Format.milliseconds(result.durationMicroseconds) + "ms" }
+    package var took: String { isFound ? "after all" : Format.milliseconds(result.durationMicroseconds) + " ms" }
     /// ` 1.9ms rev 48,213`, for the end of a receipt.
     package var receipt: String { " \(took)" + (revision.map { " rev \(Format.count($0))" } ?? "") }
 }

@@ -7,14 +7,15 @@ import QuarterdeckWidgets
 public func view(_ model: Model) -> CellGrid { drawing(of: model).shown(in: model.glyphs) }
 
 /// The screen before it is translated to the signs that the terminal has.
-func drawing(of model: Model) -> CellGrid {
-    var canvas = Canvas(size: model.world.terminalSize)
+func drawing(of model: Model, audit: DrawingAudit? = nil) -> CellGrid {
+    var canvas = Canvas(size: model.world.terminalSize, audit: audit)
     if model.isTooSmall {
         model.drawTooSmall(&canvas)
     } else {
         var layout = ScreenLayout(model.size)
         layout.header.columns += model.world.lessonColumns
         layout.hints.columns += model.world.lessonColumns
+        if !layout.tabs.isEmpty { layout.tabs.columns += model.world.lessonColumns }
         canvas.within(layout.window) { canvas in model.shownScreen.draw(model, &canvas, layout.body) }
         if let cursor = canvas.grid.cursor, !layout.window.contains(cursor) { canvas.grid.cursor = nil }
         model.drawHeader(&canvas, layout.header)
@@ -111,7 +112,7 @@ extension Model {
             pips.append(Span(" \(up)/\(cluster.members.count)" + (isSeen ? "" : " seen"), ink(up == cluster.members.count ? .headerText : .warn)))
             items.append((3, pips))
         }
-        if let put = workload.isOn ? workload.last?.put : nil { items.append((6, [Span(isWide ? "put p99 " : "p99 ", ink(.dim)), Span(Format.milliseconds(put.p99Microseconds).leftPadded(4) + "ms", ink(.headerText))])) }
+        if let put = workload.isOn ? workload.last?.put : nil { items.append((6, [Span(isWide ? "put p99 " : "p99 ", ink(.dim)), Span(Format.milliseconds(put.p99Microseconds).leftPadded(5) + " ms", ink(.headerText))])) }
         if rect.columns >= 160, let keys = KeysScreen.seen(in: self).keyCount { items.append((9, [Span("keys ", ink(.dim)), Span(Format.count(keys), ink(.headerText))])) }
         if recordingPath != nil { items.append((2, [Span("● REC", ink(.bad, .bold))])) }
         if !cluster.alarms.isEmpty { items.append((2, [Span("▲ \(cluster.alarms[0].kind)", ink(.bad, .bold))])) }
@@ -130,10 +131,11 @@ extension Model {
     /// Every tab with its place: drawing and mouse use the same.
     func tabPlaces(_ rect: Rect) -> [(view: ViewID, text: String, rect: Rect)] {
         let isWide = rect.columns >= 110
+        let hasTitles = rect.columns >= ViewID.allCases.filter(\.hasTab).reduce(1) { $0 + $1.title.cellWidth + 3 } + 1
         // The bracket of the first one is in the margin.
         var x = rect.column + (isWide ? 1 : 0)
         return ViewID.allCases.filter { $0.hasTab || $0 == screen && isWide }.map { view in
-            let text = "\(view.keyLabel) \(isWide ? view.title : view.shortTitle)"
+            let text = "\(view.keyLabel) \(hasTitles ? view.title : view.shortTitle)"
             let width = text.cellWidth + 2
             // Narrow screens have one blank between tabs; the open one's brackets take a cell more.
             defer { x += width - (isWide || view == screen ? 0 : 1) }

@@ -175,12 +175,16 @@ extension Model {
         }
         overlay = nil
         if top.isPage, let entry = Catalogue.entry(for: key, in: [.everywhere]), case .view = entry.verb { return perform(entry) }
+        if top.isPage, world.lesson != nil, let entry = Catalogue.entry(for: key, in: [.lesson]) {
+            return perform(entry)
+        }
         let stays = top.handle(key, in: &self)
         if stays, overlay == nil { overlay = top }
     }
 
     mutating func handle(_ event: MouseEvent) {
-        let layout = ScreenLayout(size)
+        var layout = ScreenLayout(size)
+        if !layout.tabs.isEmpty { layout.tabs.columns += world.lessonColumns }
         if isTooSmall { return }
         if overlay != nil {
             switch event.kind {

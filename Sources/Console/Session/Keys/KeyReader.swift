@@ -34,6 +34,11 @@ final class KeyReader: Sendable {
     // MARK: Directory
 
     func loadDirectory(_ request: DirectoryRequest) async {
+        if let page = await page(request) { mailbox.post(.directory(page)) }
+    }
+
+    /// nil: the read was cancelled.
+    func page(_ request: DirectoryRequest) async -> DirectoryPage? {
         var page = DirectoryPage(request: request, entries: [], isComplete: false, revision: request.revision)
         do {
             page = try await within { access in
@@ -46,11 +51,11 @@ final class KeyReader: Sendable {
                 return page
             }
         } catch is CancellationError {
-            return
+            return nil
         } catch {
             page.failure = ClusterSession.text(of: error)
         }
-        mailbox.post(.directory(page))
+        return page
     }
 
     /// The directory below `prefix` that contains `key`, with its separator. nil: the key is a direct child.
@@ -274,6 +279,7 @@ final class KeyReader: Sendable {
                 let matcher = try KeyMatcher(pattern)
                 var scanned: Int64 = 0
                 var found = 0
+                var best = pattern.kind == .words ? BestMatches(pattern, limit: limit) : nil
                 for part in access.parts(from: prefix, to: prefix.prefixEnd) {
                     let query = RangeQuery(part.range, revision: revision, isSerializable: isOld, keysOnly: !pattern.isInValues)
                     var pages = SourcePages(self.source, query, pageSize: pattern.isInValues ? 50 : Self.pageLimit)
@@ -281,9 +287,12 @@ final class KeyReader: Sendable {
                         try Task.checkCancellation()
                         scanned += Int64(page.count)
                         var matches: [KeySummary] = []
-                        for kv in page where found < limit && matcher.matches(pattern.isInValues ? kv.value : kv.key) {
+                        for kv in page where found < limit {
+                            let bytes = pattern.isInValues ? kv.value : kv.key
+                            guard best?.admits(bytes) ?? matcher.matches(bytes) else { continue }
                             matches.append(KeySummary(kv, valueSize: pattern.isInValues ? kv.value.count : nil))
-                            found += 1
+                            // A later key may match better, so a search for words does not end early.
+                            if best == nil { found += 1 }
                         }
                         self.mailbox.post(.searchResults(id, keys: matches, scanned: scanned, isFinished: found >= limit, failure: nil))
                         if found >= limit { return }

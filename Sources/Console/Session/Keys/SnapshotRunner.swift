@@ -89,6 +89,7 @@ package final class SnapshotRunner: CommandRunner {
         case .loadDirectory(let request): tasks.add { await keys.loadDirectory(request) }
         case .loadValue(let id, let key, let point): tasks.add { await keys.loadValue(id, key, point) }
         case .loadHistory(let id, let key, let modRevision, let limit): tasks.add { await keys.loadHistory(id, key, modRevision, limit) }
+        case .preview(let command): tasks.add { await keys.load(command) }
         case .countPrefix(let id, let prefix, let samples): tasks.add { await keys.countPrefix(id, prefix, samples) }
         case .search(let id, let prefix, let pattern, let limit, let revision): search { await keys.search(id, prefix, pattern, limit, revision: revision) }
         case .past(.compare(let id, let prefix, let from, let to, let limit)): search { await keys.compare(id, prefix, from, to, limit) }

@@ -143,7 +143,7 @@ extension ClusterSession {
         let start = Clock.monotonicNanoseconds()
         do {
             let grant = try await newLease(id, seconds)
-            finish(id, .done(revision: nil, detail: "lease \(EtcdctlText.lease(grant.id)) granted for \(grant.grantedSeconds)s"), since: start)
+            finish(id, .done(revision: nil, detail: "lease \(EtcdctlText.lease(grant.id)) granted for \(grant.grantedSeconds) s"), since: start)
         } catch {
             finish(id, Self.outcome(of: error), since: start)
         }
@@ -183,7 +183,7 @@ extension ClusterSession {
         let start = Clock.monotonicNanoseconds()
         do {
             let seconds = try await renewOnce(id, lease)
-            finish(id, .done(revision: nil, detail: "lease \(EtcdctlText.lease(lease)) has \(seconds)s again"), since: start)
+            finish(id, .done(revision: nil, detail: "lease \(EtcdctlText.lease(lease)) has \(seconds) s again"), since: start)
         } catch {
             finish(id, Self.outcome(of: error), since: start)
         }

@@ -7,6 +7,7 @@ extension ClusterSession {
     enum Slot: Hashable {
         case search, comparison, following, registry, accounts, snapshot, transfer
         case watch(WatchID)
+        case listedValues, directoryContent
     }
 
     /// The number of previews that may run at the same time.

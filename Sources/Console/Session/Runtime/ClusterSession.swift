@@ -163,6 +163,10 @@ package final class ClusterSession: CommandRunner {
         case .loadHistory(let id, let key, let modRevision, let limit):
             let isOld = readsOld
             preview { await self.keys.loadHistory(id, key, modRevision, limit, isOld: isOld) }
+        case .preview(let command):
+            let isOld = readsOld
+            let slot: Slot = if case .values = command { .listedValues } else { .directoryContent }
+            replace(slot) { await self.keys.load(command, isOld: isOld) }
         case .loadLease(let id): tasks.add { await self.loadLease(id) }
         case .countPrefix(let id, let prefix, let samples):
             tasks.add { await self.keys.countPrefix(id, prefix, samples) }

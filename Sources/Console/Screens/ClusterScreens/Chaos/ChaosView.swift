@@ -20,8 +20,12 @@ struct ChaosLayout: Hashable {
     /// - Parameters:
     ///   - faults: the number of active ones.
     ///   - scenarios: the rows that their panel can fill.
+    ///   - hasLoad: a workload runs or has run.
     ///   - focus: a small window has room for one pair of the lower panels, and shows the pair of this panel.
-    init(body: Rect, members: Int, faults: Int = 4, scenarios count: Int = 4, focus: Panel, enlarged: Panel? = nil) {
+    init(
+        body: Rect, members: Int, faults: Int = 4, scenarios count: Int = 4, hasLoad: Bool = true, focus: Panel,
+        enlarged: Panel? = nil
+    ) {
         switch enlarged {
         case .newFault: newFault = body
         case .activeFaults: active = body
@@ -39,7 +43,10 @@ struct ChaosLayout: Hashable {
             newFault = top
             if SizeClass(body) == .large { course = rest.takeBottom(rest.rows / 2) }
             var left = rest.takeLeft(links.columns), right = rest
-            if rest.rows >= 15 {
+            if rest.rows >= 15, faults == 0, !hasLoad, focus != .load, focus != .activeFaults {
+                // The panels of faults and load appear when they have something to show.
+                (scenarios, happened) = (left, right)
+            } else if rest.rows >= 15 {
                 // Each list has the rows that it can fill, and the panel below it has the others.
                 active = left.takeTop(min(max(4, faults + 3), max(7, rest.rows * 44 / 100)))
                 scenarios = right.takeTop(min(max(4, count + 2), max(7, rest.rows * 44 / 100)))
@@ -59,7 +66,10 @@ extension ChaosScreen {
     }
 
     private func panels(in body: Rect) -> ChaosLayout {
-        ChaosLayout(body: body, members: cluster.members.count, faults: faults.count, scenarios: scenarios.count + (scenario == nil ? 0 : 4), focus: panel, enlarged: enlargedPanel)
+        ChaosLayout(
+            body: body, members: cluster.members.count, faults: faults.count,
+            scenarios: scenarios.count + (scenario == nil ? 0 : 4),
+                    hasLoad: workload.isOn || !workload.samples.isEmpty, focus: panel, enlarged: enlargedPanel)
     }
 
     /// The state of the cluster, and below it the faults that are on.

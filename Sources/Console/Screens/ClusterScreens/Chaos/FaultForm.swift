@@ -125,7 +125,7 @@ struct FaultForm: FormContent {
 
     func notes(_ model: Model) -> [[Span]] {
         do throws(Refusal) {
-            let faults = try faults(), end = try duration.figure().map { ", for \(FaultText.span(Int64($0)))" } ?? ", until healed"
+            let faults = try faults(), end = try duration.figure().map { ", for \(Format.period(milliseconds: Int64($0)))" } ?? ", until healed"
             let line = [Span("▲ ", .warn, .bold), Span(faults.map(model.faultLine).joined(separator: " and ") + end, .text)]
             if let reason = model.obstacle(to: faults) { return [line, [Span(reason, .warn)]] }
             if let remark = model.quorumRemark(faults) { return [line, [Span(remark, .bad)]] }

@@ -146,7 +146,7 @@ extension Model {
         switch phrase.make(ids, figures, cluster.members) {
         case .failure(let wrong): item.obstacle = wrong.reason
         case .success(let list):
-            item.detail = list.map(faultLine).joined(separator: ", ") + (milliseconds.map { " for \(FaultText.span($0))" } ?? "")
+            item.detail = list.map(faultLine).joined(separator: ", ") + (milliseconds.map { " for \(Format.period(milliseconds: $0))" } ?? "")
             item.obstacle = obstacle(to: list)
             item.changes = true
             item.run = { [milliseconds] in $0.add(list, milliseconds: milliseconds) }

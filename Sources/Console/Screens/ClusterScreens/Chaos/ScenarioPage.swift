@@ -35,7 +35,7 @@ extension Model {
         func put(_ spans: [Span], _ row: Int) { canvas.spans(spans.map { Span($0.text, $0.style.on(.overlay)) }, inside.column + 2, row, width: inside.columns - 4) }
         let room = max(1, inside.rows - 4), first = max(0, min(page.scroll, lines.count - room))
         for (index, line) in lines.dropFirst(first).prefix(room).enumerated() { put([Span(line, .text)], inside.row + 1 + index) }
-        if lines.count - first > room { canvas.textRight("▼ \(lines.count - first - room) more ", endingAt: inside.endColumn, inside.row + 1 + room, Style.ink(.dim).on(.overlay)) }
+        if lines.count - first > room { canvas.moreMark("▼ \(lines.count - first - room) more ", endingAt: inside.endColumn, inside.row + 1 + room, Style.ink(.dim).on(.overlay)) }
         if let reason = ChaosScreen.obstacle(to: .own(OwnVerb(ChaosVerb.runScenario)), in: self) ?? summary.obstacle {
             put([Span(reason, .warn), Span("    Esc", .key, .bold), Span(" back", .dim)], inside.endRow - 2)
         } else {

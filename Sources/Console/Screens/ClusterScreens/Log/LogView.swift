@@ -126,7 +126,7 @@ extension LogScreen {
         // In a narrow window the marks in the margin stand for the levels, unless there are debug lines among the others.
         let isWide = room >= 100, hasLevels = isWide || state.filter.level == .debug, zone = timeZoneOffsetSeconds, text = state.lines.cursor.filter.text
         var columns: [Column<LogLine>] = [
-            Column("", isWide ? 12 : 9, rank: 3) { .text(isWide ? Format.longStamp($0.at, zone: zone) : Format.stamp($0.at, zone: zone), .faint) },
+            Column("", 12, rank: 3) { .text(Format.stamp($0.at, zone: zone), .faint) },
             Column("", min(12, max(2, origins.map { logName($0).cellWidth }.max() ?? 2)), rank: 1) { .text(logName($0.origin), logSlot($0.origin)) },
             Column("", 5, rank: 0, isFlexible: true) { .spans(Span.highlighted(Format.oneLine($0.text), text, $0.level >= .error ? .bad : $0.level == .debug ? .dim : .text)) },
         ]

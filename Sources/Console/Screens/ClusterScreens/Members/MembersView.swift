@@ -177,7 +177,7 @@ extension MembersScreen {
             member.clock.map { clock in
                 let tolerance = Format.span(milliseconds: clock.toleranceMilliseconds)
                 if abs(clock.milliseconds) <= clock.toleranceMilliseconds { return "within \(tolerance) of this machine's" }
-                return "\(Format.span(milliseconds: abs(clock.milliseconds))) \(clock.milliseconds > 0 ? "ahead of" : "behind") this machine's, ±\(tolerance)"
+                return "\(Format.span(milliseconds: abs(clock.milliseconds))) \(clock.milliseconds > 0 ? "ahead of" : "behind") this machine's, ± \(tolerance)"
             })
         if let disk = diskText(member) { fact("disk", disk) }
         if let started = member.startedAt { fact("started", "\(Format.age(milliseconds: now - started)) ago\(member.version.map { ", version \($0)" } ?? "")") }

@@ -119,7 +119,7 @@ extension OverviewScreen {
     }
 
     private func drawCourseLabels(_ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int, _ seconds: Int) {
-        func age(_ part: Int) -> String { "-" + Format.period(seconds: seconds * part / 4).filter { $0 != " " } }
+        func age(_ part: Int) -> String { "-" + Format.period(seconds: seconds * part / 4) }
         var labels: [(column: Int, text: [Span])] = [(axis.endColumn - 3, [Span("now", .faint)]), (axis.column, [Span(age(4), .faint)])]
         for election in elections.listed where election.cause != .firstLeader {
             guard let column = axis.column(of: election.lostAt) else { continue }

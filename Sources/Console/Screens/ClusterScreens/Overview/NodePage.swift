@@ -99,10 +99,11 @@ extension Model {
             canvas.put([Span(line.0, .dim)], inside.column + 2, top + index, width: labels)
             canvas.put(line.1, inside.column + labels + 3, top + index, width: width)
         }
-        if lines.count - first > room { canvas.textRight("▼ space ", endingAt: inside.endColumn, top + room - 1, Style.ink(.dim).on(.overlay)) }
+        if lines.count - first > room { canvas.moreMark("▼ space ", endingAt: inside.endColumn, top + room - 1, Style.ink(.dim).on(.overlay)) }
         var keys: [Span] = []
         for entry in OverviewScreen.entries where entry.changes && entry.verb != .workload && entry.verb != .healAll {
-            let isOff = frame.obstacle(to: entry, in: self) != nil
+            let reason = frame.obstacle(to: entry, in: self), isOff = reason != nil
+            if let reason, isLasting(reason) { continue }
             keys += [Span(entry.keys[0].label, isOff ? .faint : .key, isOff ? [] : .bold), Span(" \(entry.hint ?? "")  ", isOff ? .faint : .dim)]
         }
         if inside.rows > 3 { canvas.put(keys, inside.column + 2, inside.endRow - 1, width: inside.columns - 4) }

@@ -56,7 +56,9 @@ extension OverviewScreen {
         }
         let foot = bar + 9
         guard foot < inside.endRow else { return }
-        let legend = ["round trip in ms, entries in flight, end of the log", "stroke: the rest of the election timer"]
+        let legend = [
+            "links: round trip in ms, messages not yet answered", "boxes: last log index, time until an election",
+        ]
         for (index, line) in legend.enumerated() where foot + 1 + index < inside.endRow { canvas.text(line, inside.column, foot + 1 + index, width: inside.columns, .ink(.faint)) }
     }
 
@@ -103,7 +105,7 @@ extension OverviewScreen {
         switch peer.phase {
         case .probe: tag("probe", 1, .ink(.warn))
         case .snapshot: tag("snapshot", 1, .ink(.warn))
-        case .replicate: if peer.inFlightMessages > 0 { tag("\(peer.inFlightMessages)·\(Format.shortBytes(Int64(peer.inFlightBytes)))", 1, .ink(.dim)) }
+        case .replicate: if peer.inFlightMessages > 0 { tag("\(Format.short(peer.inFlightMessages)) sent", 1, .ink(.dim)) }
         }
     }
 

@@ -62,6 +62,7 @@ extension ElectionsScreen {
             case .majorityLost(let nodes): "Too few voters ran: \(nodes.map { name($0) }.sorted().joined(separator: ", ")) \(nodes.count == 1 ? "was" : "were") down"
             case .steppedDown(let node, let reason): "\(led(node)) stepped down: \(reason)"
             case .timer(let node): "\(name(node)) received nothing from \(name(election.previous))"
+            case .unknown where election.isOutline: "Cause: \(election.causeText)"
             case .firstLeader, .unknown: "The reason is not known"
             }
         guard election.electedAt != nil else { return [cause + "."] }
@@ -151,13 +152,17 @@ extension ElectionsScreen {
         guard !rect.isEmpty else { return }
         let other = elections.election(state.compared).flatMap { $0.number == shown?.number ? nil : $0 }, count = elections.elections.count { $0.cause != .firstLeader }
         let isWide = rect.columns >= 44, hasReference = isWide && (other != nil || count > 1)
-        let inside = canvas.panel(rect, isFocused: panel == .cost, title: [Span("Cost", .title, .bold)], right: hasReference ? [Span(other.map { "beside election \($0.number)" } ?? "beside the median of \(count)", .dim)] : [])
+        let inside = canvas.panel(rect, isFocused: panel == .cost, title: [Span("Cost", .title, .bold)], right: hasReference ? [Span(other.map { "right: election \($0.number)" } ?? "right: median of \(count) elections", .dim)] : [])
         guard let election = shown else { return drawPlaceholder(&canvas, inside, "The cost of each election for the clients.") }
         let referenceWidth = hasReference ? 12 : 0
         var row = inside.row
         for cost in costs(of: election, other) where row < inside.endRow {
-            guard let text = cost.text else { continue }
-            canvas.text(cost.title, inside.column, row, .ink(.text))
+            guard var text = cost.text else { continue }
+            let room = inside.columns - referenceWidth
+            if cost.title.cellWidth + 2 + text.cellWidth > room, let sign = text.firstRange(of: " ±") {
+                text = "≈" + text[..<sign.lowerBound]
+            }
+            canvas.text(cost.title, inside.column, row, width: room - text.cellWidth - 1, .ink(.text))
             canvas.textRight(text, endingAt: inside.endColumn - referenceWidth, row, .ink(cost.slot, cost.slot == .dim ? [] : .bold))
             if hasReference, let text = cost.reference { canvas.textRight(text, endingAt: inside.endColumn, row, .ink(.dim)) }
             row += 1

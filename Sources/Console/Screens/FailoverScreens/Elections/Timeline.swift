@@ -102,12 +102,12 @@ extension ElectionsScreen {
 
     // MARK: The axis
 
-    /// A time with as many digits as the window needs: `18:41`, `41:25`, `41:25.5`, `25.512`.
+    /// A time with as many digits as the window needs: `18:41`, `18:41:25`, `18:41:25.5`, `18:41:25.512`.
     static func axisText(_ at: Int64, _ window: Int64, zone: Int) -> String {
         let moment = Moment(microseconds: at), stamp = Format.stamp(moment, zone: zone)
         if window >= 1_800_000_000 { return String(Format.clock(moment, zone: zone).prefix(5)) }
-        if window >= 20_000_000 { return String(stamp.prefix(5)) }
-        return window >= 2_000_000 ? String(stamp.prefix(7)) : stamp
+        if window >= 20_000_000 { return String(stamp.prefix(8)) }
+        return window >= 2_000_000 ? String(stamp.prefix(10)) : stamp
     }
 
     static let distances: [Int64] =
@@ -248,6 +248,8 @@ extension ElectionsScreen {
         func width(_ index: Int) -> Int {
             isShort ? labels[index].name.cellWidth + labels[index].figure.cellWidth + 1 : max(labels[index].name.cellWidth, labels[index].figure.cellWidth)
         }
+        // A narrow window has room for the first phases only.
+        while labels.indices.reduce(-2, { $0 + width($1) + 2 }) > axis.columns, labels.count > 1 { labels.removeLast() }
         for index in labels.indices.dropFirst() { labels[index].column = max(labels[index].column, labels[index - 1].column + width(index - 1) + 2) }
         var end = axis.endColumn
         for index in labels.indices.reversed() {
@@ -273,7 +275,7 @@ extension ElectionsScreen {
         var parts: [(String, Slot, String)] = [
             ("━", .leader, "leader"), ("─", .follower, "follower"), ("◌", .candidate, "pre-vote"), ("╌", .candidate, "candidate"), ("♛", .leader, "elected"),
             ("◃", .candidate, "would vote"),
-            ("◂", .ok, "vote"), ("✕", .down, "kill, failed write"), ("╎", .down, "down"), ("▲", .warn, "fault on"), ("▽", .ok, "off"), ("‖", .warn, "paused"),
+            ("◂", .ok, "vote"), ("✕", .down, "kill, failed write"), ("╎", .faint, "down"), ("▲", .warn, "fault on"), ("▽", .ok, "off"), ("‖", .warn, "paused"),
             ("≠", .warn, "cut off"),
         ]
         for (glyph, slot, text) in elections.rareStates { parts.insert((glyph, slot, text), at: 2) }

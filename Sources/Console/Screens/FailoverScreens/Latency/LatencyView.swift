@@ -64,7 +64,12 @@ extension LatencyScreen {
         /// First second of the newest column.
         var last: Int64
         var isFine: Bool
+        /// Cells of the screen for each column, and those left over before the first one.
+        var width = 1
+        var margin = 0
 
+        /// The cells of a column, from the left edge of the map.
+        func cells(_ column: Int) -> Range<Int> { margin + column * width..<margin + (column + 1) * width }
         func start(_ column: Int) -> Int64 { last - Int64(columns - 1 - column) * step }
         var from: Int64 { start(0) }
         var to: Int64 { last + step }
@@ -86,7 +91,12 @@ extension LatencyScreen {
         let keys = heatKeys(state.source)
         let isHere = keys.contains { latency.series[$0]?.fine.last?.second ?? 0 >= second }
         let newest = isHere ? second : second - 1
-        return HeatTime(columns: columns, step: step, last: newest - newest % step, isFine: isFine)
+        // The first seconds are drawn wider, so that the map does not begin almost empty.
+        let age = newest - (keys.compactMap { latency.series[$0]?.fine.first?.second }.min() ?? newest)
+        let width = state.window == 0 && step == 1 ? [6, 4, 3, 2].first { Int64(columns / $0) > max(age, 9) } ?? 1 : 1
+        return HeatTime(
+            columns: columns / width, step: step, last: newest - newest % step, isFine: isFine, width: width,
+            margin: columns % width)
     }
 
     func heatKeys(_ source: LatencySource) -> [LatencyKey] { latency.keys(source, nodes: state.node.map { [$0] } ?? cluster.members.map(\.id), now: now) }
@@ -130,19 +140,19 @@ extension LatencyScreen {
         return bands
     }
 
-    /// 62 us, 0.5ms, 16ms, 1s: at most five columns.
+    /// 62 us, 0.5 ms, 16 ms, 1 s: at most six columns.
     private static func edgeText(_ microseconds: Int) -> String {
-        switch microseconds {
-        case ..<200: "\(microseconds)us"
-        case ..<950: "." + String((microseconds + 5) / 10 % 100 + 1_000).suffix(2) + "ms"
-        case ..<3_000: "\(microseconds / 1_000)" + (microseconds % 1_000 < 50 ? "" : ".\(microseconds % 1_000 / 100)") + "ms"
-        case ..<950_000: "\((microseconds + 500) / 1_000)ms"
-        case ..<10_000_000: "\((microseconds + 50_000) / 1_000_000)" + ((microseconds + 50_000) % 1_000_000 < 100_000 ? "" : ".\((microseconds + 50_000) % 1_000_000 / 100_000)") + "s"
-        default: "\(microseconds / 1_000_000)s"
+        func tenths(_ value: Int) -> String { "\(value / 10)" + (value % 10 == 0 ? "" : ".\(value % 10)") }
+        return switch microseconds {
+        case ..<200: "\(microseconds) us"
+        case ..<3_000: tenths((microseconds + 49) / 100) + " ms"
+        case ..<950_000: "\((microseconds + 500) / 1_000) ms"
+        case ..<10_000_000: tenths((microseconds + 50_000) / 100_000) + " s"
+        default: "\(microseconds / 1_000_000) s"
         }
     }
 
-    static let heatLabelWidth = 7
+    static let heatLabelWidth = 8
 
     /// Where the columns of the map are inside the panel.
     static func heatColumns(_ panel: Rect) -> Rect {
@@ -159,7 +169,10 @@ extension LatencyScreen {
         let keys = heatKeys(source)
         var facts: [Span] = []
         if !source.isWorkload { facts += [Span(state.node.map(name(of:)) ?? "all nodes", .text), Span(" · ", .faint)] }
-        facts.append(Span("1 col = \(Format.age(milliseconds: time.step * 1_000))", .dim))
+        facts.append(
+            Span(
+                (time.width == 1 ? "1 col" : "\(time.width) cols")
+                    + " = \(Format.age(milliseconds: time.step * 1_000))", .dim))
         let isWide = rect.columns >= 100
         if isWide { facts.append(Span(" · brighter = more", .dim)) }
         let title = [Span(source.title, .title, .bold), Span(isWide ? " heat map" : "", .title, .bold)]
@@ -184,11 +197,14 @@ extension LatencyScreen {
             for column in 0..<time.columns where !cells[column].isEmpty && cells[column][index] > 0 {
                 let (shade, intensity) = Self.shade(cells[column][index], of: most)
                 let ink: Color = band.isSlow ? .gradient(.latency, 55 + intensity * 45 / 100) : .gradient(.heat, 25 + intensity * 75 / 100)
-                canvas.glyph(shade, area.column + column, row, Style(foreground: ink))
+                for cell in time.cells(column) { canvas.glyph(shade, area.column + cell, row, Style(foreground: ink)) }
             }
         }
         if let cursor = state.cursor, let column = time.column(of: cursor) {
-            canvas.background(Rect(column: area.column + column, row: area.row, columns: 1, rows: area.rows), .select)
+            canvas.background(
+                Rect(
+                    column: area.column + time.cells(column).lowerBound, row: area.row, columns: time.width,
+                    rows: area.rows), .select)
         }
         drawHeatAxis(&canvas, Rect(column: area.column, row: area.endRow, columns: area.columns, rows: 1), source, time)
         drawPercentiles(&canvas, Rect(column: inside.column, row: area.endRow + 1, columns: inside.columns, rows: 1), source, keys, time, whole)
@@ -242,13 +258,18 @@ extension LatencyScreen {
     /// Ages, and what happened when.
     private func drawHeatAxis(_ canvas: inout Canvas, _ rect: Rect, _ source: LatencySource, _ time: HeatTime) {
         let left = "-" + Format.age(milliseconds: (time.to - time.from) * 1_000)
-        canvas.text(left, rect.column, rect.row, .ink(.faint))
-        canvas.textRight("now", endingAt: rect.endColumn, rect.row, .ink(.faint))
+        // A mark is more important than the label at that end of the axis.
+        defer {
+            for (text, start) in [(left, rect.column), ("now", rect.endColumn - 3)] {
+                let isFree = (start..<start + text.cellWidth).allSatisfy { canvas.grid[$0, rect.row].scalar == 0x20 }
+                if isFree { canvas.text(text, start, rect.row, .ink(.faint)) }
+            }
+        }
         for column in 0..<time.columns where latency.failed(from: time.start(column), to: time.start(column) + time.step) > 0 && source.isWorkload {
-            canvas.glyph("✕", rect.column + column, rect.row, .ink(.bad))
+            canvas.glyph("✕", rect.column + time.cells(column).lowerBound, rect.row, .ink(.bad))
         }
         // Every mark has its glyph; labels go where there is room, what explains most first, the newest first.
-        let marks = latencyMarks(from: time.from).reversed().compactMap { mark in time.column(of: mark.at).map { (mark, rect.column + $0) } }
+        let marks = latencyMarks(from: time.from).reversed().compactMap { mark in time.column(of: mark.at).map { (mark, rect.column + time.cells($0).lowerBound) } }
         var isFree = (0..<rect.endColumn).map { $0 >= rect.column + left.cellWidth && $0 < rect.endColumn - 4 }
         for (mark, column) in marks {
             canvas.glyph(mark.glyph, column, rect.row, .ink(mark.slot, .bold))
@@ -352,7 +373,7 @@ extension LatencyScreen {
         if let node {
             let role = RoleLanes.text(condition(of: node))
             facts = [Span("\(role.glyph) ", role.slot), Span(node.name, .text)]
-            if rect.columns >= 44 { facts.append(Span(" · 60s", .dim)) }
+            if rect.columns >= 44 { facts.append(Span(" · 60 s", .dim)) }
         }
         let inside = canvas.panel(rect, isFocused: panel == .stages, title: [Span(rect.columns >= 36 ? "By stage, ms" : "Stages, ms", .title, .bold)], right: facts)
         guard inside.rows > 1 else { return }
@@ -433,8 +454,14 @@ extension LatencyScreen {
         canvas.textRight("FSYNC", endingAt: fsyncEnd, inside.row, .ink(.faint))
         canvas.textRight("COMMIT", endingAt: commitEnd, inside.row, .ink(.faint))
         let end = (state.cursor ?? now).milliseconds / 1_000
-        // All nodes on one scale: fsync up to its limit, commits up to the slowest.
-        let commitTop = max(LatencyHistory.fsyncLimitMicroseconds, cluster.members.compactMap { member in perSecondP99(latency.keys(.backendCommit, nodes: [member.id], now: now)[0], until: end, count: 60).compactMap { $0 }.max() }.max() ?? 0)
+        // All nodes are on one scale, which ends at the slowest one and not below the limit.
+        func scale(_ source: LatencySource) -> Int {
+            let all = cluster.members.flatMap {
+                perSecondP99(latency.keys(source, nodes: [$0.id], now: now)[0], until: end, count: 60)
+            }
+            return max(LatencyHistory.fsyncLimitMicroseconds, all.compactMap(\.self).max() ?? 0)
+        }
+        let (fsyncTop, commitTop) = (scale(.walFsync), scale(.backendCommit))
         var over: [(name: String, count: Int)] = []
         let remarkRows = inside.rows - 1 > cluster.members.count ? 1 : 0
         for (index, member) in cluster.members.enumerated() {
@@ -447,7 +474,7 @@ extension LatencyScreen {
             canvas.text(Format.fitted(member.name, nameWidth), inside.column, row, .ink(isChosen ? .accent : .text, member.role == .leader || isChosen ? .bold : []))
             func figure(_ keys: [LatencyKey], _ column: Int, _ width: Int, _ valueEnd: Int, limit: Int?, _ slot: Slot) {
                 let values = perSecondP99(keys[0], until: end, count: width)
-                let top = limit ?? commitTop
+                let top = limit == nil ? commitTop : fsyncTop
                 if width > 3 { canvas.sparkline(values.map { $0.map { min($0, top) } }, column, row, width: width, maximum: top) { value in limit.map { value >= $0 } ?? false ? .slot(.warn) : .slot(slot) } }
                 let last = values.suffix(5).compactMap { $0 }.last
                 let isRough = keys[0].what == .scraped(.walFsync) || keys[0].what == .scraped(.backendCommit)
@@ -463,7 +490,7 @@ extension LatencyScreen {
             if let reason = metricsReason, nodeP99(.walFsync).isEmpty { canvas.text(reason, inside.column, row, width: inside.columns, .ink(.faint)) }
         } else {
             let text = over.map { "\($0.name) \($0.count)×" }.joined(separator: ", ")
-            canvas.text(inside.columns > 42 ? "over the limit in 5 min: \(text)" : "over 10ms: \(text)", inside.column, row, width: inside.columns, .ink(.warn))
+            canvas.text(inside.columns > 42 ? "over the limit in 5 min: \(text)" : "over 10 ms: \(text)", inside.column, row, width: inside.columns, .ink(.warn))
         }
     }
 
@@ -497,7 +524,7 @@ extension LatencyScreen {
         let titleWidth = 14, sparkColumn = inside.column + titleWidth + 18
         canvas.textRight("NOW", endingAt: inside.column + titleWidth + 7, inside.row, .ink(.faint))
         canvas.textRight("1 MIN", endingAt: inside.column + titleWidth + 16, inside.row, .ink(.faint))
-        if inside.endColumn - sparkColumn > 5 { canvas.text("60s", sparkColumn, inside.row, .ink(.faint)) }
+        if inside.endColumn - sparkColumn > 5 { canvas.text("60 s", sparkColumn, inside.row, .ink(.faint)) }
         for (index, line) in rows.enumerated() where inside.row + 1 + index < inside.endRow {
             let row = inside.row + 1 + index
             let known = line.values.compactMap { $0 }
@@ -536,9 +563,9 @@ extension LatencyScreen {
     private func drawSlow(_ canvas: inout Canvas, _ rect: Rect) {
         let rows = state.slow.rows
         let columns: [Column<SlowRow>] = [
-            Column("TIME", 12, rank: 1, of: \.request) { .text(Format.longStamp($0.request.at, zone: timeZoneOffsetSeconds), .faint) },
-            Column("TOOK", 8, .right, rank: 0, of: \.request) {
-                .text(Format.count($0.request.tookMicroseconds / 1_000) + "ms", $0.request.error == nil ? Style.latency($0.request.tookMicroseconds) : .ink(.bad))
+            Column("TIME", 12, rank: 1, of: \.request) { .text(Format.stamp($0.request.at, zone: timeZoneOffsetSeconds), .faint) },
+            Column("TOOK", 9, .right, rank: 0, of: \.request) {
+                .text(Format.count($0.request.tookMicroseconds / 1_000) + " ms", $0.request.error == nil ? Style.latency($0.request.tookMicroseconds) : .ink(.bad))
             },
             Column("OP", 3, rank: 2, of: \.request) { .text($0.request.operation) },
             Column("KEY", min(34, max(14, (rect.columns - 2) / 5)), rank: 4, of: \.request) { .tail($0.request.key, .ink(.dim)) },
@@ -575,7 +602,7 @@ extension LatencyScreen {
         let disks = cluster.members.filter { !slowed.contains($0.id) }.compactMap { member -> (text: String, p99: Int)? in
             guard let sum = latency.sum(latency.keys(.walFsync, nodes: [member.id], now: now), from: from, to: to, isFine: true)?.histogram,
                   let p99 = sum.quantile(0.99), p99 > LatencyHistory.fsyncLimitMicroseconds else { return nil }
-            return ("\(member.name) fsync \(sum.boundsMicroseconds == LatencyHistogram.fineBounds ? "" : "≤")\(Format.milliseconds(p99))ms", p99)
+            return ("\(member.name) fsync \(sum.boundsMicroseconds == LatencyHistogram.fineBounds ? "" : "≤")\(Format.milliseconds(p99)) ms", p99)
         }.sorted { $0.p99 > $1.p99 }
         var parts = faults.prefix(2).map(faultLine)
         parts += disks.prefix(2).map(\.text)

@@ -51,7 +51,8 @@ extension LatencyScreen {
     private mutating func perform(_ verb: LatencyVerb) {
         switch verb {
         case .source:
-            let all = LatencySource.allCases
+            // Without a workload, the page of gets would only repeat the invitation on that of puts.
+            let all = LatencySource.allCases.filter { $0 != .get || hasWorkload || $0 == state.source }
             state.source = all[(all.firstIndex(of: state.source)! + 1) % all.count]
             state.hasChosenSource = true
             panel = .heat
@@ -147,7 +148,8 @@ extension LatencyScreen {
             let area = Self.heatColumns(layout.heat)
             guard position.column >= area.column, position.column < area.endColumn else { state.cursor = nil; return }
             let time = heatTime(columns: area.columns)
-            let start = Moment(milliseconds: time.start(position.column - area.column) * 1_000)
+            let start = Moment(
+                milliseconds: time.start(max(0, position.column - area.column - time.margin) / time.width) * 1_000)
             state.cursor = state.cursor == start ? nil : start
         } else if layout.fsync.contains(position) {
             panel = .fsync

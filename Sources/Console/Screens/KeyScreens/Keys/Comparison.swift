@@ -88,7 +88,7 @@ extension KeysScreen {
         switch row.kind {
         case .directory(let isExpanded, let counts):
             let facts = Self.spans(counts)
-            canvas.text(isExpanded ? "▾" : "▸", x, y, .ink(.accent))
+            canvas.text(isExpanded ? "▾" : "›", x, y, .ink(.accent))
             canvas.text(ownName(row.path, isDirectory: true), x + 2, y, width: end - x - 2 - facts.cellWidth, .ink(.text))
             canvas.spans(facts, end - facts.cellWidth, y)
         case .key(let difference):

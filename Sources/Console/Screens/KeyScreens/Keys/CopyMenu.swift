@@ -39,7 +39,7 @@ extension KeysScreen {
         if isKey, let bytes = state.value.shownBytes, state.value.key == row.path {
             let text = String(validating: bytes, as: UTF8.self)
             items.append(CopyMenu.Item(key: "v", name: text == nil ? "the value as hex" : "the value", text: text ?? HexText.dump(bytes)))
-            if state.value.mode == .json, let text = try? JSON.formatted(bytes), let line = state.value.topLine, let path = JSONPath.of(line: line, in: text) {
+            if state.value.mode == .json, let text = try? JSON.formatted(bytes), let line = state.value.selectedLine, let path = JSONPath.of(line: line, in: text) {
                 items.append(CopyMenu.Item(key: "p", name: "the path of line \(line)", text: path))
             }
             items.append(CopyMenu.Item(key: "w", name: "the line that writes it", text: EtcdctlText.put(row.path, bytes, 0, .none, revision: nil)))
@@ -47,9 +47,4 @@ extension KeysScreen {
         items.append(CopyMenu.Item(key: "l", name: "the line that reads it", text: Self.etcdctlLine(row)))
         overlay = CopyMenu(items: items.filter { !$0.text.isEmpty })
     }
-}
-
-extension ValuePane {
-    /// The number of the first line in sight. nil: lines are not counted.
-    var topLine: Int? { document.rows.prefix(page.top + 1).last { $0.line != nil }?.line }
 }

@@ -29,9 +29,17 @@ struct WriteEdit: Question {
             let news = editor.base == nil ? "This looks like JSON but is not valid:" : "It was JSON and is no longer valid:"
             lines += [[Span(news, .bad, .bold)], [Span(problem, .bad)], []]
         }
+        if editor.question?.addsLineEnd == true {
+            lines += [
+                [Span("Enter added a line end to this one-line value.", .warn)],
+                [Span("Programs read it as a part of the value.", .warn)], [],
+            ]
+        }
         if let object = editor.question?.object { lines += object.warning }
         for change in (editor.question?.changes ?? []).prefix(max(4, model.size.rows - 16)) {
             switch change {
+            case .removed(""): lines.append([Span("- ", .delete), Span("(empty line)", .dim)])
+            case .added(""): lines.append([Span("+ ", .add), Span("(empty line)", .dim)])
             case .removed(let line): lines.append([Span("- " + ValueText.plain(line.utf8), .delete)])
             case .added(let line): lines.append([Span("+ " + ValueText.plain(line.utf8), .add)])
             case .same: break

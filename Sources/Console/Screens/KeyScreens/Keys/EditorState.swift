@@ -39,6 +39,8 @@ package struct EditorState: Hashable, Sendable {
         package var problem: String?
         /// A Kubernetes object, which is written past its API server.
         package var object: StoredObject?
+        /// The value was one line, and now has a line end. Enter is easily meant as "save".
+        var addsLineEnd = false
     }
 
     package var key: Key
@@ -234,7 +236,11 @@ package struct EditorState: Hashable, Sendable {
         if difference.isEmpty { difference = changes(base == nil ? [] : LineDiff.lines(old), LineDiff.lines(bytes)) }
         if difference.isEmpty { difference = changes(LineDiff.rawLines(old), LineDiff.rawLines(bytes)) }
         let problem = format == .hex ? nil : problem(in: Array(shown.utf8))
-        return Question(changes: difference, problem: problem.map { "\($0.message), line \($0.line)" })
+        let addsLineEnd =
+            format == .text && base != nil && !old.contains(0x0a) && bytes.split(separator: 0x0a).count <= 1
+            && bytes.contains(0x0a)
+        return Question(
+            changes: difference, problem: problem.map { "\($0.message), line \($0.line)" }, addsLineEnd: addsLineEnd)
     }
 }
 

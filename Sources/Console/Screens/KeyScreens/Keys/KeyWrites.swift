@@ -8,7 +8,12 @@ extension KeysScreen {
     /// - Parameter key: the cursor goes to it.
     mutating func wrote(_ key: Key? = nil) {
         // The value on the screen is read again after our own write, even if no watch follows the keys.
-        if let key, state.selectedKey != key, screen == .keys, state.search == nil, !lacksRight(toRead: key) { state.reveal = key }
+        if let key, state.selectedKey != key, state.focusedTable == nil || state.directory?.selectedPath != key,
+            screen == .keys, state.search == nil, !lacksRight(toRead: key)
+        {
+            state.reveal = key
+        }
+        if let key, state.selectedKey == key { state.search?.written = key }
         state.history.key = nil
         state.value.version = nil
         schedulePreview()

@@ -20,7 +20,7 @@ package struct KeysLayout: Hashable {
         case nil:
             let sizeClass = SizeClass(body)
             var rest = body
-            tree = rest.takeLeft(min(60, max(26, body.columns * (sizeClass == .large ? 26 : 32) / 100)))
+            tree = rest.takeLeft(min(80, max(26, body.columns * (sizeClass == .large ? 34 : 44) / 100)))
             if hasHistory {
                 // In a small window it has the newest version only, until it has the keyboard.
                 let rows = sizeClass == .small ? isHistoryFocused ? body.rows / 2 : 3 : body.rows * 3 / 10

@@ -19,12 +19,21 @@ package struct KeysScreen: Screen {
     package static let panels: [Panel] = [.tree, .value, .history]
     package static let contexts: [Context] = [.tree, .value, .history, .keys]
     package static let lists: [Panel: PanelList<KeysScreen>] = [
-        .tree: PanelList(\.state.list, head: 0, hasFilter: true), .value: PanelList(\.state.value.page, head: 0), .history: PanelList(\.state.history.list.cursor, head: 0),
+        .tree: PanelList(\.state.list, head: 0, hasFilter: true),
+        .value: PanelList(\.state.page, head: 0, hasFilter: true),
+        .history: PanelList(\.state.history.list.cursor, head: 0),
     ]
     package static let initial = KeysState(separator: UInt8(ascii: "/"))
 
     package static let entries: [CatalogueEntry] = [
         CatalogueEntry(.open, "open-key", .tree, KeyPress(.enter), "open", "open a directory, or the value", rank: 10),
+        CatalogueEntry(
+            .open, "fold", .value, KeyPress(.enter), "fold",
+            "fold or unfold a block of JSON or YAML; in a directory: go to the key", rank: 10),
+        KeysVerb.row(.foldAll, "fold-all", .value, "z", "fold all", "fold all blocks, or unfold them", rank: 13),
+        KeysVerb.row(
+            .nextMatch, "next-match", .value, "n", nil, "the next match in the value, or the next odd value of a table"),
+        KeysVerb.row(.previousMatch, "previous-match", .value, "N", nil, "the previous match or odd value"),
         KeysVerb.row(.edit, "edit-key", .keys, "e", "edit", "edit the value here (^S inside writes it)", rank: 12),
         KeysVerb.row(.externalEdit, "edit-in-editor", .keys, "v", "$EDITOR", "edit the value in $EDITOR", rank: 30),
         KeysVerb.row(.history, "history", .keys, "t", "history", "earlier versions of this key", rank: 26),
@@ -34,7 +43,7 @@ package struct KeysScreen: Screen {
         KeysVerb.row(.copy, "copy-key", .keys, "y", "copy", "copy the etcdctl line that reads this key", rank: 42),
         KeysVerb.row(.export, "export-keys", .keys, "x", nil, "write the marked or selected keys out"),
         KeysVerb.row(.load, "import-keys", .keys, "I", nil, "bring keys in; says first what changes", rank: 46),
-        KeysVerb.row(.copyPart, "copy-part", .keys, "c", nil, "copy the key, the value, the JSON path of its first line, or an etcdctl line"),
+        KeysVerb.row(.copyPart, "copy-part", .keys, "c", nil, "copy the key, the value, the JSON path of the selected line, or an etcdctl line"),
         KeysVerb.row(.rights, "who-may", .keys, "p", nil, "who may read and write this key"),
         KeysVerb.row(.oldReads, "read-old", .keys, "o", nil, "without a leader: read from one member"),
         KeysVerb.row(.mark, "mark", .tree, " ", "mark", "mark this key; D deletes the marked ones", rank: 44),
@@ -75,14 +84,23 @@ package struct KeysScreen: Screen {
         return (own.verb as? KeysVerb).flatMap { obstacle(to: $0) }
     }
 
-    package func hint(of verb: Verb) -> String? { verb == .own(OwnVerb(KeysVerb.undo)) ? undoHint : nil }
+    package func hint(of verb: Verb) -> String? {
+        if verb == .open, panel == .value, state.directory != nil { return "go there" }
+        return verb == .own(OwnVerb(KeysVerb.undo)) ? undoHint : nil
+    }
 
     private func obstacle(to verb: KeysVerb) -> String? {
         let isKey = state.selectedKey != nil
         let isNothing = state.selectedRow.map(\.isGap) ?? true
         if [.edit, .externalEdit, .add, .rename, .duplicate, .delete, .lease, .restoreVersion, .undo, .load, .together].contains(verb), let pastObstacle { return pastObstacle }
         switch verb {
+        case .edit where missingCell != nil || isKey && state.value.isOnItsWay: return nil
         case .edit, .externalEdit, .lease: return state.editObstacle
+        case .foldAll:
+            return state.directory == nil && state.value.document.canFold ? nil : "only blocks of JSON and YAML fold"
+        case .nextMatch, .previousMatch:
+            if let directory = state.directory { return directory.oddCount == 0 ? "no value stands out here" : nil }
+            return state.value.document.matches.isEmpty ? "no match: / searches this value" : nil
         case .rename:
             if isNothing { return "select a key or a directory" }
             if !isKey { return nil }
@@ -140,7 +158,9 @@ package struct KeysScreen: Screen {
 
     package static func hears(_ event: DataEvent) -> Bool {
         switch event {
-        case .directory, .value, .decoded, .history, .count, .searchResults, .changes, .following, .access, .keysStale, .editorClosed, .past, .differences, .bookmarks: true
+        case .directory, .preview, .value, .decoded, .history, .count, .searchResults, .changes, .following, .access,
+            .keysStale, .editorClosed, .past, .differences, .bookmarks:
+            true
         default: false
         }
     }
@@ -148,6 +168,7 @@ package struct KeysScreen: Screen {
     package mutating func hear(_ event: DataEvent) {
         switch event {
         case .directory(let page): receive(page)
+        case .preview(let news): receive(news)
         case .value(let request, let key, let value, let failure):
             if var pair = overlay as? SideBySide, pair.receive(request, value, failure) { overlay = pair } else { receiveValue(request, key, value, failure) }
         case .decoded(let decoded): receive(decoded)
@@ -165,7 +186,9 @@ package struct KeysScreen: Screen {
             overlay = confirmation
         case .searchResults(let request, let found, let scanned, let isFinished, let failure):
             guard state.search?.request == request else { return }
-            state.search!.results += found.prefix(max(0, KeySearch.limit - state.search!.results.count))
+            // Better matches may still come. The cursor follows the best one until the user turns to a key.
+            let isInUse = state.list.selection > 0 || panel != .tree || state.editor != nil || overlay != nil
+            state.search!.add(found, keepsSelection: isInUse)
             state.search!.scanned = scanned
             state.search!.isFinished = isFinished
             state.search!.failure = failure
@@ -189,13 +212,20 @@ package struct KeysScreen: Screen {
         if let due = state.retry.due, due <= now { retry() }
     }
 
-    package var due: Moment? { [state.previewDue, state.search?.askAt, state.editor?.judgeAt].compactMap(\.self).min() }
+    package var due: Moment? {
+        let directory = state.directory.flatMap { $0.request == nil ? $0.due : nil }
+        return [state.previewDue, state.search?.askAt, state.editor?.judgeAt, state.listed.due, directory].compactMap(
+            \.self
+        ).min()
+    }
 
     /// The clock was set back. Reads that wait for the old time are due now.
     package mutating func clockWasSet(to time: Moment) {
         if state.previewDue != nil { state.previewDue = time }
         if state.search?.askAt != nil { state.search!.askAt = time }
         state.retry.clockWasSet(to: time)
+        state.listed = ListedValues()
+        state.directory?.due = time
     }
 }
 
@@ -203,7 +233,7 @@ enum KeysVerb: ScreenVerb {
     case add, edit, externalEdit, delete, rename, undo
     case mark, clearMarks, valueMode, flatList, history, watch, copy, restoreVersion, oldReads, lease, rights
     case past, older, newer, compare, bringBack, copyPart, export, load, duplicate
-    case beside, together, bookmarks
+    case beside, together, bookmarks, foldAll, nextMatch, previousMatch
 }
 
 enum EditorVerb: ScreenVerb {

@@ -1,157 +1,8 @@
 import Algorithms
 import Base
-import QuarterdeckKubernetes
 import QuarterdeckModel
 import QuarterdeckScreenKit
-
-/// The ways to show a value, by their names on the screen.
-package enum ValueMode: String, Hashable, Sendable {
-    case decoded = "decoder", yaml, json, text, hex
-}
-
-package struct ValuePane: Hashable, Sendable {
-    package enum Content: Hashable, Sendable {
-        case nothing
-        case loading(RequestID, since: Moment)
-        case loaded
-        case missing
-        case failed(String)
-    }
-
-    package var key: Key?
-    package var content: Content = .nothing
-    /// The value as last read; stays while a newer one loads.
-    package var current: KeyValue? {
-        didSet { if current?.value != oldValue?.value, version == nil { show() } }
-    }
-    package var version: KeyVersion? {
-        didSet { if version != oldValue { show() } }
-    }
-    package var mode: ValueMode = .text
-    /// The mode that the person chose for this key. nil: the content decides.
-    private(set) var chosenMode: ValueMode?
-    /// Made once per value, mode and width, so that drawing costs only what is visible.
-    private(set) var document = ValueDocument.empty
-    /// The value as a Kubernetes object. nil: it is something else.
-    package private(set) var object: StoredObject?
-    /// The output of the user's own decoder for the current value.
-    var decoded: DecodedValue? {
-        didSet { if decoded != oldValue { show() } }
-    }
-    /// The version before the shown one. nil: there is none, or it is not known.
-    var former: KeyVersion? {
-        didSet { if former != oldValue { compare() } }
-    }
-    /// The former version in the same mode, where it can be compared by its lines.
-    private(set) var formerDocument: ValueDocument?
-    /// The numbers of the lines that the shown version changed, in its own document and in the former one.
-    private(set) var newLines: Set<Int> = [], oldLines: Set<Int> = []
-    /// The width of the panel's content. 0: not known yet.
-    private var columns = 0
-    package var page = ListCursor(isPage: true)
-
-    /// Values over this many bytes are shown in part.
-    static let previewLimit = 64 * 1024
-
-    init(key: Key? = nil) { self.key = key }
-
-    private mutating func show() {
-        let bytes = shownBytes ?? []
-        object = StoredObject(bytes)
-        let modes = modes
-        mode = chosenMode.flatMap { modes.contains($0) ? $0 : nil } ?? modes[0]
-        layOut()
-    }
-
-    private mutating func layOut() {
-        guard columns > 0 else { return }
-        document = switch mode {
-        case .decoded: ValueDocument(decodedText ?? [], mode: .text, limit: ValuePane.previewLimit, columns: columns)
-        case .yaml: object.map { ValueDocument($0, columns: columns) } ?? .empty
-        case .json, .text, .hex: ValueDocument(shownBytes ?? [], mode: mode, limit: ValuePane.previewLimit, columns: columns)
-        }
-        compare()
-    }
-
-    private mutating func compare() {
-        (formerDocument, newLines, oldLines) = (nil, [], [])
-        guard columns > 0, let former, max(former.value.count, shownBytes?.count ?? 0) <= ValueChange.limitBytes else { return }
-        switch mode {
-        case .decoded, .hex: return
-        case .yaml: formerDocument = StoredObject(former.value).map { ValueDocument($0, columns: columns) }
-        case .json, .text: if Format.isText(former.value) { formerDocument = ValueDocument(former.value, mode: mode, limit: ValuePane.previewLimit, columns: columns) }
-        }
-        if let formerDocument { (newLines, oldLines) = document.differences(from: formerDocument) }
-    }
-
-    mutating func fit(columns: Int) {
-        if columns > 0, columns != self.columns {
-            self.columns = columns
-            if shownBytes != nil { layOut() }
-        }
-        // The last line can be the first in sight, too: `c` copies its path.
-        page.resize(to: document.rows.count + page.visible - 1)
-    }
-
-    /// The next way to show it; after the last one the content decides again.
-    mutating func changeMode() {
-        let modes = modes
-        let next = modes[((modes.firstIndex(of: mode) ?? 0) + 1) % modes.count]
-        chosenMode = next == modes[0] ? nil : next
-        mode = next
-        layOut()
-    }
-
-    private var decodedText: [UInt8]? { version == nil && decoded?.modRevision == current?.modRevision ? decoded?.text : nil }
-
-    private var modes: [ValueMode] { (decodedText == nil ? [] : [.decoded]) + (object == nil ? [] : [.yaml]) + ValuePane.modes(of: shownBytes ?? []) }
-
-    /// How a value can be shown, the way that fits it first.
-    static func modes(of value: [UInt8]) -> [ValueMode] {
-        if ValueDocument.isJSON(value) { return [.json, .text, .hex] }
-        return Format.isText(value) ? [.text, .hex] : [.hex, .text]
-    }
-
-    var shownBytes: [UInt8]? { version?.value ?? current?.value }
-}
-
-/// A search over the key space, typed after `/`.
-package struct KeySearch: Hashable, Sendable {
-    package var cursor = ListCursor(holdsKey: true)
-    /// The text that the results are for, or will be.
-    package var text = ""
-    /// Waits for a pause in typing before it asks.
-    var askAt: Moment?
-    package var request: RequestID?
-    var results: [KeySummary] = []
-    var scanned: Int64 = 0
-    var isFinished = true
-    package var failure: String?
-
-    package static let limit = 1_000
-
-    init() { cursor.startFilter() }
-
-    /// - Parameter request: nil: there is nothing to search for.
-    package mutating func begin(_ request: RequestID?) {
-        self.request = request
-        askAt = nil
-        results = []
-        scanned = 0
-        isFinished = request == nil
-    }
-
-    /// `text` is in the key, `=text` in the value; `~` before the text makes it a regular expression: `~^/a/[0-9]+$`, `=~err(or)?`.
-    var pattern: KeyPattern {
-        get throws(KeyNotation.Problem) {
-            var text = text[...]
-            let isInValues = text.hasPrefix("=")
-            if isInValues { text = text.dropFirst() }
-            guard text.hasPrefix("~") else { return KeyPattern(try KeyNotation.read(String(text), isPart: true), isInValues: isInValues) }
-            return KeyPattern(Array(text.dropFirst().utf8), kind: .expression, isInValues: isInValues)
-        }
-    }
-}
+import QuarterdeckValues
 
 struct HistoryPane: Hashable, Sendable {
     var key: Key?
@@ -163,11 +14,14 @@ struct HistoryPane: Hashable, Sendable {
     var list = ListPanel<Revision>()
     /// The changes of each version, in the order of `versions`. nil: it cannot be compared with the version before.
     private(set) var changes: [[ValueChange]?] = []
+    /// The value of each version, in the same order.
+    private(set) var summaries: [ValueSummary] = []
 
     static let limit = 20
 
     /// Called once for each list of versions, since values cost time to compare.
     mutating func compare() {
+        summaries = versions.map { ValueSummary($0.value) }
         changes = versions.indices.map { index in
             guard index + 1 < versions.count, versions[index].version > 1 else { return nil }
             return ValueChange.between(versions[index + 1].value, versions[index].value)
@@ -200,6 +54,8 @@ package struct KeysState: Hashable, Sendable {
     var keptFrom: Revision?
     package var comparison: KeyComparison?
     package var value = ValuePane()
+    var listed = ListedValues()
+    var directory: DirectoryPane?
     var history = HistoryPane()
     package var editor: EditorState?
     var external: ExternalEdit?
@@ -240,7 +96,28 @@ package struct KeysState: Hashable, Sendable {
         cursor.reveal(row)
     }
 
+    /// The table of the selected directory, while it has the keyboard.
+    var focusedTable: DirectoryTable? { directory?.hasKeyboard == true ? directory?.table : nil }
+
+    /// The cursor of the panel beside the list: in the rows of a directory, or in the lines of a value.
+    var page: ListCursor {
+        get { directory?.cursor ?? value.page }
+        set { if directory != nil { directory?.cursor = newValue } else { value.page = newValue } }
+    }
+
+    /// The row that the keys act on: in the content of a directory while that has the keyboard, else in the list.
     var selectedRow: KeyRow? {
+        guard let directory, directory.hasKeyboard else { return listedRow }
+        return switch directory.selectedEntry {
+        case .key(let key): KeyRow(path: key.key, depth: 0, kind: .key(key))
+        case .directory(let path, let count):
+            KeyRow(path: path, depth: 0, kind: .directory(isExpanded: false, keyCount: count))
+        case nil: nil
+        }
+    }
+
+    /// The selected row of the list.
+    var listedRow: KeyRow? {
         if let comparison {
             return comparison.selectedRow.map { row in
                 switch row.kind {
@@ -272,7 +149,7 @@ package struct KeysState: Hashable, Sendable {
 
     /// The directory that new keys go to: the selected one, or the one around the selected key.
     var currentDirectory: Key {
-        guard let row = selectedRow else { return tree.root }
+        guard let row = selectedRow ?? listedRow else { return tree.root }
         if case .directory = row.kind { return row.path }
         if case .gap(let gap) = row.kind { return gap.prefix }
         guard let separator, let cut = row.path.bytes.lastIndex(of: separator) else { return Key([]) }

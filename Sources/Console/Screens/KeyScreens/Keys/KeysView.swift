@@ -1,10 +1,13 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckValues
 import QuarterdeckWidgets
 
 extension KeysScreen {
     package func panels(in body: Rect) -> KeysLayout {
-        let hasHistory = state.selectedKey != nil || panel == .history, hasFormer = state.value.formerDocument != nil
+        let hasHistory = state.selectedKey != nil && state.directory == nil || panel == .history
+        let hasFormer = state.value.formerDocument != nil && state.directory == nil
         return KeysLayout(body: body, hasHistory: hasHistory, hasFormer: hasFormer, isHistoryFocused: panel == .history, enlarged: enlargedPanel)
     }
 
@@ -74,7 +77,12 @@ extension KeysScreen {
             rows = []
             empty = gap.failure.map { failureLines($0) } ?? [[Span(hasClusterData && cluster.connection == .connected ? "loading…" : connectionText, .dim)]]
         }
-        let column = Column<KeyRow>("", 10, rank: 0, isFlexible: true) { row in .drawing { draw(&$0, row, $1) } }
+        let visible = rows.dropFirst(state.cursor.first(of: state.cursor.visible)).prefix(state.cursor.visible)
+        let names = Self.nameColumns(
+            visible.map { $0.rank == 2 ? indent($0) + name($0).cellWidth : 0 }, in: rect, share: 66)
+        let column = Column<KeyRow>("", 10, rank: 0, isFlexible: true) { row in
+            .drawing { draw(&$0, row, $1, names: names) }
+        }
         let inside = drawList(&canvas, rect, .tree, title: title, right: facts, keys: slider(room: rect.columns - 8) ?? [], Table(rows, [column], empty: empty))
         guard !rows.isEmpty, !inside.isEmpty else { return }
         if hasTitleRow, state.selection == 0 {
@@ -91,25 +99,43 @@ extension KeysScreen {
         }
     }
 
-    private func draw(_ canvas: inout Canvas, _ row: KeyRow, _ place: Rect) {
-        let depth = max(0, row.depth - state.cursor.titleRows), indent = min(depth * 2, place.columns / 2), x = place.column + indent, y = place.row, end = place.endColumn
+    private func indent(_ row: KeyRow) -> Int { 2 * max(0, row.depth - state.cursor.titleRows) }
+
+    /// The columns before the values. They grow in steps of four, so that values seldom move while the list scrolls.
+    private static func nameColumns(_ widths: [Int], in rect: Rect, share percent: Int) -> Int {
+        min(((widths.max() ?? 0) + 7) / 4 * 4, rect.content.columns * percent / 100)
+    }
+
+    /// - Parameter used: the end of the name, which may reach beyond `names`.
+    private func drawListedValue(
+        _ canvas: inout Canvas, _ key: KeySummary, _ place: Rect, names: Int, used: Int, end: Int
+    ) {
+        let start = max(place.column + names, used + 2)
+        if end - start >= 4 {
+            canvas.summary(listedValue(of: key, width: end - start), start, place.row, width: end - start)
+        }
+    }
+
+    private func draw(_ canvas: inout Canvas, _ row: KeyRow, _ place: Rect, names: Int) {
+        let x = place.column + min(indent(row), place.columns / 2), y = place.row, end = place.endColumn
         let isWide = place.columns >= Self.wideTree
         switch row.kind {
         case .directory(let isExpanded, let count):
             let facts = (isWide ? [ageSpan(row)] : []) + [Span(" " + (count.map { Format.count($0) } ?? "…").leftPadded(isWide ? 6 : 0), .dim)]
             let width = end - x - 2 - facts.cellWidth
-            canvas.text(isExpanded ? "▾" : "▸", x, y, .ink(.accent))
+            canvas.text(isExpanded ? "▾" : "›", x, y, .ink(.accent))
             canvas.text(name(row), x + 2, y, width: width, .ink(.text))
             canvas.spans(facts, end - facts.cellWidth, y)
         case .key(let summary):
             // The name has priority: the size is left out first, then the version.
             let text = name(row)
-            var facts = keyFacts(summary, row, isWide: isWide)
+            var facts = keyFacts(summary, row, columns: place.columns)
             while facts.count > 1, end - x - 2 - facts.cellWidth < text.cellWidth { facts.remove(at: max(0, facts.count - 2)) }
             let width = end - x - 2 - facts.cellWidth
             let isMarked = state.isMarked(summary.key)
             if isMarked { canvas.text("•", x, y, .ink(.match, .bold)) }
-            canvas.text(text, x + 2, y, width: width, .ink(isMarked ? .match : .text))
+            let used = canvas.text(text, x + 2, y, width: width, .ink(isMarked ? .match : .text))
+            drawListedValue(&canvas, summary, place, names: names, used: x + 2 + used, end: end - facts.cellWidth)
             canvas.spans(facts, end - facts.cellWidth, y)
             if isMarked { canvas.background(Rect(column: place.column - 1, row: y, columns: place.columns + 2, rows: 1), .mark) }
         case .gap(let gap):
@@ -117,23 +143,27 @@ extension KeysScreen {
         }
     }
 
-    /// From this width on, the rows have the size, the version and the age of the last change.
-    private static let wideTree = 44
+    /// From the first width on, the rows have the age of the last change. From the second, also size and version.
+    private static let wideTree = 44, widestTree = 90
 
     /// Aligned at the right. The value's panel has the same facts of the selected key.
-    private func keyFacts(_ summary: KeySummary, _ row: KeyRow?, isWide: Bool) -> [Span] {
+    private func keyFacts(_ summary: KeySummary, _ row: KeyRow?, columns: Int) -> [Span] {
         var spans: [Span] = []
-        if summary.lease != 0 { spans.append(Span(" ◷" + (leaseLeft(summary.lease).map { "\($0)s" } ?? ""), .learner)) }
-        guard isWide else { return spans }
-        if let row { spans.insert(ageSpan(row), at: 0) }
-        if let size = summary.valueSizeBytes { spans.append(Span(" " + Format.shortBytes(Int64(size)).leftPadded(5), .dim)) }
+        if summary.lease != 0 {
+            spans.append(Span(" ◷" + (leaseLeft(summary.lease).map { " " + LeaseText.age($0) } ?? ""), .learner))
+        }
+        if let row, columns >= Self.wideTree { spans.insert(ageSpan(row), at: 0) }
+        guard columns >= Self.widestTree else { return spans }
+        if let size = summary.valueSizeBytes ?? state.listed[summary.key]?.value.sizeBytes {
+            spans.append(Span(" " + Format.shortBytes(Int64(size)).leftPadded(5), .dim))
+        }
         return spans + [Span(" " + "v\(summary.version)".leftPadded(4), .dim)]
     }
 
     /// nil: no change in the last minute.
     private func changeSlot(_ row: KeyRow) -> Slot? { row.changedAt.flatMap { now - $0 < 5_000 ? .change : now - $0 < 60_000 ? .dim : nil } }
 
-    private func ageSpan(_ row: KeyRow) -> Span { Span(changeSlot(row).map { _ in " Δ" + Format.age(milliseconds: now - row.changedAt!).leftPadded(3) } ?? "", changeSlot(row) ?? .dim) }
+    private func ageSpan(_ row: KeyRow) -> Span { Span(changeSlot(row).map { _ in " Δ" + Format.age(milliseconds: now - row.changedAt!).leftPadded(4) } ?? "", changeSlot(row) ?? .dim) }
 
     func leaseLeft(_ id: LeaseID) -> Int64? {
         guard let lease = leases.first(where: { $0.id == id }), lease.leftSeconds >= 0 else { return nil }
@@ -152,25 +182,43 @@ extension KeysScreen {
         return own.isEmpty && cut != nil ? "(same name as the directory)" : KeyNotation.drawn(own)
     }
 
+    /// The end of a key, with the letters that match.
+    private static func highlighted(_ key: Key, _ words: WordSearch?, width: Int) -> [Span] {
+        let whole = Format.text(key), shown = Format.fittedTail(whole, width),
+            offsets = words?.offsets(in: Array(whole.utf8)) ?? []
+        var offset = whole.utf8.count - shown.utf8.count
+        return shown.map { character in
+            defer { offset += character.utf8.count }
+            return offsets.contains(offset) ? Span(String(character), .match, .bold) : Span(String(character), .text)
+        }
+    }
+
     private func drawSearch(_ canvas: inout Canvas, _ rect: Rect, _ search: KeySearch) {
         var facts: [Span] = []
         if !search.isFinished {
             facts = [Span("scanned \(Format.count(search.scanned))…", .warn)]
         } else if !search.text.isEmpty, search.askAt == nil, search.failure == nil {
             let count = search.results.count
-            facts = [Span(count >= KeySearch.limit ? "first \(Format.count(KeySearch.limit))" : count == 1 ? "1 match" : "\(Format.count(count)) matches", .dim)]
+            facts = [Span(count >= KeySearch.limit ? "\((try? search.pattern)?.kind == .words && search.text.first != "/" ? "best" : "first") \(Format.count(KeySearch.limit))" : count == 1 ? "1 match" : "\(Format.count(count)) matches", .dim)]
         }
         if !state.marks.isEmpty { facts = [Span("\(state.marks.count) marked", .match)] }
         var empty = [Span(search.isFinished && search.askAt == nil ? "no key matches" : "searching…", .faint)]
-        if search.text.isEmpty { empty = [Span("a part of a key, or a path · =part of a value · ~expression", .faint)] }
+        if search.text.isEmpty {
+            empty = [Span("words or letters of a key · /path · =part of a value · ~expression", .faint)]
+        }
         if let failure = search.failure { empty = [Span(failure, .bad)] }
-        let pattern = try? search.pattern, needle = pattern?.kind == .part && pattern?.isInValues == false ? search.text : ""
+        let words = (try? search.pattern).flatMap { $0.kind == .words ? WordSearch($0) : nil }
+        let visible = search.results.dropFirst(search.cursor.first(of: search.cursor.visible)).prefix(
+            search.cursor.visible)
+        let names = Self.nameColumns(visible.map { Format.text($0.key).cellWidth }, in: rect, share: 80)
         let column = Column<KeySummary>("", 10, rank: 0, isFlexible: true) { summary in
             .drawing { canvas, place in
-                let facts = keyFacts(summary, nil, isWide: place.columns >= Self.wideTree), text = Format.fittedTail(Format.text(summary.key), place.columns - 2 - facts.cellWidth)
+                let facts = keyFacts(summary, nil, columns: place.columns), end = place.endColumn - facts.cellWidth
                 if state.isMarked(summary.key) { canvas.text("•", place.column, place.row, .ink(.match, .bold)) }
-                canvas.spans(Span.highlighted(text, needle), place.column + 2, place.row)
-                canvas.spans(facts, place.endColumn - facts.cellWidth, place.row)
+                let used = canvas.spans(
+                    Self.highlighted(summary.key, words, width: end - place.column - 2), place.column + 2, place.row)
+                drawListedValue(&canvas, summary, place, names: names, used: place.column + 2 + used, end: end)
+                canvas.spans(facts, end, place.row)
             }
         }
         drawList(

@@ -35,25 +35,13 @@ extension QuestionText {
 }
 
 extension ValueDocument {
-    /// Each row costs memory. The editor shows longer objects.
-    private static let lineLimit = 2_000
+    /// Each line of an object costs memory while it is written. The editor shows longer objects.
+    private static let lineLimit = 20_000
 
     init(_ object: StoredObject, columns: Int) {
         let yaml = object.yaml(lines: ValueDocument.lineLimit)
-        self.init(lines: yaml.lines.map { line in line.flatMap { ValueText.spans($0.text.utf8, $0.kind.slot) } }, isCut: yaml.isCut, columns: columns)
-    }
-}
-
-extension YAMLText.Kind {
-    package var slot: Slot {
-        switch self {
-        case .key: .jsonKey
-        case .string: .jsonString
-        case .number: .jsonNumber
-        case .literal: .jsonLiteral
-        case .punctuation: .jsonPunctuation
-        case .comment: .dim
-        }
+        self.init(Array(yaml.plainLines.joined(separator: "\n").utf8), mode: .yaml, limit: .max, columns: columns)
+        isCut = yaml.isCut
     }
 }
 

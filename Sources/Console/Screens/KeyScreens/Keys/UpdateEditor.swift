@@ -95,7 +95,7 @@ extension KeysScreen {
         guard let bytes = editor.bytes else { return say(editor.fault, .warn) }
         if bytes == editor.base?.value { return say("nothing changed: nothing written", .dim) }
         let question = editor.question(writing: bytes)
-        if mode == .ask || question.problem != nil || question.object != nil || isSmall {
+        if mode == .ask || question.problem != nil || question.object != nil || question.addsLineEnd || isSmall {
             state.editor!.question = question
             overlay = Confirmation(WriteEdit())
         } else {

@@ -2,6 +2,7 @@ import Base
 import QuarterdeckKubernetes
 import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckValues
 import QuarterdeckWidgets
 
 extension KeysScreen {
@@ -32,7 +33,8 @@ extension KeysScreen {
     /// - Parameter isOld: the keys are read from one member. nil: as before.
     mutating func reload(isOld: Bool? = nil) {
         // A key that is still being looked for is the one to return to, not the folder that was reached so far.
-        let selected = state.reveal ?? state.selectedKey ?? state.currentDirectory
+        let selected = state.reveal ?? state.directory?.prefix ?? state.selectedKey ?? state.currentDirectory
+        (state.listed, state.directory) = (ListedValues(), nil)
         let separator = state.isFlat ? nil : state.separator
         state.tree = KeyTree(root: Key([]), separator: separator, tops: state.access.tops(separator: separator), isOld: isOld ?? state.tree.isOld,
                              revision: state.past?.revision ?? 0)
@@ -63,6 +65,7 @@ extension KeysScreen {
         state.cursor.titleRows = state.tree.hasOneTop ? 1 : 0
         state.cursor.resize(to: state.tree.rows.count)
         if state.search == nil { loadVisibleGaps() }
+        settleDirectory()
         // The newest version stays selected until the person moves in the list.
         state.history.list.cursor.isUnmarked = panel != .history && state.value.version == nil
         if state.value.key != state.selectedKey {
@@ -74,6 +77,7 @@ extension KeysScreen {
             state.value.former = state.history.version(before: shown)
         }
         state.value.fit(columns: panels(in: bodyRect).value.content.columns)
+        settleListedValues()
         settleEditor()
         fitOverlay()
     }
@@ -177,6 +181,7 @@ extension KeysScreen {
         let now = self.now
         keepingPlace({ tree in tree.apply(changes, now: now) })
         state.editor?.heard(changes)
+        followChanges(inPreviews: changes)
         guard state.point == .now, let selected = state.value.key else { return }
         if let change = changes.last(where: { $0.summary.key == selected }) {
             if change.isDelete {
@@ -211,6 +216,8 @@ extension KeysScreen {
 
     mutating func receiveValue(_ request: RequestID, _ key: Key, _ value: KeyValue?, _ failure: String?) {
         guard case .loading(request, _) = state.value.content, state.value.key == key else { return }
+        let opensEditor = state.value.opensEditor
+        state.value.opensEditor = false
         if let failure {
             state.value.content = .failed(failure)
             state.retry.failed(at: now)
@@ -225,7 +232,15 @@ extension KeysScreen {
         state.value.current = value
         // The revisions of another cluster mean nothing in this one.
         if case .place = state.point { return }
-        if state.comparison == nil { state.tree.learn(value.summary) }
+        if state.comparison == nil {
+            let preview = KeyPreview(value), now = now
+            state.tree.learn(value.summary)
+            state.listed.learn(preview, at: now)
+            state.directory?.receive([preview])
+        }
+        if opensEditor, screen == .keys, overlay == nil, state.editor == nil, state.point == .now {
+            perform(KeysVerb.edit)
+        }
         if state.point == .now { state.editor?.heard([KeyChange(summary: value.summary, isDelete: false)]) }
         if value.summary.lease != 0, leases.first(where: { $0.id == value.summary.lease }).map({ now - $0.sampledAt > 5_000 }) ?? true {
             ask(.loadLease(value.summary.lease))
@@ -256,7 +271,12 @@ extension KeysScreen {
         switch verb {
         case .edit:
             if mode == .readOnly { say("read-only: look with Enter, nothing can be written", .warn); return }
-            guard let current = state.value.current else { return }
+            if let key = missingCell { return openEditor(EditorState(key: key, base: nil)) }
+            guard let current = state.value.current else {
+                state.value.opensEditor = true
+                if state.previewDue != nil { loadPreview() }
+                return
+            }
             if current.value.count > EditorState.inlineLimit {
                 return say("over \(EditorState.inlineLimit >> 20) MiB: too large to edit here; v opens it in $EDITOR", .warn)
             }
@@ -280,6 +300,14 @@ extension KeysScreen {
             }
         case .clearMarks: state.marks = []
         case .valueMode: state.value.changeMode()
+        case .foldAll: state.value.toggleAllFolds()
+        case .nextMatch, .previousMatch:
+            let step = verb == .nextMatch ? 1 : -1
+            if state.directory != nil {
+                state.directory?.goToOddCell(by: step)
+            } else {
+                state.value.goToMatch(by: step)
+            }
         case .flatList:
             let selected = state.selectedKey
             state.isFlat.toggle()
@@ -323,6 +351,11 @@ extension KeysScreen {
         }
     }
 
+    /// The key of the table's selected cell, if that directory does not have it.
+    var missingCell: Key? {
+        state.focusedTable != nil && state.selectedRow == nil ? state.directory?.selectedPath : nil
+    }
+
     var separatorText: String { state.separator.map { Format.text([$0]) } ?? "nothing" }
 
     /// The etcdctl line that reads what a row shows, quoted for a shell.
@@ -344,6 +377,7 @@ extension KeysScreen {
     }
 
     private mutating func left() {
+        if panel == .value, state.directory?.moveColumn(by: -1) == true { return }
         if panel != .tree {
             panel = .tree
         } else if case .directory(isExpanded: true, _)? = state.selectedRow?.kind {
@@ -355,6 +389,7 @@ extension KeysScreen {
     }
 
     private mutating func right() {
+        if panel == .value { _ = state.directory?.moveColumn(by: 1) }
         guard panel == .tree, let row = state.selectedRow else { return }
         switch row.kind {
         case .directory(isExpanded: false, _): toggleDirectory()
@@ -367,6 +402,7 @@ extension KeysScreen {
     }
 
     private mutating func open() {
+        if panel == .value { return openInPage() }
         if panel == .history {
             guard let version = state.historyVersion else { return }
             state.value.version = state.history.list.selection == 0 ? nil : version
@@ -392,7 +428,13 @@ extension KeysScreen {
     }
 
     package mutating func filtered(_ panel: Panel) {
-        guard state.list.showsFilter else { return closeSearch() }
+        if panel == .value {
+            return state.directory == nil ? state.value.search() : state.directory!.goToFirstOddCell()
+        }
+        guard state.list.showsFilter else {
+            if let written = state.search?.written { state.reveal = written }
+            return closeSearch()
+        }
         if state.search == nil {
             // All keys are looked at, and not only those of a comparison.
             if state.comparison != nil { endComparison() }
@@ -402,10 +444,7 @@ extension KeysScreen {
         guard let text = state.search?.cursor.filter.text, text != state.search?.text else { return }
         state.search!.text = text
         state.search!.askAt = now.advanced(byMilliseconds: 2 * KeysState.restMilliseconds)
-        // The visible results are filtered at once. The answer replaces them.
-        if let pattern = try? state.search!.pattern, pattern.kind == .part, !pattern.isInValues {
-            state.search!.results.removeAll { !$0.key.bytes.containsBytes(pattern.bytes) }
-        }
+        if let pattern = try? state.search!.pattern { state.search!.narrow(to: pattern) }
         state.search!.cursor.select(0)
     }
 
@@ -414,12 +453,16 @@ extension KeysScreen {
         var pattern = KeyPattern([])
         search.failure = nil
         do { pattern = try search.pattern } catch { search.failure = error.description }
-        search.begin(pattern.bytes.isEmpty ? nil : newRequest())
+        let isEmpty = pattern.bytes.isEmpty
+        var prefix = Key([])
+        // A text that starts like a path is a prefix: one range request instead of a scan. Further words are searched below it.
+        if pattern.kind == .words, let separator = state.separator, pattern.bytes.first == separator {
+            prefix = Key(pattern.words[0])
+            if pattern.bytes == prefix.bytes { pattern = KeyPattern([]) }
+        }
+        search.begin(isEmpty ? nil : newRequest(), pattern)
         state.search = search
         guard let request = search.request else { return ask(.cancelSearch) }
-        var prefix = Key([])
-        // A text that starts like a path is a prefix: one range request instead of a scan.
-        if pattern.kind == .part, !pattern.isInValues, let separator = state.separator, pattern.bytes.first == separator { (prefix, pattern.bytes) = (Key(pattern.bytes), []) }
         ask(.search(request, prefix: prefix, pattern: pattern, limit: KeySearch.limit, revision: state.past?.revision ?? 0))
     }
 

@@ -6,13 +6,20 @@ extension KeysScreen {
     func drawValue(_ canvas: inout Canvas, _ rect: Rect) {
         guard !rect.isEmpty else { return }
         let pane = state.value
-        guard let key = pane.key else { return drawDirectory(&canvas, rect) }
+        if let directory = state.directory { return drawDirectory(&canvas, rect, directory) }
+        guard let key = pane.key else {
+            canvas.panel(rect, isFocused: panel == .value, title: [Span("Value", .title, .bold)])
+            return
+        }
         var facts: [Span] = []
         if let bytes = pane.shownBytes { facts = [Span(pane.mode.rawValue, .dim), Span((pane.document.endsWithCRLF ? " · CRLF" : "") + " · \(Format.bytes(bytes.count))", .dim)] }
         if let comparison = state.comparison, comparison.point != .now { facts.insert(Span("in \(Format.fitted(comparison.fromText, 20)) · ", .text), at: 0) }
         let isFocused = panel == .value, room = max(10, rect.content.columns - facts.cellWidth - 6)
         let keys = isFocused && pane.current != nil ? [Span("m", .key, .bold), Span(" mode", .faint)] : []
-        let inside = canvas.panel(rect, isFocused: isFocused, title: [Span(Format.fittedTail(Format.text(key), room), .title, .bold)], right: facts, keys: keys)
+        var inside = canvas.panel(
+            rect, isFocused: isFocused, title: [Span(Format.fittedTail(Format.text(key), room), .title, .bold)],
+            right: facts, keys: keys)
+        if pane.page.showsFilter { drawValueSearch(&canvas, inside.takeBottom(1)) }
         guard inside.rows > 1 else { return }
         switch pane.content {
         case .failed(let reason): return drawLines(failureLines(reason), &canvas, inside)
@@ -24,7 +31,14 @@ extension KeysScreen {
             return
         }
         let area = listPart(of: .value, inside)
-        if let version = pane.version {
+        if pane.document.isCut, pane.version == nil {
+            let head =
+                pane.object != nil && pane.mode == .yaml
+                ? Format.plural(Int64(pane.document.lineCount), "line") : Format.bytes(ValuePane.previewLimit)
+            canvas.text(
+                "only the first \(head); v opens all of it", inside.column, inside.row, width: inside.columns,
+                .ink(.warn))
+        } else if let version = pane.version {
             let revision = Format.count(version.revision)
             let texts = [
                 "version \(version.version), of revision \(revision): not the value now", "version \(version.version), rev \(revision): not the value now",
@@ -36,12 +50,22 @@ extension KeysScreen {
             canvas.spans(metadata(current, width: inside.columns), inside.column, inside.row, width: inside.columns)
         }
         drawDocument(&canvas, pane.document, changed: pane.newLines, area)
-        let first = pane.page.first(of: area.rows), end = pane.document.rows.count - first
-        if pane.document.isCut, (0..<area.rows).contains(end) {
-            let head = pane.mode == .yaml ? Format.plural(Int64(pane.document.rows.last?.line ?? 0), "line") : Format.bytes(ValuePane.previewLimit)
-            canvas.text("… first \(head) of \(Format.bytes(pane.shownBytes?.count ?? 0)); v opens all of it", area.column, area.row + end, width: area.columns, .ink(.warn))
+        let first = pane.page.first(of: area.rows)
+        if isFocused, !area.isEmpty {
+            canvas.select(row: area.row + pane.page.selection - first, in: area, focused: true)
         }
         canvas.scrollMark(rect, offset: first, visible: area.rows, total: pane.document.rows.count, focused: isFocused)
+    }
+
+    private func drawValueSearch(_ canvas: inout Canvas, _ row: Rect) {
+        let pane = state.value, count = pane.document.matches.count
+        let text = count == 0 ? "no match" : "\(Format.count(pane.match + 1)) of \(Format.count(count))"
+        var row = row
+        let place = row.takeRight(pane.page.isFiltered ? text.cellWidth + 1 : 0)
+        drawFilter(&canvas, pane.page, row, count > 1 ? [Span("n", .key, .bold), Span(" next", .dim)] : [])
+        if !place.isEmpty {
+            canvas.textRight(text, endingAt: place.endColumn, place.row, .ink(count == 0 ? .warn : .dim))
+        }
     }
 
     func drawFormer(_ canvas: inout Canvas, _ rect: Rect) {
@@ -56,11 +80,10 @@ extension KeysScreen {
     /// - Parameter changed: the numbers of the lines that have a mark in the margin.
     private func drawDocument(_ canvas: inout Canvas, _ document: ValueDocument, changed: Set<Int>, _ area: Rect) {
         let first = state.value.page.first(of: area.rows)
-        var number = document.rows.prefix(first).last { $0.line != nil }?.line
         for (line, row) in document.rows.dropFirst(first).prefix(area.rows).enumerated() {
             let y = area.row + line
-            if row.line == nil, number != nil { canvas.text("…", area.column - 1, y, .ink(.faint)) }
-            number = row.line ?? number
+            let number = document.line(ofRow: first + line)
+            if row.line == nil, number != nil, first + line > 0 { canvas.text("…", area.column - 1, y, .ink(.faint)) }
             if let number, changed.contains(number) { canvas.text("▎", area.column - Rect.marginColumns, y, .ink(.warn)) }
             canvas.spans(row.spans, area.column, y, width: area.columns)
         }
@@ -74,8 +97,13 @@ extension KeysScreen {
         if summary.lease != 0 {
             let id = Format.hex(summary.lease), known = leases.first { $0.id == summary.lease }
             if let known, let left = leaseLeft(known.id) {
-                lease = [Span("; lease \(id) ends in ", .dim), Span("\(left)s", left < 10 ? .warn : .text), Span(" of \(known.grantedSeconds)s", .dim)]
-                shortLease = [Span("; lease ends in ", .dim), Span("\(left)s", left < 10 ? .warn : .text)]
+                lease = [
+                    Span("; lease \(id) ends in ", .dim), Span(Format.span(seconds: left), left < 10 ? .warn : .text),
+                    Span(" of \(Format.span(seconds: known.grantedSeconds))", .dim),
+                ]
+                shortLease = [
+                    Span("; lease ends in ", .dim), Span(Format.span(seconds: left), left < 10 ? .warn : .text),
+                ]
             } else {
                 lease = [Span("; lease \(id)", .dim)] + (known == nil ? [] : [Span(" has ended", .bad)])
                 shortLease = known == nil ? [Span("; has a lease", .dim)] : [Span("; its lease has ended", .bad)]
@@ -88,24 +116,6 @@ extension KeysScreen {
             [Span("version \(summary.version), rev \(revision)\(age)", .dim)] + shortLease,
         ]
         return choices.first { $0.cellWidth <= width } ?? [Span("version \(summary.version), rev \(revision)", .dim)] + shortLease
-    }
-
-    private func drawDirectory(_ canvas: inout Canvas, _ rect: Rect) {
-        guard let row = state.selectedRow, case .directory(let isExpanded, let count) = row.kind else {
-            canvas.panel(rect, isFocused: panel == .value, title: [Span("Value", .title, .bold)])
-            return
-        }
-        let facts = [Span(count.map { Format.plural($0, "key") } ?? "not counted", .dim)]
-        let title = Format.fittedTail(Format.text(row.path), max(10, rect.content.columns - facts.cellWidth - 6))
-        let inside = canvas.panel(rect, isFocused: panel == .value, title: [Span(title, .title, .bold)], right: facts)
-        let capital: Slot = mode == .readOnly ? .faint : .key
-        var lines: [[Span]] = [
-            [Span("↵", .key, .bold), Span(isExpanded ? "  closes this directory" : "  opens this directory", .text)],
-            [Span("w", .key, .bold), Span("  watches all keys in it", .text)],
-            [Span("A", capital, .bold), Span("  adds a key in it", .text)], [Span("D", capital, .bold), Span("  deletes all of it, after a count", .text)],
-        ]
-        if let at = row.changedAt { lines.insert(contentsOf: [[Span("last change \(Format.age(milliseconds: now - at)) ago", .dim)], []], at: 0) }
-        drawLines(lines, &canvas, inside)
     }
 
     func drawHistory(_ canvas: inout Canvas, _ rect: Rect) {
@@ -142,11 +152,12 @@ extension KeysScreen {
     private func change(_ history: HistoryPane, _ index: Int, width: Int) -> [Span] {
         let version = history.versions[index], older = index + 1 < history.versions.count ? history.versions[index + 1] : nil
         if version.version == 0 { return [Span("deleted", .text)] }
-        if version.version == 1 { return [Span(older?.version == 0 ? "created again" : "created", .text)] }
-        guard let older else { return [Span(ValueText.plain(version.value, limit: 200), .dim)] }
-        if older.value == version.value { return [Span("same value written again", .dim)] }
-        if let changes = history.changes[index] { return changes.spans(width: width) }
-        let difference = version.value.count - older.value.count
-        return [Span(difference == 0 ? "other bytes, of the same size" : "\(Format.bytes(abs(difference))) \(difference > 0 ? "longer" : "shorter")", .text)]
+        func value(_ remark: String) -> [Span] {
+            [Span(remark, .dim)] + history.summaries[index].spans(width: width - remark.cellWidth, now: now, .text)
+        }
+        if version.version == 1 { return value(older?.version == 0 ? "created again  " : "created  ") }
+        guard let older else { return value("") }
+        if older.value == version.value { return value("written again  ") }
+        return history.changes[index]?.spans(width: width) ?? value("")
     }
 }

@@ -105,18 +105,10 @@ enum LeaseText {
     /// The end of an id. Its beginning is the same for all that one server gave.
     static func short(_ id: LeaseID) -> String { String(EtcdctlText.lease(id).suffix(8)) }
 
-    /// At most five columns: 30s, 3600s, 27h, 365d.
-    static func seconds(_ seconds: Int64) -> String { seconds < 10_000 ? "\(seconds)s" : age(seconds) }
+    /// At most six columns: `30 s`, `600 s`, `60 min`, `27 h`.
+    static func seconds(_ seconds: Int64) -> String { seconds < 1_000 ? "\(seconds) s" : age(seconds) }
 
-    /// At most four columns: 27s, 12m, 3h, 365d.
-    static func age(_ seconds: Int64) -> String {
-        switch seconds {
-        case ..<60: "\(seconds)s"
-        case ..<3_600: "\(seconds / 60)m"
-        case ..<86_400: "\(seconds / 3_600)h"
-        default: "\(seconds / 86_400)d"
-        }
-    }
+    static func age(_ seconds: Int64) -> String { Format.age(milliseconds: min(seconds, .max / 1_000) * 1_000) }
 
     /// How long a lease shall last: `30`, `30s`, `5m`, `1h`, `2d`. nil: not a time.
     static func read(_ text: String, needsUnit: Bool = false) -> Int64? {

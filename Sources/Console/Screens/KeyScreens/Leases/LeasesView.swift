@@ -10,7 +10,7 @@ extension LeasesScreen {
         if let (id, left) = endangered, let fact = state.facts[id] {
             let keys = fact.keys.map { $0.count == 0 ? "No key goes with it" : "\(Format.plural(Int64($0.count), "key")) will be deleted" } ?? "Its keys will be deleted"
             let silence = fact.silentSeconds(at: now).map { ", not renewed for \(LeaseText.age($0))" } ?? ""
-            return Sentence(.warning, "Lease …\(LeaseText.short(id)) ends in \(left)s\(silence). \(keys).", "A lease ends in \(left)s. \(keys).", "\(keys) in \(left)s")
+            return Sentence(.warning, "Lease …\(LeaseText.short(id)) ends in \(left) s\(silence). \(keys).", "A lease ends in \(left) s. \(keys).", "\(keys) in \(left) s")
         }
         if list.count == 0 { return Sentence(.neutral, "No key has a lease, so none is deleted by itself.", "No leases.") }
         if list.count == 1, let id = list.ids.first, state.facts[id]?.isGone == true { return Sentence(.neutral, "The only lease has ended.") }
@@ -96,8 +96,8 @@ extension LeasesScreen {
         let idWidth = room >= 100 ? 16 : 8
         var columns: [Column<LeaseID>] = [
             Column("LEASE", idWidth, rank: 0) { .text(String(EtcdctlText.lease($0).leftPadded(16).suffix(idWidth)), state.facts[$0] == nil ? .dim : .text) },
-            Column("TTL", 5, .right, rank: 3) { cell($0) { $0.state.map { ($0.leftSeconds < 0 ? "—" : LeaseText.seconds($0.grantedSeconds), .dim) } } },
-            Column("LEFT", 5, .right, rank: 1) { id in
+            Column("TTL", 6, .right, rank: 3) { cell($0) { $0.state.map { ($0.leftSeconds < 0 ? "—" : LeaseText.seconds($0.grantedSeconds), .dim) } } },
+            Column("LEFT", 6, .right, rank: 1) { id in
                 cell(id, .faint) { fact in fact.isGone ? ("ended", .dim) : fact.leftSeconds(at: now).map { (LeaseText.seconds($0), urgency(fact) ?? .text) } }
             },
             Column("", 8, rank: 6) { id in
@@ -105,7 +105,7 @@ extension LeasesScreen {
                 return .drawing { $0.gauge(Int(min(left, granted)), of: Int(max(1, granted)), $1.column, $1.row, width: $1.columns, .ink(urgency(fact) ?? .dim)) }
             },
             Column("KEYS", 5, .right, rank: 2) { cell($0, .faint) { $0.keys.map { ($0.refusal == nil ? Format.short($0.count) : "?", $0.count == 0 ? .dim : .text) } } },
-            Column("RENEWED", 10, rank: 4) { id in
+            Column("RENEWED", 13, rank: 4) { id in
                 guard let fact = state.facts[id], !fact.isGone, let silent = fact.silentSeconds(at: now) else { return .empty }
                 if state.renewing.contains(id) { return .text("from here", .accent) }
                 return urgency(fact).map { .text("silent \(LeaseText.age(silent))", $0) } ?? .text("\(LeaseText.age(silent)) ago", .dim)
@@ -172,7 +172,9 @@ extension LeasesScreen {
         let columns: [Column<Group>] = [
             Column("TTL", 6, .right, rank: 0) { .text(LeaseText.seconds($0.seconds)) }, Column("LEASES", 6, .right, rank: 1) { .text(Format.count($0.leases), .dim) },
             Column("KEYS", 6, .right, rank: 2) { .text(Format.count($0.keys), .dim) },
-            Column("RENEWED", 9, .right, rank: 4) { .text($0.renewedEvery.map { "every \(LeaseText.age($0))" }, .dim) },
+            Column("RENEWED", 12, .right, rank: 4) {
+                .text($0.renewedEvery.map { "every \(LeaseText.age($0))" }, .dim)
+            },
             Column("SILENT", 6, .right, rank: 3) { .text(Format.count($0.silent), $0.silent > 0 ? .warn : .dim) },
         ]
         let inside = canvas.panel(

@@ -1,6 +1,8 @@
 import QuarterdeckKubernetes
 import QuarterdeckModel
+import QuarterdeckValues
 import QuarterdeckWidgets
+import QuarterdeckYAML
 
 /// A difference between two versions of a value: the old and the new text at a path.
 struct ValueChange: Hashable, Sendable {
@@ -23,7 +25,8 @@ struct ValueChange: Hashable, Sendable {
             JSONNode.compare(old, new, path: "", &changes)
             return changes
         }
-        return between(LineDiff.rawLines(old), LineDiff.rawLines(new), isYAML: false)
+        let isYAML = YAMLNode.structure(in: old) != nil && YAMLNode.structure(in: new) != nil
+        return between(LineDiff.rawLines(old), LineDiff.rawLines(new), isYAML: isYAML)
     }
 
     private static func between(_ old: [String], _ new: [String], isYAML: Bool) -> [ValueChange] {
@@ -35,7 +38,11 @@ struct ValueChange: Hashable, Sendable {
                 return [left.map { ValueChange(path: $0.path, old: $0.text) }, right.map { ValueChange(path: $0.path, new: $0.text) }].compactMap(\.self)
             }
             let path = isOneLine ? "" : "line \((row.right ?? row.left!) + 1)"
-            return [ValueChange(path: path, old: row.left.map { ValueText.plain(old[$0].utf8) }, new: row.right.map { ValueText.plain(new[$0].utf8) })]
+            // The indentation is left out, unless nothing else differs.
+            let lines = [row.left.map { old[$0][...] }, row.right.map { new[$0][...] }],
+                bare = lines.map { $0?.drop { $0 == " " || $0 == "\t" } }
+            let texts = (isOneLine || bare[0] == bare[1] ? lines : bare).map { $0.map { ValueText.plain($0.utf8) } }
+            return [ValueChange(path: path, old: texts[0], new: texts[1])]
         }
     }
 

@@ -1,8 +1,8 @@
-import Base
+import Algorithms
 import QuarterdeckModel
 import QuarterdeckWidgets
 
-/// A value laid out in rows of a panel, ready to draw.
+/// A value laid out in the rows of a panel. Only the rows in sight are turned into text.
 struct ValueDocument: Hashable, Sendable {
     struct Row: Hashable, Sendable {
         /// From 1. nil: the row continues a line, or lines are not counted.
@@ -10,11 +10,31 @@ struct ValueDocument: Hashable, Sendable {
         var spans: [Span]
     }
 
-    private(set) var rows: [Row] = []
+    struct Rows: RandomAccessCollection {
+        fileprivate let document: ValueDocument
+
+        var startIndex: Int { 0 }
+        var endIndex: Int { document.rowCount }
+        subscript(index: Int) -> Row { document.row(index) }
+    }
+
+    /// A row: its line, counted from 0, and its bytes.
+    private struct Place: Hashable, Sendable {
+        var line: Int
+        var range: Range<Int>
+    }
+
+    private var text = ColouredText()
+    private var places: [Place] = []
+    private var columns = 0
+    private var hex: HexRows?
+    /// The lines whose children are hidden, counted from 0.
+    private var folded: Set<Int> = []
+    /// The offsets at which the searched text begins, ascending.
+    private(set) var matches: [Int] = []
+    private var matchLength = 0
     /// Only the beginning was laid out.
-    private(set) var isCut = false
-    /// All lines end with CR LF. The title says so once.
-    private(set) var endsWithCRLF = false
+    var isCut = false
 
     static let empty = ValueDocument()
 
@@ -24,62 +44,203 @@ struct ValueDocument: Hashable, Sendable {
     init(_ value: [UInt8], mode: ValueMode, limit: Int, columns: Int) {
         isCut = value.count > limit
         let shown = isCut ? Array(value.prefix(limit)) : value
-        if shown.isEmpty {
-            rows = [Row(line: nil, spans: [Span("(empty)", .faint)])]
-            return
+        self.columns = columns
+        switch mode {
+        case .hex where !shown.isEmpty: hex = HexRows(shown, columns: columns)
+        case .json: text = ColouredText(json: shown) ?? ColouredText(text: shown)
+        case .yaml: text = ColouredText(yaml: shown)
+        case .text, .decoded, .hex: text = ColouredText(text: shown)
         }
-        if mode == .hex {
-            rows = ValueDocument.hexRows(shown, columns: columns)
-            return
-        }
-        var lines: [[Span]] = []
-        if mode == .json, !isCut, let layout = try? JSON.layout(shown) {
-            lines = layout.map { line in line.flatMap { piece in ValueText.spans(piece.text.utf8, piece.kind?.slot ?? .text) } }
-        } else {
-            endsWithCRLF = LineEnd(of: shown) == .crlf
-            var rest = shown.split(separator: 0x0a, omittingEmptySubsequences: false)
-            if endsWithCRLF { for index in rest.indices.dropLast() { rest[index].removeLast() } }
-            lines = rest.map { ValueText.spans($0) }
-        }
-        lay(lines, columns: columns)
+        layOut()
     }
 
-    /// - Parameter isCut: the value has more lines than these.
-    init(lines: [[Span]], isCut: Bool, columns: Int) {
-        self.isCut = isCut
-        lay(lines, columns: columns)
-    }
+    var rows: Rows { Rows(document: self) }
+    var lineCount: Int { text.lines.count }
+    /// All lines end with CR LF. The title says so once.
+    var endsWithCRLF: Bool { text.endsWithCRLF }
+    private var rowCount: Int { hex?.count ?? places.count }
 
-    private mutating func lay(_ lines: [[Span]], columns: Int) {
-        for (index, line) in lines.enumerated() {
-            for (part, spans) in ValueDocument.wrapped(line, columns).enumerated() { rows.append(Row(line: part == 0 ? index + 1 : nil, spans: spans)) }
+    /// The number of the line that a row belongs to, from 1.
+    func line(ofRow row: Int) -> Int? { places.indices.contains(row) ? places[row].line + 1 : nil }
+
+    // MARK: Rows
+
+    private func indent(of line: ColouredText.Line) -> Int { min(line.indent, columns / 2) }
+
+    private mutating func layOut() {
+        places = []
+        var index = 0
+        while index < text.lines.count {
+            let line = text.lines[index]
+            var start = line.range.lowerBound
+            for end in breaks(line) + [line.range.upperBound] {
+                places.append(Place(line: index, range: start..<end))
+                start = end
+            }
+            index += 1 + (folded.contains(index) ? line.children : 0)
         }
     }
+
+    /// The offsets at which a line continues in the next row. They are between characters.
+    private func breaks(_ line: ColouredText.Line) -> [Int] {
+        let bytes = text.bytes[line.range]
+        guard columns > 0 else { return [] }
+        var used = indent(of: line)
+        var offset = bytes.startIndex
+        if bytes.allSatisfy({ $0 >= 0x20 && $0 < 0x7f }) {
+            return Array(stride(from: offset + columns - used, to: bytes.endIndex, by: columns))
+        }
+        var breaks: [Int] = []
+        func advance(bytes count: Int, cells: Int) {
+            if used + cells > columns, used > 0 {
+                breaks.append(offset)
+                used = 0
+            }
+            used += cells
+            offset += count
+        }
+        if let string = String(validating: bytes, as: UTF8.self) {
+            for character in string {
+                advance(bytes: character.utf8.count, cells: ValueText.look(character).text.cellWidth)
+            }
+        }
+        // Not UTF-8: a byte that is not a part of a character is drawn as `\xff`.
+        while offset < bytes.endIndex {
+            let lead = bytes[offset]
+            let piece = bytes[offset...].prefix(lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : lead >= 0xc0 ? 2 : 1)
+            let character = String(validating: piece, as: UTF8.self)?.first
+            advance(
+                bytes: character == nil ? 1 : piece.count,
+                cells: character.map { ValueText.look($0).text.cellWidth } ?? 4)
+        }
+        return breaks
+    }
+
+    private func row(_ index: Int) -> Row {
+        if let hex { return Row(line: nil, spans: hex.spans(index, isMatch: isMatch)) }
+        if text.bytes.isEmpty { return Row(line: nil, spans: [Span("(empty)", .faint)]) }
+        let place = places[index]
+        let line = text.lines[place.line]
+        let isFirst = place.range.lowerBound == line.range.lowerBound
+        var spans = isFirst && line.indent > 0 ? [Span(String(repeating: " ", count: indent(of: line)), .text)] : []
+        for (slot, run) in place.range.chunked(on: { isMatch($0) ? .match : text.slots[$0] }) {
+            spans += ValueText.spans(text.bytes[run], slot).map { slot == .match ? Span($0.text, slot, .bold) : $0 }
+        }
+        if folded.contains(place.line), place.range.upperBound == line.range.upperBound {
+            let hidden = line.children - (text.hasBrackets ? 1 : 0)
+            spans.append(Span(" › \(Format.plural(Int64(hidden), "line")) ", .accent))
+            let closing = text.bytes[text.lines[place.line + line.children].range]
+            if text.hasBrackets { spans += ValueText.spans(closing, .jsonPunctuation) }
+        }
+        return Row(line: isFirst ? place.line + 1 : nil, spans: spans)
+    }
+
+    /// The row that shows a byte, or the folded line that hides it.
+    private func row(ofOffset offset: Int) -> Int {
+        hex?.row(ofOffset: offset) ?? max(0, places.partitioningIndex { $0.range.lowerBound > offset } - 1)
+    }
+
+    // MARK: Folding
+
+    var canFold: Bool { text.lines.contains { $0.children > 0 } }
+
+    /// Folds or unfolds the block that begins in a row, or else folds the block around it. Returns the block's row.
+    mutating func toggleFold(atRow row: Int) -> Int {
+        guard places.indices.contains(row) else { return row }
+        let line = places[row].line
+        let owner = (0...line).last { text.lines[$0].children > 0 && $0 + text.lines[$0].children >= line }
+        guard let owner else { return row }
+        folded.formSymmetricDifference([owner])
+        layOut()
+        return self.row(ofOffset: text.lines[owner].range.lowerBound)
+    }
+
+    /// Folds all blocks but the outer brackets, or unfolds all. Returns the new place of a row.
+    mutating func toggleAllFolds(keeping row: Int) -> Int {
+        guard places.indices.contains(row) else { return row }
+        let offset = places[row].range.lowerBound
+        let blocks = text.lines.indices.dropFirst(text.hasBrackets ? 1 : 0).filter { text.lines[$0].children > 0 }
+        folded = folded.isEmpty ? Set(blocks) : []
+        layOut()
+        return self.row(ofOffset: offset)
+    }
+
+    /// Keeps the folds of an earlier layout, if its blocks were in the same lines.
+    mutating func keepFolds(of old: ValueDocument) {
+        guard !old.folded.isEmpty, old.text.lines.elementsEqual(text.lines, by: { $0.children == $1.children }) else {
+            return
+        }
+        folded = old.folded
+        layOut()
+    }
+
+    // MARK: Search
+
+    /// ASCII letters match in either case unless the text has a capital.
+    mutating func search(_ needle: [UInt8]) {
+        let bytes = hex?.bytes ?? text.bytes
+        let isExact = needle.contains { (0x41...0x5a).contains($0) }
+        func isSame(_ byte: UInt8, _ wanted: UInt8) -> Bool {
+            byte == wanted || !isExact && byte &- 0x41 < 26 && byte | 0x20 == wanted
+        }
+        matches = []
+        matchLength = needle.count
+        var start = 0
+        while !needle.isEmpty, start + needle.count <= bytes.count {
+            let isMatch = needle.indices.allSatisfy { isSame(bytes[start + $0], needle[$0]) }
+            if isMatch { matches.append(start) }
+            start += isMatch ? needle.count : 1
+        }
+    }
+
+    private func isMatch(_ offset: Int) -> Bool {
+        let next = matches.partitioningIndex { $0 > offset }
+        return next > 0 && offset < matches[next - 1] + matchLength
+    }
+
+    /// Unfolds the blocks around a match, and returns its row.
+    mutating func reveal(match: Int) -> Int {
+        let offset = matches[match]
+        let line = text.lines.partitioningIndex { $0.range.lowerBound > offset } - 1
+        let hiding = folded.filter { $0 < line && line <= $0 + text.lines[$0].children }
+        if !hiding.isEmpty {
+            folded.subtract(hiding)
+            layOut()
+        }
+        return row(ofOffset: offset)
+    }
+
+    // MARK: Versions
 
     /// The text of each line, without the comma that follows a member of JSON.
     private var lines: [String] {
-        var lines: [String] = []
-        for row in rows {
-            let text = row.spans.map(\.text).joined()
-            if row.line != nil { lines.append(text) } else if !lines.isEmpty { lines[lines.count - 1] += text }
+        text.lines.map { line in
+            let bytes = text.bytes[line.range]
+            let own = bytes.dropLast(text.hasBrackets && bytes.last == UInt8(ascii: ",") ? 1 : 0)
+            return String(repeating: " ", count: line.indent) + String(decoding: own, as: UTF8.self)
         }
-        return lines.map { $0.last == "," ? String($0.dropLast()) : $0 }
     }
 
     /// The numbers of the lines that this and an earlier document do not share.
     func differences(from old: ValueDocument) -> (new: Set<Int>, old: Set<Int>) {
-        let former = old.lines, lines = lines, matches = LineDiff.matches(former, lines)
-        return (Set(lines.indices.map { $0 + 1 }).subtracting(matches.map { $0.new + 1 }), Set(former.indices.map { $0 + 1 }).subtracting(matches.map { $0.old + 1 }))
+        let matches = LineDiff.matches(old.lines, lines)
+        let new = Set(text.lines.indices).subtracting(matches.map(\.new))
+        let gone = Set(old.text.lines.indices).subtracting(matches.map(\.old))
+        return (Set(new.map { $0 + 1 }), Set(gone.map { $0 + 1 }))
     }
 
+    // MARK: Kinds of text
+
     /// An object or an array. A lone number or word is text to a person.
-    static func isJSON(_ value: [UInt8], limit: Int = ValuePane.previewLimit) -> Bool { value.count <= limit && looksLikeJSON(value) && JSON.check(value) == nil }
+    static func isJSON(_ value: [UInt8], limit: Int = 64 << 10) -> Bool {
+        value.count <= limit && looksLikeJSON(value) && JSON.check(value) == nil
+    }
 
     static func looksLikeJSON(_ value: [UInt8]) -> Bool {
         value.first { $0 > 0x20 }.map { $0 == UInt8(ascii: "{") || $0 == UInt8(ascii: "[") } ?? false
     }
 
-    /// A line in rows of at most `width` cells, cut between characters: these are data, and blanks in them count.
+    /// A line in rows of at most `width` cells, cut between characters. Blanks are data, so they stay.
     static func wrapped(_ line: [Span], _ width: Int) -> [[Span]] {
         guard width > 0, line.cellWidth > width else { return [line] }
         var rows: [[Span]] = [[]]
@@ -100,68 +261,5 @@ struct ValueDocument: Hashable, Sendable {
             if !piece.isEmpty { rows[rows.count - 1].append(Span(piece, span.style)) }
         }
         return rows
-    }
-
-    /// Offset, bytes and their text; as many bytes a row as there is room for, sixteen or eight.
-    private static func hexRows(_ bytes: [UInt8], columns: Int) -> [Row] {
-        let digits = max(4, Format.hex(UInt64(bytes.count - 1)).utf8.count)
-        func width(_ count: Int) -> Int { count * 3 + (count == 16 ? 1 : 0) }
-        let count = columns > 0 && digits + 2 + width(16) + 16 > columns ? 8 : 16
-        return stride(from: 0, to: bytes.count, by: count).map { start in
-            let row = bytes[start..<min(start + count, bytes.count)]
-            var hex = ""
-            for (index, byte) in row.enumerated() {
-                hex += Format.hexByte(byte) + (index == 7 && count == 16 ? "  " : " ")
-            }
-            let text = String(decoding: row.map { $0 >= 0x20 && $0 < 0x7f ? $0 : UInt8(ascii: ".") }, as: UTF8.self)
-            let offset = Format.hex(UInt64(start))
-            let zeros = String(repeating: "0", count: digits - offset.utf8.count)
-            return Row(line: nil, spans: [Span(zeros + offset + "  ", .faint), Span(hex.padded(width(count)), .text), Span(text, .dim)])
-        }
-    }
-}
-
-/// The line end of a text.
-enum LineEnd: Hashable, Sendable {
-    case lf, crlf
-
-    /// CR LF only where every line has it, as editors judge it; any other CR is a character of its line.
-    init(of bytes: some Collection<UInt8>) {
-        var before: UInt8 = 0
-        var hasLines = false
-        for byte in bytes {
-            if byte == 0x0a {
-                if before != 0x0d { self = .lf; return }
-                hasLines = true
-            }
-            before = byte
-        }
-        self = hasLines ? .crlf : .lf
-    }
-
-    var text: String { self == .lf ? "\n" : "\r\n" }
-}
-
-/// Bytes as editable hexadecimal text.
-enum HexText {
-    static func dump(_ bytes: [UInt8]) -> String {
-        var text: [UInt8] = []
-        text.reserveCapacity(bytes.count * 3)
-        for (index, byte) in bytes.enumerated() {
-            if index > 0 { text.append(index % 16 == 0 ? 0x0a : 0x20) }
-            Hexadecimal.append(byte, to: &text)
-        }
-        return String(decoding: text, as: UTF8.self)
-    }
-
-    /// nil: the text is not made of pairs of hexadecimal digits.
-    static func parse(_ text: String) -> [UInt8]? {
-        var bytes: [UInt8] = []
-        for word in text.split(whereSeparator: \.isWhitespace) {
-            let digits = word.compactMap(\.hexDigitValue)
-            guard digits.count == word.count, digits.count % 2 == 0 else { return nil }
-            for index in stride(from: 0, to: digits.count, by: 2) { bytes.append(UInt8(digits[index] << 4 | digits[index + 1])) }
-        }
-        return bytes
     }
 }

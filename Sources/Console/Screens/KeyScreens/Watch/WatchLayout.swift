@@ -5,7 +5,7 @@ import QuarterdeckWidgets
 struct WatchLayout: Hashable {
     var list = Rect.empty
     var stream = Rect.empty
-    /// The whole value of an event. Only on large screens.
+    /// The whole value of an event. Not on small screens.
     var event = Rect.empty
 
     /// - Parameter enlarged: the panel that fills the body, if one does.
@@ -18,6 +18,7 @@ struct WatchLayout: Hashable {
         // Without a watch, there is nothing to show but how to open one.
         list = watches == 0 ? rest.takeTop(body.rows) : rest.takeTop(min(watches + 3, max(4, body.rows / 3)))
         if SizeClass(body) == .large { event = rest.takeRight(body.columns * 36 / 100) }
+        if SizeClass(body) == .medium, watches > 0, rest.rows >= 20 { event = rest.takeBottom(rest.rows / 3) }
         stream = rest
     }
 }

@@ -62,7 +62,7 @@ extension WatchScreen {
             Column("AT REV", 10, .right, rank: 5) { .text(sessions[$0].revision.map { Format.count($0) }, .dim) },
             Column("EVENTS", 9, .right, rank: 4) { .text(Format.count(sessions[$0].total), .dim) },
             Column("EV/S", 6, .right, rank: 2) { .text(Format.short(sessions[$0].perSecond.last ?? 0), sessions[$0].perSecond.last ?? 0 > 0 ? .text : .dim) },
-            Column(isLarge ? "RATE 60s" : "RATE 30s", isLarge ? 60 : 15, rank: 6) { index in
+            Column(isLarge ? "RATE 60 s" : "RATE 30 s", isLarge ? 60 : 15, rank: 6) { index in
                 let step = isLarge ? 1 : 2, values = Array(sessions[index].perSecond.suffix(isLarge ? 60 : 30).reversed())
                 let cells = stride(from: 0, to: values.count, by: step).map { values[$0..<min($0 + step, values.count)].max() }
                 return .drawing { $0.sparkline(cells.reversed(), $1.column, $1.row, width: $1.columns, maximum: max(4, values.max() ?? 0)) { _ in .slot(.series1) } }
@@ -128,7 +128,7 @@ extension WatchScreen {
     private func table(_ lines: LineBuffer<WatchSession.Line>.Rows, of session: WatchSession, _ room: Int, hasTitles: Bool = true) -> Table<LineBuffer<WatchSession.Line>.Rows> {
         let filter = session.lines.cursor.filter.text, zone = timeZoneOffsetSeconds
         var columns: [Column<WatchSession.Line>] = [
-            Column("TIME", 9, rank: 3, of: \.event) { .text($0.revision <= session.past ? "—" : Format.stamp($0.at, zone: zone), .faint) },
+            Column("TIME", 12, rank: 3, of: \.event) { .text($0.revision <= session.past ? "—" : Format.stamp($0.at, zone: zone), .faint) },
             Column("REV", 9, .right, rank: 4, of: \.event) { .text(Format.count($0.revision), .faint) },
             Column("OP", 3, rank: 0, of: \.event) { .text($0.isDelete ? "DEL" : "PUT", $0.isDelete ? .delete : $0.kv.version == 1 ? .add : .dim, $0.isDelete || $0.kv.version == 1 ? .bold : []) },
             Column("KEY", min(60, max(16, room * 30 / 100)), rank: 1, of: \.event) { event in .fitted { key(event, of: session, filter: filter, room: $0) } },

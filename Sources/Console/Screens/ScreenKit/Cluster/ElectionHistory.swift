@@ -295,7 +295,7 @@ package struct ElectionHistory: Hashable, Sendable {
 
     private func outline(_ event: ClusterEvent, number: Int, _ cluster: ClusterState) -> Election? {
         let before = elections.last { $0.number < number }
-        guard var election = ElectionOutline(event: event, seen: seen, lanes: lanes, before: before, cluster: cluster).election(number: number) else { return nil }
+        guard var election = ElectionOutline(event: event, seen: seen, lanes: lanes, marks: marks, before: before, cluster: cluster).election(number: number) else { return nil }
         election.clients = clients(election)
         election.check = check(election)
         return election

@@ -7,6 +7,7 @@ struct ElectionOutline {
     /// Events about leadership and members, oldest first.
     var seen: [ClusterEvent]
     var lanes: [NodeLane]
+    var marks: [FaultMark]
     var before: Election?
     var cluster: ClusterState
 
@@ -22,8 +23,8 @@ struct ElectionOutline {
         election.electedAt = electedAt
         let related = self.related
         findCause(&election, related, leader: leader, previous: previous)
-        // A leader that has lost its majority does not lead, even if it notices that late.
-        if case .majorityLost = election.cause {} else if let unavailable { election.lostAt = min(electedAt, electedAt - unavailable * 1_000) }
+        // The time without writes ends after the election, so it dates the loss only where no cause does.
+        if election.cause == .unknown, let unavailable { election.lostAt = min(electedAt, electedAt - unavailable * 1_000) }
         if election.previous == nil, election.cause != .firstLeader { election.previous = before?.leader }
         election.steps = (related.filter { $0.at.microseconds >= election.lostAt - 250_000 } + [event]).map { event in
             let text = EventText(event)
@@ -42,6 +43,18 @@ struct ElectionOutline {
         return mine.filter { missed - $0.at < ElectionOutline.reasonMilliseconds }
     }
 
+    /// The fault of this console that ended the term of the leader.
+    private func fault(of leader: MemberID?) -> FaultMark? {
+        guard let leader else { return nil }
+        let term = (before?.electedAt ?? .min)...max(before?.electedAt ?? .min, event.at.microseconds)
+        return marks.last { mark in
+            switch mark.fault {
+            case .kill(leader), .pause(leader), .isolate(leader): mark.isOn && term.contains(mark.at)
+            default: false
+            }
+        }
+    }
+
     private func findCause(_ election: inout Election, _ related: [ClusterEvent], leader: String, previous: String?) {
         let down = related.last { if case .memberDown(_, _, _, true) = $0.kind { true } else { false } }
         let transfer = related.last { if case .transferRequested = $0.kind { event.at - $0.at < 5_000 } else { false } }
@@ -56,6 +69,13 @@ struct ElectionOutline {
             election.cause = election.leader.map { .transfer(to: $0, byYou: true) } ?? .unknown
             election.causeText = "handed over to \(leader) (you)"
             election.lostAt = transfer.at.microseconds
+        } else if let mark = fault(of: election.previous), down != nil || away != nil {
+            let words = FaultText.cause(mark.fault) { id in
+                cluster.members.first { $0.id == id }?.name ?? Format.hex(id)
+            }
+            election.cause = .fault(words, by: mark.by)
+            election.causeText = "\(words) (\(mark.by))"
+            election.lostAt = mark.at
         } else if let down, case .memberDown(let member, let reason, let byYou, _) = down.kind {
             election.cause = election.previous.map { .died($0) } ?? .unknown
             election.causeText = "\(member) \(reason)" + (byYou ? " (you)" : "")

@@ -48,7 +48,7 @@ struct EventText {
     }
 
     private static func elected(_ leader: String, _ previous: String?, _ term: Term, _ gap: Int64?, _ tolerance: Int64?) -> (Unicode.Scalar, Slot, String, String) {
-        let short = "\(leader) leads term \(term)" + (previous.flatMap { $0 == leader ? nil : ", after \($0)" } ?? ""), around = tolerance.map { " ±\(Format.span(milliseconds: $0))" } ?? ""
+        let short = "\(leader) leads term \(term)" + (previous.flatMap { $0 == leader ? nil : ", after \($0)" } ?? ""), around = tolerance.map { " ± \(Format.span(milliseconds: $0))" } ?? ""
         return ("♛", .leader, short, short + (gap.map { "; no writes for \(Format.span(milliseconds: $0))\(around)" } ?? ""))
     }
 

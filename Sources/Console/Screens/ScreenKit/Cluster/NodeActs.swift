@@ -26,7 +26,9 @@ extension ConsoleUser {
         switch verb {
         case .copyEndpoint: send(.copy(member.endpoint))
         case .kill: strike("kill", .kill(member.id), member)
-        case .restart: restart(member)
+        case .restart:
+            let down = cluster.members.first { if case .down = $0.health { true } else { false } }
+            if let down, member.isUp { overlay = RestartChoice(down: down, selected: member) } else { restart(member) }
         case .pause: if case .paused = member.health { release("resume", .pause(member.id), member) } else { strike("pause", .pause(member.id), member) }
         case .isolate: if case .isolated = member.health { release("rejoin", .isolate(member.id), member) } else { strike("isolate", .isolate(member.id), member) }
         case .lead: handLeadership(to: member)
@@ -87,7 +89,7 @@ extension ConsoleUser {
     package mutating func add(_ list: [Fault], milliseconds: Int64?) {
         let remark = quorumRemark(list)
         for fault in list {
-            let end = milliseconds.map { " for \(FaultText.span($0))" } ?? ""
+            let end = milliseconds.map { " for \(Format.period(milliseconds: $0))" } ?? ""
             send(.fault(faultLine(fault) + end, remark: remark) { .addFault($0, fault, milliseconds: milliseconds) })
         }
     }
@@ -126,7 +128,7 @@ extension ConsoleUser {
 extension Errand {
     /// - Parameter remark: a warning that belongs to the receipt ("the quorum is lost").
     package static func node(_ what: String, remark: String? = nil, _ make: @escaping @Sendable (RequestID) -> ClusterCommand) -> Errand {
-        Errand(what, make) { (["\(what): \($0.detail ?? "ok") \($0.took)", remark].compactMap(\.self).joined(separator: " · "), remark == nil ? .ok : .warn) }
+        Errand(what, make) { ([$0.detail ?? "\(what): ok", $0.took, remark].compactMap(\.self).joined(separator: " · "), remark == nil ? .ok : .warn) }
     }
 
     package static func fault(_ what: String, remark: String? = nil, _ make: @escaping @Sendable (RequestID) -> ClusterCommand) -> Errand {

@@ -85,7 +85,9 @@ extension Canvas {
             let stop = axis.time(of: column + 1)
             var entered: [RoleLanes.State] = []
             while next < changes.count, changes[next].at < stop {
-                if changes[next].at > axis.start, state != nil { entered.append(changes[next].state) }
+                // A leader that was out of sight and still reports that role has not won an election.
+                let isBack = changes[next].state == .leader && [.cutOff, .paused, .hung, .unreachable].contains(state)
+                if changes[next].at > axis.start, state != nil, !isBack { entered.append(changes[next].state) }
                 state = changes[next].state
                 next += 1
             }
@@ -100,7 +102,7 @@ extension Canvas {
             case .paused: ("‖", .warn)
             case .cutOff: ("≠", .warn)
             case .hung: ("‖", .down)
-            case .down: (entered.contains(.down) ? "✕" : "╎", .down)
+            case .down: entered.contains(.down) ? ("✕", .down) : ("╎", .faint)
             case .noLeader: ("┄", .warn)
             case .answers: ("·", .dim)
             case .unreachable: ("─", .faint)

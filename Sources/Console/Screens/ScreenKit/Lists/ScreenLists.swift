@@ -77,7 +77,11 @@ extension Screen {
     }
 
     private mutating func changeFilter(_ isWanted: (ListCursor) -> Bool, _ change: (inout ListCursor) -> Bool) -> Bool {
-        guard let target = Self.panels.first(where: { list($0).map(isWanted) ?? false }), let list = Self.lists[target], change(&self[keyPath: list.cursor]) else { return false }
+        guard let target = ([panel] + Self.panels).first(where: { list($0).map(isWanted) ?? false }),
+            let list = Self.lists[target], change(&self[keyPath: list.cursor])
+        else {
+            return false
+        }
         filtered(target)
         return true
     }
@@ -128,7 +132,7 @@ extension Screen {
         return layout.inside
     }
 
-    private func drawFilter(_ canvas: inout Canvas, _ cursor: ListCursor, _ row: Rect, _ hint: [Span]) {
+    package func drawFilter(_ canvas: inout Canvas, _ cursor: ListCursor, _ row: Rect, _ hint: [Span]) {
         guard cursor.showsFilter else {
             canvas.spans(hint, row.column, row.row, width: row.columns)
             return
@@ -145,7 +149,7 @@ extension Screen {
     package func drawEvents(_ canvas: inout Canvas, _ rect: Rect, _ panel: Panel, title: String = "Events", right: [Span] = []) {
         let newer = console.events.top
         let columns: [Column<ClusterEvent>] = [
-            Column("", 10, rank: 1) { .text(Format.stamp($0.at, zone: timeZoneOffsetSeconds), .faint) },
+            Column("", 13, rank: 1) { .text(Format.stamp($0.at, zone: timeZoneOffsetSeconds), .faint) },
             Column("", 10, rank: 0, isFlexible: true) { event in .fitted { EventText(event).spans(width: $0) } },
         ]
         drawList(

@@ -92,7 +92,7 @@ package struct Confirmation: Overlay {
         let foot = inside.endRow - (model.isSmall && proof == nil ? 1 : 2)
         let top = inside.row + (lines.count < foot - inside.row ? 1 : 0), room = foot - top - (model.isSmall ? 0 : 1)
         for (index, line) in lines.prefix(max(0, room)).enumerated() { canvas.put(line, inside.column + 2, top + index, width: width) }
-        if lines.count > room { canvas.textRight("▼ \(lines.count - room) more ", endingAt: inside.endColumn - 1, proof == nil ? foot : foot + 1, Style.ink(.warn).on(.overlay)) }
+        if lines.count > room { canvas.moreMark("▼ \(lines.count - room) more ", endingAt: inside.endColumn - 1, proof == nil ? foot : foot + 1, Style.ink(.warn).on(.overlay)) }
         guard let proof else {
             return canvas.put([Span("y", .key, .bold), Span(" yes", .text), Span("    n", .key, .bold), Span(" no", .text)], inside.column + 2, foot, width: inside.columns - 4)
         }

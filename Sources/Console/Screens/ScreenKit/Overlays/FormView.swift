@@ -47,7 +47,7 @@ extension Form {
         for (index, line) in lines.enumerated() { canvas.put(line, inside.column + 3, row + index, width: width) }
         if keyRows > 0 { canvas.put(keys, inside.column + 3, inside.endRow - 1, width: width) }
         let hidden = notes.count - noteRows
-        if hidden > 0 { canvas.textRight(" ▼ \(hidden) more ", endingAt: inside.endColumn - 1, inside.endRow - 1, Style.ink(.warn).on(.overlay)) }
+        if hidden > 0 { canvas.moreMark(" ▼ \(hidden) more ", endingAt: inside.endColumn - 1, inside.endRow - 1, Style.ink(.warn).on(.overlay)) }
     }
 
     /// The mistake, or what the field with the keyboard is for.

@@ -13,7 +13,7 @@ extension Model {
     /// The place of the whole page. Empty while it is folded.
     var lessonPlace: Rect {
         guard let page = world.lesson else { return .empty }
-        if world.lessonColumns > 0 { return Rect(column: size.columns, row: 1, columns: world.lessonColumns, rows: size.rows - 2) }
+        if world.lessonColumns > 0 { return Rect(column: size.columns, row: 2, columns: world.lessonColumns, rows: size.rows - 3) }
         guard !console.sheet.isFolded else { return .empty }
         // The sentence about the cluster stays in sight.
         var window = ScreenLayout(size).window
@@ -33,7 +33,7 @@ extension Model {
             canvas.spans(row.spans, inside.column, inside.row + index, width: inside.columns)
         }
         for (index, line) in footer.enumerated() { canvas.spans(line, inside.column, place.endRow - footer.count + index, width: inside.columns) }
-        if first + room < all.count { canvas.textRight(" ▼ ^t more", endingAt: inside.endColumn, inside.row + room - 1, .ink(.key, .bold)) }
+        if first + room < all.count { canvas.moreMark(" ▼ ^t more", endingAt: inside.endColumn, inside.row + room - 1, .ink(.key, .bold)) }
         canvas.background(place, .overlay)
         if let cursor = canvas.grid.cursor, place.contains(cursor) { canvas.grid.cursor = nil }
     }

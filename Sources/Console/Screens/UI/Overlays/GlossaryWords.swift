@@ -208,6 +208,8 @@ extension Glossary {
     ]
 
     private static let faults: KeyValuePairs = [
+        "▲ | ▲1 | ▲2 | ▲3":
+            "A fault or a warning. Beside the name of a node, the number counts the faults that are switched on there, and Enter lists them.",
         "CHAOS | FAULT | faults":
             "Faults are switched on, as many as the number says: a dead node, a cut link, a slow disk. H ends all of them, and so does the end of this program.",
         "VERDICT | WORST PROBLEM | @clusters":

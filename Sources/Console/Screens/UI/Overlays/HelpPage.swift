@@ -205,7 +205,7 @@ extension Model {
             canvas.field(page.cursor.filter, top.column + 3, top.row, width: top.columns - 4, Style.ink(.text).on(.overlay))
             if !page.cursor.isFiltering { canvas.grid.cursor = nil }
         }
-        if rows.isEmpty { return canvas.put([Span("nothing is called like that", .faint)], area.column + 2, area.row, width: area.columns - 3) }
+        if rows.isEmpty { return canvas.put([Span("no key or word matches", .faint)], area.column + 2, area.row, width: area.columns - 3) }
         let capacity = area.rows * (isWide ? 2 : 1)
         let chosen = rows.firstIndex(where: \.isChosen) ?? 0
         let first = max(0, min(chosen - capacity / 2, rows.count - capacity))

@@ -231,7 +231,7 @@ extension Model {
         }
         foot = Array(foot.prefix(2))
         let list = Rect(column: inside.column, row: inside.row + 2, columns: inside.columns, rows: inside.rows - 3 - foot.count)
-        if items.isEmpty { canvas.put([Span("nothing is called like that", .faint)], list.column + 3, list.row, width: list.columns - 4) }
+        if items.isEmpty { canvas.put([Span("no command matches", .faint)], list.column + 3, list.row, width: list.columns - 4) }
         func isOff(_ item: PaletteItem) -> Bool { item.obstacle != nil && !item.completion.hasSuffix(" ") }
         let columns: [Column<PaletteItem>] = [
             Column("", titleWidth, rank: 0, isFlexible: detailWidth < 12) { .text($0.title, isOff($0) ? .faint : .text) },

@@ -1,0 +1,63 @@
+import Base
+
+/// A value in a few words, for lists and tables.
+public struct ValueSummary: Hashable, Sendable {
+    public enum Kind: Hashable, Sendable {
+        case text, json, yaml, binary, privateKey
+        /// The earliest expiry of the certificates in the value.
+        case certificate(expires: Moment)
+        /// A Kubernetes object. `text` is its kind.
+        case object
+    }
+
+    public var kind: Kind
+    /// The beginning of the content on one line. Empty for kinds that are not shown.
+    public var text: [UInt8]
+    public var sizeBytes: Int
+    /// A hash of the whole value, to compare values that are not kept.
+    public var digest: UInt64
+
+    public init(kind: Kind, text: [UInt8], sizeBytes: Int, digest: UInt64) {
+        self.kind = kind
+        self.text = text
+        self.sizeBytes = sizeBytes
+        self.digest = digest
+    }
+}
+
+/// A key with the summary of its value.
+public struct KeyPreview: Hashable, Sendable {
+    public var key: KeySummary
+    public var value: ValueSummary
+
+    public init(key: KeySummary, value: ValueSummary) {
+        self.key = key
+        self.value = value
+    }
+}
+
+/// The content of a selected directory.
+public struct DirectoryContent: Hashable, Sendable {
+    /// Its first children.
+    public var page: DirectoryPage
+    /// All keys below it, if its directories are alike. Otherwise empty.
+    public var keys: [KeyPreview]
+
+    public init(page: DirectoryPage, keys: [KeyPreview] = []) {
+        self.page = page
+        self.keys = keys
+    }
+}
+
+/// Reads for the values in sight. A later command of the same case cancels the running one.
+public enum PreviewCommand: Hashable, Sendable {
+    /// Revision 0 means now.
+    case values(RequestID, [Key], revision: Revision)
+    case directory(RequestID, DirectoryRequest)
+}
+
+public enum PreviewNews: Hashable, Sendable {
+    /// Keys that do not exist or could not be read are left out.
+    case values(RequestID, [KeyPreview])
+    case directory(RequestID, DirectoryContent)
+}

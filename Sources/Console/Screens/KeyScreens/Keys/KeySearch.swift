@@ -1,0 +1,84 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckValues
+
+/// A search over the key space, typed after `/`.
+package struct KeySearch: Hashable, Sendable {
+    package var cursor = ListCursor(holdsKey: true)
+    /// The text that the results are for, or will be.
+    package var text = ""
+    /// The search starts after a pause in typing.
+    var askAt: Moment?
+    package var request: RequestID?
+    private(set) var results: [KeySummary] = []
+    var scanned: Int64 = 0
+    var isFinished = true
+    package var failure: String?
+    /// The last result that the user changed. The cursor goes there when the search ends.
+    var written: Key?
+    /// The pattern that ranks the results. nil: they are in the order of their keys.
+    private var ranking: KeyPattern?
+
+    package static let limit = 1_000
+
+    init() { cursor.startFilter() }
+
+    /// - Parameter request: nil if there is nothing to search for.
+    package mutating func begin(_ request: RequestID?, _ pattern: KeyPattern? = nil) {
+        self.request = request
+        ranking = pattern?.kind == .words ? pattern : nil
+        askAt = nil
+        results = []
+        scanned = 0
+        isFinished = request == nil
+    }
+
+    /// - Parameter keepsSelection: the cursor stays on its key. Otherwise it stays on its row.
+    mutating func add(_ found: [KeySummary], keepsSelection: Bool) {
+        guard let ranking, !found.isEmpty else {
+            results += found.prefix(max(0, Self.limit - results.count))
+            return
+        }
+        let selected = keepsSelection ? results.dropFirst(cursor.selection).first?.key : nil
+        results += found
+        rank(by: ranking)
+        cursor.resize(to: results.count, selecting: results.firstIndex { $0.key == selected })
+    }
+
+    /// Filters the results in sight at once. The answer replaces them.
+    mutating func narrow(to pattern: KeyPattern) { if pattern.kind == .words { rank(by: pattern) } }
+
+    private mutating func rank(by pattern: KeyPattern) {
+        let search = WordSearch(pattern)
+        let ranked = results.compactMap { summary in search.rank(summary.key.bytes).map { (summary, rank: $0) } }
+        results = ranked.sorted { $0.rank > $1.rank }.prefix(Self.limit).map(\.0)
+    }
+
+    /// Follows changes of the results, so that the list does not show an old value.
+    mutating func apply(_ changes: [KeyChange]) {
+        let places = Dictionary(results.enumerated().map { ($0.element.key, $0.offset) }) { first, _ in first }
+        for change in changes {
+            guard let index = places[change.summary.key] else { continue }
+            if results[index].modRevision < change.summary.modRevision { results[index] = change.summary }
+        }
+    }
+
+    /// `words` are in the key, `=text` is in the value. `~` before the text makes it a regular expression.
+    var pattern: KeyPattern {
+        get throws(KeyNotation.Problem) {
+            let isInValues = text.hasPrefix("=")
+            let text = text.dropFirst(isInValues ? 1 : 0)
+            if text.hasPrefix("~") {
+                return KeyPattern(Array(text.dropFirst().utf8), kind: .expression, isInValues: isInValues)
+            }
+            var pattern = KeyPattern(try KeyNotation.read(String(text), isPart: true), isInValues: isInValues)
+            guard !isInValues else { return pattern }
+            for word in text.split(separator: " ") {
+                pattern.words.append(try KeyNotation.read(String(word), isPart: true))
+            }
+            if !pattern.words.isEmpty { pattern.kind = .words }
+            return pattern
+        }
+    }
+}

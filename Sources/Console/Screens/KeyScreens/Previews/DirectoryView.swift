@@ -1,0 +1,137 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+extension KeysScreen {
+    private static let widestCell = 20
+
+    /// The summary of a key's value. One of an earlier version is faint until the new one has been read.
+    func listedValue(of key: KeySummary, width: Int) -> [Span] {
+        guard key.version > 0 else { return [Span("deleted", .faint)] }
+        guard let preview = state.listed[key.key] else { return [] }
+        return preview.value.spans(width: width, now: now, preview.key.modRevision < key.modRevision ? .faint : .dim)
+    }
+
+    func drawDirectory(_ canvas: inout Canvas, _ rect: Rect, _ pane: DirectoryPane) {
+        var facts = pane.table.map { ["\(Format.count($0.rows.count)) alike"] } ?? []
+        if case .directory(_, let count?)? = state.listedRow?.kind { facts.append(Format.plural(count, "key")) }
+        let right = [Span(facts.joined(separator: ", "), .dim)]
+        let path = Format.fittedTail(Format.text(pane.prefix), max(10, rect.content.columns - right.cellWidth - 6))
+        var inside = canvas.panel(rect, isFocused: panel == .value, title: [Span(path, .title, .bold)], right: right)
+        if pane.cursor.showsFilter { drawFilter(&canvas, pane.cursor, inside.takeBottom(1), []) }
+        guard inside.rows > 1, let page = pane.page else { return }
+        if let failure = page.failure { return drawLines(failureLines(failure), &canvas, inside) }
+        let area = listPart(of: .value, inside)
+        if let table = pane.table {
+            if area.row - inside.row > 1 {
+                canvas.spans(
+                    remark(pane, table, width: inside.columns), inside.column, inside.row, width: inside.columns)
+            }
+            drawTable(&canvas, area, pane, table)
+        } else {
+            if !page.isComplete {
+                let text = "The first \(page.entries.count). Open the directory for all."
+                canvas.text(text, inside.column, inside.row, width: inside.columns, .ink(.faint))
+            }
+            drawChildren(&canvas, area, pane, page.entries)
+        }
+        let first = pane.cursor.first(of: area.rows)
+        canvas.scrollMark(rect, offset: first, visible: area.rows, total: pane.rowCount, focused: panel == .value)
+    }
+
+    private func name(_ path: Key, in pane: DirectoryPane) -> String {
+        let own = path.bytes.dropFirst(pane.prefix.bytes.count)
+        return own.isEmpty ? "(same name as the directory)" : KeyNotation.drawn(own)
+    }
+
+    private func drawChildren(
+        _ canvas: inout Canvas, _ area: Rect, _ pane: DirectoryPane, _ entries: [DirectoryEntry]
+    ) {
+        let width = min(area.columns / 2, (entries.map { name($0.path, in: pane).cellWidth }.max() ?? 0) + 1)
+        let columns: [Column<DirectoryEntry>] = [
+            Column("", width, rank: 0) { .tail(name($0.path, in: pane), .ink(.text)) },
+            Column("", 4, rank: 1, isFlexible: true) { entry in
+                switch entry {
+                case .directory(_, let count): .text(count.map { Format.plural($0, "key") }, .faint)
+                case .key(let key):
+                    .drawing {
+                        $0.summary(listedValue(of: key, width: $1.columns), $1.column, $1.row, width: $1.columns)
+                    }
+                }
+            },
+        ]
+        canvas.list(
+            Table(entries, columns), pane.cursor, area, isFocused: panel == .value,
+            resting: pane.hasKeyboard ? .shaded : .hidden)
+    }
+
+    private func remark(_ pane: DirectoryPane, _ table: DirectoryTable, width: Int) -> [Span] {
+        let count = pane.oddCount
+        let isAllSame = pane.columns.allSatisfy(\.hasMajority)
+        var spans = [Span(isAllSame ? "All rows have the same values." : "No value stands out.", .dim)]
+        if pane.columns.isEmpty { return [Span("No name contains this text.", .dim)] }
+        if count > 0 {
+            spans = [Span(count == 1 ? "1 value differs" : "\(Format.count(count)) values differ", .warn)]
+            spans.append(Span(" from most rows.", .dim))
+        }
+        let others =
+            table.otherCount > 0 ? [Span(" Not here: \(Format.plural(Int64(table.otherCount), "key")).", .dim)] : []
+        let key = panel == .tree ? ("Tab", " selects") : ("n", " next")
+        for extra in [others, count > 0 ? [Span("  " + key.0, .key, .bold), Span(key.1, .dim)] : []]
+        where (spans + extra).cellWidth <= width {
+            spans += extra
+        }
+        return spans
+    }
+
+    private func drawTable(_ canvas: inout Canvas, _ area: Rect, _ pane: DirectoryPane, _ table: DirectoryTable) {
+        let first = pane.cursor.first(of: area.rows)
+        let rows = table.rows.indices.dropFirst(first).prefix(area.rows)
+        let longest = table.rows.map { $0.bytes.count - pane.prefix.bytes.count }.max() ?? 0
+        let nameWidth = min(longest, area.columns / 3)
+        for row in rows {
+            let text = Format.fittedTail(name(table.rows[row], in: pane), nameWidth)
+            canvas.text(text, area.column, area.row + row - first, .ink(.text))
+        }
+        // Each column has a blank and a mark before it.
+        let columns = pane.columns
+        let room = area.columns - nameWidth
+        func width(_ index: Int) -> Int {
+            min(room, 2 + min(Self.widestCell, max(columns[index].name.count, columns[index].width)))
+        }
+        guard columns.indices.contains(pane.column) else { return }
+        var index = pane.column
+        while index > 0, (index - 1...pane.column).reduce(0, { $0 + width($1) }) <= room { index -= 1 }
+        if index > 0 { canvas.text("← \(index)", area.column, area.row - 1, width: nameWidth, .ink(.faint)) }
+        var x = area.column + nameWidth
+        while index < columns.count, x + width(index) <= area.endColumn {
+            let (column, cells) = (columns[index], width(index) - 2)
+            let title = Format.fittedTail(KeyNotation.drawn(column.name), cells)
+            canvas.text(title, x + 2, area.row - 1, .ink(column.oddRows.isEmpty ? .faint : .text))
+            for row in rows {
+                let place = Rect(column: x + 1, row: area.row + row - first, columns: cells + 1, rows: 1)
+                drawCell(
+                    &canvas, place, pane, table.cell(row: row, column), column, isOdd: column.oddRows.contains(row))
+                if pane.hasKeyboard, index == pane.column, row == pane.cursor.selection {
+                    canvas.background(place, .select)
+                    canvas.text("▸", x, place.row, .ink(.accent))
+                }
+            }
+            x += width(index)
+            index += 1
+        }
+        if index < columns.count { canvas.text("→", area.endColumn, area.row - 1, .ink(.faint)) }
+    }
+
+    private func drawCell(
+        _ canvas: inout Canvas, _ place: Rect, _ pane: DirectoryPane, _ cell: KeyPreview?,
+        _ column: DirectoryTable.Column, isOdd: Bool
+    ) {
+        if isOdd { canvas.text("▎", place.column, place.row, .ink(.warn)) }
+        var slot: Slot = isOdd ? .warn : column.hasMajority ? .dim : .text
+        if let cell, pane.isOld(cell) { slot = .faint }
+        let spans = cell?.value.spans(width: place.columns - 1, now: now, slot) ?? [Span("–", slot)]
+        canvas.summary(spans, place.column + 1, place.row, width: place.columns - 1)
+    }
+}

@@ -1,0 +1,76 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckScreenKit
+
+/// The summaries of the values in sight. One read runs at a time.
+struct ListedValues: Hashable, Sendable {
+    private struct Entry: Hashable, Sendable {
+        /// nil: the key could not be read.
+        var preview: KeyPreview?
+        /// A key that has changed since is not read again before this time.
+        var restsUntil: Moment
+    }
+
+    private struct Read: Hashable, Sendable {
+        var id: RequestID
+        var keys: [Key]
+        var since: Moment
+    }
+
+    private static let entryLimit = 2_000
+    /// A read without an answer is replaced after this time. A key that could not be read waits as long.
+    private static let retryMilliseconds: Int64 = 5_000
+    /// Limits the traffic for large values that change all the time to 1 MB a second.
+    private static let bytesPerMillisecond = 1_000
+    private static let restMilliseconds: Int64 = 100
+
+    private var entries: [Key: Entry] = [:]
+    private var read: Read?
+    /// When the next read starts.
+    private(set) var due: Moment?
+
+    /// The summary, which may be of an earlier version.
+    subscript(key: Key) -> KeyPreview? { entries[key]?.preview }
+
+    /// - Returns: the keys to read now. The caller must call `begin` for them.
+    mutating func plan(for visible: [KeySummary], at now: Moment) -> [Key] {
+        if let read, (0..<Self.retryMilliseconds).contains(now - read.since) { return [] }
+        var wanted: [(key: Key, from: Moment)] = []
+        for summary in visible where self[summary.key].map({ $0.key.modRevision < summary.modRevision }) ?? true {
+            wanted.append((summary.key, entries[summary.key]?.restsUntil ?? now))
+        }
+        guard let first = wanted.map(\.from).min() else {
+            due = nil
+            return []
+        }
+        // Rows that scroll by are not read.
+        let next = max(first, now.advanced(byMilliseconds: KeysState.restMilliseconds))
+        due = min(due ?? next, next)
+        guard let due, due <= now else { return [] }
+        self.due = nil
+        if entries.count > Self.entryLimit {
+            let kept = Set(visible.map(\.key))
+            entries = entries.filter { kept.contains($0.key) }
+        }
+        return wanted.filter { $0.from <= now }.map(\.key)
+    }
+
+    mutating func begin(_ id: RequestID, _ keys: [Key], at now: Moment) { read = Read(id: id, keys: keys, since: now) }
+
+    /// Takes the value of the selected key, which the value panel has read.
+    mutating func learn(_ preview: KeyPreview, at now: Moment) {
+        entries[preview.key.key] = Entry(preview: preview, restsUntil: now)
+    }
+
+    /// Returns false for the answer to an earlier read.
+    mutating func receive(_ id: RequestID, _ previews: [KeyPreview], at now: Moment) -> Bool {
+        guard let read, read.id == id else { return false }
+        self.read = nil
+        let retry = now.advanced(byMilliseconds: Self.retryMilliseconds)
+        for key in read.keys { entries[key] = Entry(preview: self[key], restsUntil: retry) }
+        let traffic = Int64(previews.reduce(0) { $0 + $1.value.sizeBytes } / Self.bytesPerMillisecond)
+        let until = now.advanced(byMilliseconds: max(Self.restMilliseconds, traffic))
+        for preview in previews { entries[preview.key.key] = Entry(preview: preview, restsUntil: until) }
+        return true
+    }
+}
