@@ -274,9 +274,10 @@ extension KeysScreen {
         return text.count <= 40 ? text : String(text.suffix(12))
     }
 
-    package mutating func restore(_ version: KeyVersion) {
+    /// - Parameter shown: the newest revision that History listed. The value panel may have read a newer one.
+    package mutating func restore(_ version: KeyVersion, over shown: Revision) {
         guard let current = state.value.current else { return }
-        send(PutKey(key: current.path, value: version.value, lease: current.lease, expecting: .modRevision(current.modRevision)))
+        send(PutKey(key: current.path, value: version.value, lease: current.lease, expecting: .modRevision(shown)))
     }
 }
 

@@ -319,12 +319,12 @@ extension KeysScreen {
             panel = .history
             if !state.history.isComplete, state.history.request == nil { loadHistory() }
         case .restoreVersion:
-            guard let version = state.historyVersion else { return }
+            guard let version = state.historyVersion, let shown = state.history.versions.first?.revision else { return }
             let object = StoredObject(version.value)
-            guard mode == .ask || object != nil else { return restore(version) }
+            guard mode == .ask || object != nil else { return restore(version, over: shown) }
             let line = "v\(version.version) of rev \(Format.count(version.revision)) is written as a new revision."
             overlay = Confirmation("Restore this version?", note: mode == .ask ? [Span("ASK mode", .warn)] : [], (object?.warning ?? []) + [[Span(line, .text)]]) { model in
-                KeysScreen.act(in: &model) { $0.restore(version) }
+                KeysScreen.act(in: &model) { $0.restore(version, over: shown) }
             }
         case .watch:
             guard let row = state.selectedRow else { return }
