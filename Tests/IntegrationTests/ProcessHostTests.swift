@@ -33,6 +33,27 @@ extension Integration {
             }
             await host.shutDown()
         }
+
+        /// Otherwise the election that follows a kill can appear before its cause.
+        @Test func aKillIsReportedBeforeTheProcessEnds() async throws {
+            let scratch = try Scratch()
+            let listener = try Listener()
+            let node = HostedNode(id: 1, name: "n1", clientEndpoint: "127.0.0.1:1", peerEndpoint: "127.0.0.1:2")
+            let host = ProcessNodeHost(
+                program: Sleeper(port: listener.port), nodes: [node], dataDirectory: scratch.path, isTemporary: false,
+                funnel: LogFunnel(deliver: { _ in }))
+            let wasRunning = Mutex<[Bool]>([])
+            host.observe { [unowned host] event in
+                guard case .dead = event.process else { return }
+                let isRunning = host.processID(node.id) != nil
+                wasRunning.withLock { $0.append(isRunning) }
+            }
+            try await host.start()
+            try await host.kill(node.id)
+            #expect(wasRunning.withLock { $0 } == [true])
+            #expect(host.processID(node.id) == nil)
+            await host.shutDown()
+        }
     }
 }
 

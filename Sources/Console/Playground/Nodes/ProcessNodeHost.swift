@@ -209,10 +209,10 @@ final class ProcessNodeHost: NodeHost {
 
     func kill(_ id: MemberID) async throws {
         let process = try running(id)
+        // Report the end first: the other nodes can elect a leader before the system reports it.
+        set(id, .dead(reason: "killed"), life: process)
         end(process, id, by: SIGKILL, "killed")
         _ = await process.ended()
-        // Report the end before the caller's next step.
-        set(id, .dead(reason: "killed"), life: process)
     }
 
     func stop(_ id: MemberID) async throws {
