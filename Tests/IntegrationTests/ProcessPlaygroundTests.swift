@@ -145,7 +145,8 @@ extension Integration.ProcessPlaygroundTests {
             nodes.values.allSatisfy { SystemProcesses.state($0) == nil }
         }
         try await eventually("the end of the data") { console.dataDirectories.isEmpty }
-        #expect(console.freePorts.count == 6)
+        // The main thread of a process ends first, and its ports are free only after the last one.
+        try await eventually("six free ports") { console.freePorts.count == 6 }
     }
 
     @Test func dataOfProcessesAreKeptWhereAsked() async throws {
