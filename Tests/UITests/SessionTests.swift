@@ -210,6 +210,18 @@ import Testing
         #expect(session.cluster.entry(Key("/app/web/cfg/flags"))?.summary.version == 4)
     }
 
+    @Test func aRestoreKeepsAValueThatHistoryDidNotList() throws {
+        var session = Self.at("/app/web/cfg/flags")
+        session.press(KeyPress("t"), KeyPress("j"))
+        session.cluster.put("/app/web/cfg/flags", "theirs")
+        // The value panel has read the new version, and History has not.
+        let entry = try #require(session.cluster.entry(Key("/app/web/cfg/flags")))
+        session.model.keys.value.current = KeyValue(summary: entry.summary, value: entry.value)
+        session.press(KeyPress("R"))
+        #expect(Self.value(session, "/app/web/cfg/flags") == "theirs")
+        #expect(session.screen.contains("changed by another client"))
+    }
+
     @Test func filterFindsAnywhereAndEnterGoesThere() {
         var session = Self.at("/registry")
         session.press(KeyPress("/"))
