@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckValues
 import QuarterdeckWidgets
 
 extension KeysScreen {
@@ -31,7 +32,10 @@ extension KeysScreen {
             drawTable(&canvas, area, pane, table)
         } else {
             if !page.isComplete {
-                let text = "The first \(page.entries.count). Open the directory for all."
+                var text = "The first \(page.entries.count). Open the directory for all."
+                if case .directory(_, let count?)? = state.listedRow?.kind, count > AlikeDirectories.keyLimit {
+                    text += " No table: over \(Format.count(AlikeDirectories.keyLimit)) keys."
+                }
                 canvas.text(text, inside.column, inside.row, width: inside.columns, .ink(.faint))
             }
             drawChildren(&canvas, area, pane, page.entries)
