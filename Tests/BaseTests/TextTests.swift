@@ -35,7 +35,7 @@ import Testing
     }
 
     @Test func labelsStayOnTheirLine() {
-        #expect(PrometheusLabel.escaped("a\r\nb\"\u{301}\\".utf8) == "a\r\\nb\\\"\u{301}\\\\")
+        #expect(PrometheusText.escaped("a\r\nb\"\u{301}\\".utf8) == "a\r\\nb\\\"\u{301}\\\\")
     }
 
     @Test func theShellGetsOneWord() {

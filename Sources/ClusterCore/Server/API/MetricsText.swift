@@ -6,12 +6,11 @@ import Synchronization
 
 /// The page behind `/metrics`: Prometheus text format 0.0.4, with etcd's names. (etcd-http.md §7)
 struct MetricsText {
-    private var text = ""
+    private var out = PrometheusText(capacityBytes: 128 << 10)
 
     static func render(identity: NodeIdentity, status: ReplicaStatus?, metrics: NodeMetrics, calls: CallCounters,
                        budget: MemoryBudget) -> String {
         var page = MetricsText()
-        page.text.reserveCapacity(128 << 10)
         if let status {
             page.member(identity, status)
             page.store(status, calls)
@@ -20,7 +19,7 @@ struct MetricsText {
         page.memory(budget)
         page.grpc(calls)
         page.process(calls)
-        return page.text
+        return page.out.text
     }
 
     private mutating func memory(_ budget: MemoryBudget) {
@@ -28,14 +27,14 @@ struct MetricsText {
               signed: Int64(budget.totalBytes))
         let used = MemoryBudget.Use.allCases.map { max(0, budget.used($0)) }
         gauge("quarterdeck_memory_budget_used_bytes", "The memory that they take.", signed: Int64(used.reduce(0, +)))
-        describe("quarterdeck_memory_part_used_bytes", "The same for each use.", "gauge")
+        out.describe("quarterdeck_memory_part_used_bytes", "The same for each use.", .gauge)
         for (use, bytes) in zip(MemoryBudget.Use.allCases, used) {
-            line("quarterdeck_memory_part_used_bytes", "use=\"\(use.rawValue)\"", "\(bytes)")
+            out.line("quarterdeck_memory_part_used_bytes", "use=\"\(use.rawValue)\"", "\(bytes)")
         }
-        describe("quarterdeck_memory_part_limit_bytes",
-                 "The part of the budget at which each use waits or is refused.", "gauge")
+        out.describe("quarterdeck_memory_part_limit_bytes",
+                 "The part of the budget at which each use waits or is refused.", .gauge)
         for use in MemoryBudget.Use.allCases {
-            line("quarterdeck_memory_part_limit_bytes", "use=\"\(use.rawValue)\"", "\(budget.limit(use))")
+            out.line("quarterdeck_memory_part_limit_bytes", "use=\"\(use.rawValue)\"", "\(budget.limit(use))")
         }
     }
 
@@ -70,19 +69,19 @@ struct MetricsText {
                 "The total number of pending read indexes not in sync with leader's or timed out read index requests.", count.readIndexesLate)
         let peers = status.membership.members.filter { $0.id != identity.member }
         if !peers.isEmpty {
-            describe("etcd_network_known_peers", "The current number of known peers.", "gauge")
-            for peer in peers { line("etcd_network_known_peers", "Local=\"\(identity.member)\",Remote=\"\(peer.id)\"", "1") }
+            out.describe("etcd_network_known_peers", "The current number of known peers.", .gauge)
+            for peer in peers { out.line("etcd_network_known_peers", "Local=\"\(identity.member)\",Remote=\"\(peer.id)\"", "1") }
         }
         if !status.alarms.isEmpty {
-            describe("etcd_debugging_server_alarms", "Alarms for every member in cluster. 1 for 'server_id' label with current ID.", "gauge")
-            for alarm in status.alarms { line("etcd_debugging_server_alarms", "alarm_type=\"\(alarmName(alarm.kind))\",server_id=\"\(alarm.member)\"", "1") }
+            out.describe("etcd_debugging_server_alarms", "Alarms for every member in cluster. 1 for 'server_id' label with current ID.", .gauge)
+            for alarm in status.alarms { out.line("etcd_debugging_server_alarms", "alarm_type=\"\(alarmName(alarm.kind))\",server_id=\"\(alarm.member)\"", "1") }
         }
     }
 
     private mutating func leaseTTLs(_ lengths: LeaseTTLCounts) {
         let name = "etcd_debugging_lease_ttl_total"
-        describe(name, "Bucketed histogram of lease TTLs.", "histogram")
-        buckets(name, "", bounds: (0...LeaseTTLCounts.lastPower).map { "\(1 << $0)" }, lengths.counts, sum: Double(lengths.sumSeconds))
+        out.describe(name, "Bucketed histogram of lease TTLs.", .histogram)
+        out.buckets(name, "", bounds: (0...LeaseTTLCounts.lastPower).map { "\(1 << $0)" }, lengths.counts, sum: Double(lengths.sumSeconds))
     }
 
     /// The store's own changes, and what the client loops read and send.
@@ -105,14 +104,14 @@ struct MetricsText {
     }
 
     private mutating func server(_ identity: NodeIdentity, _ metrics: NodeMetrics) {
-        describe("etcd_server_id", "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.", "gauge")
-        line("etcd_server_id", "server_id=\"\(identity.member)\"", "1")
-        describe("etcd_server_version", "Which version is running. 1 for 'server_version' label with current version.", "gauge")
-        line("etcd_server_version", "server_version=\"\(ServerVersion.etcd)\"", "1")
-        describe("etcd_cluster_version", "Which version is running. 1 for 'cluster_version' label with current cluster version", "gauge")
-        line("etcd_cluster_version", "cluster_version=\"\(ServerVersion.cluster.split(separator: ".").prefix(2).joined(separator: "."))\"", "1")
-        describe("quarterdeck_build_info", "The version of this server's own software.", "gauge")
-        line("quarterdeck_build_info", "version=\"\(ServerVersion.quarterdeck)\"", "1")
+        out.describe("etcd_server_id", "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.", .gauge)
+        out.line("etcd_server_id", "server_id=\"\(identity.member)\"", "1")
+        out.describe("etcd_server_version", "Which version is running. 1 for 'server_version' label with current version.", .gauge)
+        out.line("etcd_server_version", "server_version=\"\(ServerVersion.etcd)\"", "1")
+        out.describe("etcd_cluster_version", "Which version is running. 1 for 'cluster_version' label with current cluster version", .gauge)
+        out.line("etcd_cluster_version", "cluster_version=\"\(ServerVersion.cluster.split(separator: ".").prefix(2).joined(separator: "."))\"", "1")
+        out.describe("quarterdeck_build_info", "The version of this server's own software.", .gauge)
+        out.line("quarterdeck_build_info", "version=\"\(ServerVersion.quarterdeck)\"", "1")
         counter("etcd_server_slow_apply_total", "The total number of slow apply requests.", metrics.slowApplies.load(ordering: .relaxed))
         counter("etcd_server_heartbeat_send_failures_total", "The total number of leader heartbeat send failures.", metrics.lateHeartbeats.load(ordering: .relaxed))
         gauge("etcd_mvcc_db_open_read_transactions", "The number of currently open read transactions", UInt64(metrics.openReadTransactions))
@@ -139,23 +138,23 @@ struct MetricsText {
         let peers = metrics.peers
         let known = peers.filter { $0.counters.isConnected.load(ordering: .relaxed) || $0.counters.disconnections.load(ordering: .relaxed) > 0 }
         if !known.isEmpty {
-            describe("etcd_network_active_peers", "The current number of active peer connections.", "gauge")
+            out.describe("etcd_network_active_peers", "The current number of active peer connections.", .gauge)
             for peer in known {
                 let isSilent = peer.counters.isSilent.load(ordering: .relaxed)
                 let isActive = peer.counters.isConnected.load(ordering: .relaxed) && !isSilent
-                line("etcd_network_active_peers", "Local=\"\(identity.member)\",Remote=\"\(peer.id)\"", isActive ? "1" : "0")
+                out.line("etcd_network_active_peers", "Local=\"\(identity.member)\",Remote=\"\(peer.id)\"", isActive ? "1" : "0")
             }
         }
         let lost = known.map { (id: $0.id, count: $0.counters.disconnections.load(ordering: .relaxed)) }.filter { $0.count > 0 }
         if !lost.isEmpty {
-            describe("etcd_network_disconnected_peers_total", "The total number of disconnected peers.", "counter")
-            for peer in lost { line("etcd_network_disconnected_peers_total", "Local=\"\(identity.member)\",Remote=\"\(peer.id)\"", "\(peer.count)") }
+            out.describe("etcd_network_disconnected_peers_total", "The total number of disconnected peers.", .counter)
+            for peer in lost { out.line("etcd_network_disconnected_peers_total", "Local=\"\(identity.member)\",Remote=\"\(peer.id)\"", "\(peer.count)") }
         }
         func perPeer(_ name: String, _ help: String, _ label: String, _ value: (PeerCounters) -> UInt64) {
             let values = peers.map { (label: "\(label)=\"\($0.id)\"", value: value($0.counters)) }.filter { $0.value > 0 }
             guard !values.isEmpty else { return }
-            describe(name, help, "counter")
-            for each in values { line(name, each.label, "\(each.value)") }
+            out.describe(name, help, .counter)
+            for each in values { out.line(name, each.label, "\(each.value)") }
         }
         perPeer("etcd_network_peer_received_bytes_total", "The total number of bytes received from peers.", "From") { $0.receivedBytes.load(ordering: .relaxed) }
         perPeer("etcd_network_peer_sent_bytes_total", "The total number of bytes sent to peers.", "To") { $0.sentBytes.load(ordering: .relaxed) }
@@ -164,7 +163,7 @@ struct MetricsText {
         perPeer("etcd_network_snapshot_send_failures", "Total number of snapshot send failures", "To") { $0.snapshotsFailed.load(ordering: .relaxed) }
         let measured = peers.filter { $0.counters.roundTrip.read().counts.contains { $0 > 0 } }
         guard !measured.isEmpty else { return }
-        describe("etcd_network_peer_round_trip_time_seconds", "Round-Trip-Time histogram between peers", "histogram")
+        out.describe("etcd_network_peer_round_trip_time_seconds", "Round-Trip-Time histogram between peers", .histogram)
         for peer in measured { buckets("etcd_network_peer_round_trip_time_seconds", "To=\"\(peer.id)\"", peer.counters.roundTrip) }
     }
 
@@ -175,12 +174,12 @@ struct MetricsText {
              failures: count.failures.load(ordering: .relaxed), last: count.lastSucceeded.load(ordering: .relaxed))
         }.filter { $0.successes + $0.failures > 0 }
         guard !checks.isEmpty else { return }
-        describe("etcd_server_healthcheck", "The result of each kind of healthcheck.", "gauge")
-        for check in checks { line("etcd_server_healthcheck", "name=\"\(check.name)\",type=\"\(check.type)\"", check.last ? "1" : "0") }
-        describe("etcd_server_healthchecks_total", "The total number of each kind of healthcheck.", "counter")
+        out.describe("etcd_server_healthcheck", "The result of each kind of healthcheck.", .gauge)
+        for check in checks { out.line("etcd_server_healthcheck", "name=\"\(check.name)\",type=\"\(check.type)\"", check.last ? "1" : "0") }
+        out.describe("etcd_server_healthchecks_total", "The total number of each kind of healthcheck.", .counter)
         for check in checks {
             for (status, count) in [("success", check.successes), ("error", check.failures)] where count > 0 {
-                line("etcd_server_healthchecks_total", "name=\"\(check.name)\",status=\"\(status)\",type=\"\(check.type)\"", "\(count)")
+                out.line("etcd_server_healthchecks_total", "name=\"\(check.name)\",status=\"\(status)\",type=\"\(check.type)\"", "\(count)")
             }
         }
     }
@@ -196,18 +195,18 @@ struct MetricsText {
             }
             return "grpc_method=\"\(method.name)\",grpc_service=\"\(method.service)\",grpc_type=\"\(type)\""
         }
-        describe("grpc_server_started_total", "Total number of RPCs started on the server.", "counter")
-        for (at, label) in labels.enumerated() { line("grpc_server_started_total", label, "\(calls.started[at])") }
-        describe("grpc_server_handled_total", "Total number of RPCs completed on the server, regardless of success or failure.", "counter")
+        out.describe("grpc_server_started_total", "Total number of RPCs started on the server.", .counter)
+        for (at, label) in labels.enumerated() { out.line("grpc_server_started_total", label, "\(calls.started[at])") }
+        out.describe("grpc_server_handled_total", "Total number of RPCs completed on the server, regardless of success or failure.", .counter)
         for (method, label) in zip(MethodID.allCases, labels) {
             for code in StatusCode.allCases {
-                line("grpc_server_handled_total", "grpc_code=\"\(code.metricName)\",\(label)", "\(calls.handled(method, code))")
+                out.line("grpc_server_handled_total", "grpc_code=\"\(code.metricName)\",\(label)", "\(calls.handled(method, code))")
             }
         }
-        describe("grpc_server_msg_received_total", "Total number of RPC stream messages received on the server.", "counter")
-        for (at, label) in labels.enumerated() { line("grpc_server_msg_received_total", label, "\(calls.received[at])") }
-        describe("grpc_server_msg_sent_total", "Total number of gRPC stream messages sent by the server.", "counter")
-        for (at, label) in labels.enumerated() { line("grpc_server_msg_sent_total", label, "\(calls.sent[at])") }
+        out.describe("grpc_server_msg_received_total", "Total number of RPC stream messages received on the server.", .counter)
+        for (at, label) in labels.enumerated() { out.line("grpc_server_msg_received_total", label, "\(calls.received[at])") }
+        out.describe("grpc_server_msg_sent_total", "Total number of gRPC stream messages sent by the server.", .counter)
+        for (at, label) in labels.enumerated() { out.line("grpc_server_msg_sent_total", label, "\(calls.sent[at])") }
         durations(calls.durations, labels)
         versions(calls.versions)
         gauge("quarterdeck_client_connections", "Client connections that are open.", UInt64(max(0, calls.connections)))
@@ -216,21 +215,21 @@ struct MetricsText {
     /// Only methods that were called: the others would double the page.
     private mutating func durations(_ durations: CallDurations, _ labels: [String]) {
         let name = "grpc_server_handling_seconds"
-        describe(name, "Histogram of response latency (seconds) of gRPC that had been application-level handled by the server.", "histogram")
+        out.describe(name, "Histogram of response latency (seconds) of gRPC that had been application-level handled by the server.", .histogram)
         let bounds = CallDurations.bounds.map { $0 % 1_000 == 0 ? "\($0 / 1_000)" : "\(Double($0) / 1_000)" }
         for (method, label) in zip(MethodID.allCases, labels) {
             let counts = durations.counts(method)
-            if counts.contains(where: { $0 > 0 }) { buckets(name, label, bounds: bounds, counts, sum: durations.sumSeconds(method)) }
+            if counts.contains(where: { $0 > 0 }) { out.buckets(name, label, bounds: bounds, counts, sum: durations.sumSeconds(method)) }
         }
     }
 
     private mutating func versions(_ versions: ClientVersions) {
         guard !versions.counts.isEmpty else { return }
-        describe("etcd_server_client_requests_total", "The total number of client requests per client version.", "counter")
+        out.describe("etcd_server_client_requests_total", "The total number of client requests per client version.", .counter)
         for count in versions.counts {
-            let version = count.version.isEmpty ? "unknown" : PrometheusLabel.escaped(count.version)
+            let version = count.version.isEmpty ? "unknown" : PrometheusText.escaped(count.version)
             for (type, calls) in [("unary", count.calls), ("stream", count.streams)] where calls > 0 {
-                line("etcd_server_client_requests_total", "client_api_version=\"\(version)\",type=\"\(type)\"", "\(calls)")
+                out.line("etcd_server_client_requests_total", "client_api_version=\"\(version)\",type=\"\(type)\"", "\(calls)")
             }
         }
     }
@@ -239,66 +238,39 @@ struct MetricsText {
 
     private mutating func process(_ calls: CallCounters) {
         let process = ProcessFigures.read()
-        describe("process_cpu_seconds_total", "Total user and system CPU time spent in seconds.", "counter")
-        line("process_cpu_seconds_total", "", "\(process.cpuSeconds)")
+        out.describe("process_cpu_seconds_total", "Total user and system CPU time spent in seconds.", .counter)
+        out.line("process_cpu_seconds_total", "", "\(process.cpuSeconds)")
         gauge("process_resident_memory_bytes", "Resident memory size in bytes.", process.residentBytes)
         gauge("process_virtual_memory_bytes", "Virtual memory size in bytes.", process.virtualBytes)
         gauge("process_virtual_memory_max_bytes", "Maximum amount of virtual memory available in bytes.", process.maxVirtualBytes)
         gauge("process_open_fds", "Number of open file descriptors.", process.openDescriptors)
         gauge("process_max_fds", "Maximum number of open file descriptors.", process.maxDescriptors)
-        describe("process_start_time_seconds", "Start time of the process since unix epoch in seconds.", "gauge")
-        line("process_start_time_seconds", "", "\(process.startSeconds)")
+        out.describe("process_start_time_seconds", "Start time of the process since unix epoch in seconds.", .gauge)
+        out.line("process_start_time_seconds", "", "\(process.startSeconds)")
         gauge("os_fd_used", "The number of used file descriptors.", process.openDescriptors)
         gauge("os_fd_limit", "The file descriptor limit.", process.maxDescriptors)
     }
 
     // MARK: Lines
 
-    private mutating func describe(_ name: String, _ help: String, _ type: String) {
-        text += "# HELP \(name) \(help)\n# TYPE \(name) \(type)\n"
-    }
-    private mutating func line(_ name: String, _ labels: String, _ value: String) {
-        text += name
-        if !labels.isEmpty {
-            text += "{"
-            text += labels
-            text += "}"
-        }
-        text += " "
-        text += value
-        text += "\n"
-    }
     private mutating func gauge(_ name: String, _ help: String, _ value: UInt64) {
-        describe(name, help, "gauge")
-        line(name, "", "\(value)")
+        out.describe(name, help, .gauge)
+        out.line(name, "", "\(value)")
     }
     private mutating func gauge(_ name: String, _ help: String, signed value: Int64) {
-        describe(name, help, "gauge")
-        line(name, "", "\(value)")
+        out.describe(name, help, .gauge)
+        out.line(name, "", "\(value)")
     }
     private mutating func counter(_ name: String, _ help: String, _ value: UInt64) {
-        describe(name, help, "counter")
-        line(name, "", "\(value)")
+        out.describe(name, help, .counter)
+        out.line(name, "", "\(value)")
     }
     private mutating func histogram(_ name: String, _ help: String, _ histogram: BucketHistogram) {
-        describe(name, help, "histogram")
+        out.describe(name, help, .histogram)
         buckets(name, "", histogram)
     }
     private mutating func buckets(_ name: String, _ labels: String, _ histogram: BucketHistogram) {
         let (counts, sum) = histogram.read()
-        buckets(name, labels, bounds: histogram.bounds.map { "\($0)" }, counts, sum: sum)
-    }
-    /// - Parameter counts: one more than bounds, for what is beyond them.
-    private mutating func buckets(_ name: String, _ labels: String, bounds: [String], _ counts: some BidirectionalCollection<UInt64>, sum: Double) {
-        let prefix = labels.isEmpty ? "" : labels + ","
-        var total: UInt64 = 0
-        for (bound, count) in zip(bounds, counts) {
-            total += count
-            line("\(name)_bucket", "\(prefix)le=\"\(bound)\"", "\(total)")
-        }
-        total += counts.last ?? 0
-        line("\(name)_bucket", "\(prefix)le=\"+Inf\"", "\(total)")
-        line("\(name)_sum", labels, "\(sum)")
-        line("\(name)_count", labels, "\(total)")
+        out.buckets(name, labels, bounds: histogram.bounds.map { "\($0)" }, counts, sum: sum)
     }
 }

@@ -2,13 +2,13 @@ import Base
 
 /// Metrics in Prometheus' text form, put together from several pages and from figures of our own: the series of a family stand together, each once.
 package struct Exposition: Sendable {
-    package enum Kind: String, Sendable { case counter, gauge, histogram, summary, untyped }
+    package typealias Kind = PrometheusText.Kind
     package typealias Label = (name: String, value: String)
 
     private struct Family: Sendable {
         var kind: Kind
         var help: String
-        var lines: [String] = []
+        var values: [(labels: String, value: Double)] = []
         /// Of pages: their series, behind labels as they are written.
         var parts: [(labels: String, series: [MetricsPage.Series])] = []
     }
@@ -21,31 +21,22 @@ package struct Exposition: Sendable {
 
     /// Ordered by name.
     package var text: String {
-        var text = ""
+        var out = PrometheusText()
         for (name, family) in families.sorted(by: { $0.key < $1.key }) {
-            if !family.help.isEmpty { text += "# HELP \(name) \(family.help)\n" }
-            text += "# TYPE \(name) \(family.kind.rawValue)\n"
-            for line in family.lines { text += line + "\n" }
+            out.describe(name, family.help, family.kind)
+            for (labels, value) in family.values { out.line(name, labels, PrometheusText.number(value)) }
             for (labels, series) in family.parts {
-                for one in series {
-                    text += one.name
-                    text += "{"
-                    text += labels
-                    text += one.labels
-                    text += "} "
-                    text += one.value
-                    text += "\n"
-                }
+                for one in series { out.line(String(one.name), labels, more: one.labels, String(one.value)) }
             }
         }
-        return text
+        return out.text
     }
 
     /// A second value for the same labels is left out.
     package mutating func add(_ name: String, _ kind: Kind, _ help: String, _ labels: [Label], _ value: Double) {
         let labels = Exposition.written(labels), line = labels.isEmpty ? name : "\(name){\(labels)}"
         guard (families[name]?.kind ?? kind) == kind, series.insert(line).inserted else { return }
-        families[name, default: Family(kind: kind, help: help)].lines.append(line + " " + Exposition.written(value))
+        families[name, default: Family(kind: kind, help: help)].values.append((labels, value))
     }
 
     package mutating func add(_ name: String, _ kind: Kind, _ help: String, _ value: Double) { add(name, kind, help, [], value) }
@@ -60,11 +51,5 @@ package struct Exposition: Sendable {
         }
     }
 
-    private static func written(_ value: Double) -> String {
-        if value.isNaN { return "NaN" }
-        if value.isInfinite { return value > 0 ? "+Inf" : "-Inf" }
-        return value == value.rounded() && abs(value) < 1e15 ? String(Int64(value)) : String(value)
-    }
-
-    private static func written(_ labels: [Label]) -> String { labels.map { "\($0.name)=\"\(PrometheusLabel.escaped($0.value.utf8))\"" }.joined(separator: ",") }
+    private static func written(_ labels: [Label]) -> String { labels.map { "\($0.name)=\"\(PrometheusText.escaped($0.value.utf8))\"" }.joined(separator: ",") }
 }
