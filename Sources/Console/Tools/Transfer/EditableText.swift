@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckSystem
 
 /// Several keys as one text for an editor: a YAML mapping, in which each name is a key.
@@ -7,9 +8,9 @@ package enum EditableText {
         var text: [UInt8] = []
         for line in heading { text += "# \(line)\n".utf8 }
         for record in keys {
-            YAMLText.name(record.key, &text)
+            YAMLString.appendInline(record.key, &text)
             text += ": ".utf8
-            YAMLText.scalar(record.value, indent: 2, &text)
+            YAMLString.appendValue(record.value, indent: 2, &text)
         }
         return text
     }

@@ -46,7 +46,9 @@ enum YAMLText {
             case UInt8(ascii: "\""):
                 let text = string()
                 guard YAMLText.binary.contains(name), let bytes = Data(base64Encoded: text) else { return " " + YAMLString.scalar(text) }
-                return " " + (String(validating: bytes, as: UTF8.self).map(YAMLString.scalar) ?? "!!binary " + text)
+                var line = [UInt8(ascii: " ")]
+                YAMLString.appendInline([UInt8](bytes), &line)
+                return String(decoding: line, as: UTF8.self)
             default:
                 return " " + String(decoding: bytes[rest.removeFirst().range], as: UTF8.self)
             }
