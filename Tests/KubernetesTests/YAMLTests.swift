@@ -93,8 +93,8 @@ import Testing
             ("a: 1\nb: 2\na: 3", 3, "a is there twice"),
             ("a: \"x\nb: 2", 1, "the quote that begins here has no end"), ("a: [1, 2\nb: 2", 2, "a comma or the closing bracket is missing"), ("a: *b", 1, "anchors and aliases"),
             ("a: 1\n---\nb: 1", 2, "a second document"),
-            ("a: - b", 1, "a list begins on the line below"), ("a:\n  b: 1\n c: 2", 3, "look at indentation"), ("a: x: y", 1, "a second colon"), ("", 0, "nothing is written"),
-            ("a: 'b' c", 1, "does not belong"),
+            ("a: - b", 1, "a list begins on the line below"), ("a:\n  b: 1\n c: 2", 3, "check indentation"), ("a: x: y", 1, "a second colon"), ("", 0, "nothing is written"),
+            ("a: 'b' c", 1, "does not fit"),
             ("a: .inf", 1, "no number that JSON knows"), ("b: 1\na:\u{a0}b", 2, "a name with a colon"),
         ] as [(String, Int, String)]) func whatIsWrongIsNamed(_ text: String, _ line: Int, _ reason: String)
     {

@@ -11,7 +11,7 @@ enum YAMLReader {
         ("found unexpected end of stream", "the quote that begins here has no end"),
         ("did not find expected ','", "a comma or the closing bracket is missing"),
         ("block sequence entries are not allowed", "a list begins on the line below its name"),
-        ("did not find expected key", "this does not belong to what stands before it: look at indentation and quotes"),
+        ("did not find expected key", "this does not fit the lines before it: check indentation and quotes"),
         ("did not find expected '-'", "this does not belong to the list before it: look at the indentation"),
         ("found an alias", "anchors and aliases are not read here: write the value out"),
         ("but found another document", "a second document begins here: one object is written at a time"),
@@ -33,7 +33,7 @@ enum YAMLReader {
         switch node {
         case .scalar(let scalar):
             guard scalar.tag == nil else { throw WritingFault(line, "tags are not read here") }
-            // YAML takes it for a letter, so it would become a part of a name or a value.
+            // YAML treats it as a letter, so it would become a part of a name or a value.
             if scalar.isPlain, scalar.string.first == "\u{a0}" {
                 throw WritingFault(line, "a no-break space where a blank belongs")
             }
@@ -59,7 +59,7 @@ enum YAMLReader {
             let isLate = problem.hasPrefix("could not find") || problem.hasPrefix("found unexpected end")
             return WritingFault((isLate ? start ?? mark : mark).line, reason)
         case .repeatedKey(let name, let first, let second):
-            return WritingFault(second.line, "\(name) is there twice: it stands in line \(first.line) already")
+            return WritingFault(second.line, "\(name) is there twice: it is in line \(first.line) already")
         case .character(let problem, let offset, _):
             return WritingFault(text.utf8.prefix(offset).count { $0 == 0x0a } + 1, "not valid YAML: \(problem)")
         }
