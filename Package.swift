@@ -256,8 +256,8 @@ let tools = [
     tool(
         "Torture",
         [
-            "Base", "Client", "Processes", "Server", "Simulation", "TestSupport", "ArgumentParser", "Logging",
-            "NIOCore", "NIOPosix",
+            "Base", "Client", "Platform", "Processes", "Server", "Simulation", "TestSupport", "ArgumentParser",
+            "Logging", "NIOCore", "NIOPosix",
         ]),
     tool("Benchmarks/Load", ["Base", "GRPC", "ArgumentParser", "NIOCore", "NIOPosix"]),
     .executableTarget(
@@ -322,8 +322,8 @@ let suites = [
         "IntegrationTests",
         [
             "Backup", "Base", "Client", "ClusterScreens", "Connections", "Crypto", "GRPC", "KeyScreens", "Model",
-            "Playground", "Processes", "RawClient", "RawHTTP2", "ScreenKit", "Server", "Session", "Simulation",
-            "System", "TestCertificates", "TestSupport", "Torture", "Transfer", "UI", "Widgets", "Wire",
+            "Platform", "Playground", "Processes", "RawClient", "RawHTTP2", "ScreenKit", "Server", "Session",
+            "Simulation", "System", "TestCertificates", "TestSupport", "Torture", "Transfer", "UI", "Widgets", "Wire",
             "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
         ]),
     tests("KubernetesTests", ["Base", "Kubernetes", "Model"], exclude: ["Fixtures"]),

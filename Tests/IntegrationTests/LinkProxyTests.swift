@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckPlatform
 import QuarterdeckTestSupport
 import Testing
 @testable import QuarterdeckModel

@@ -1,5 +1,6 @@
 import NIOCore
 import NIOPosix
+import QuarterdeckPlatform
 import QuarterdeckProcesses
 import Synchronization
 
