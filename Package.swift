@@ -316,7 +316,7 @@ let suites = [
             "Serve", "Server", "Session", "Store", "TLS", "Terminal", "TestCertificates", "UI", "Widgets", "Wire",
             "ArgumentParser", "Logging", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix",
         ], exclude: ["README.md", "Corpus"]),
-    tests("GRPCTests", ["Base", "CNghttp2", "GRPC", "RawHTTP2"]),
+    tests("GRPCTests", ["Base", "CNghttp2", "GRPC", "RawHTTP2", "Wire"]),
     tests("IncidentsTests", ["Incidents", "Model"]),
     tests(
         "IntegrationTests",

@@ -179,6 +179,11 @@ struct OutputQueue {
         count += 5 + length
     }
 
+    /// Lends the end of a message that `append` has just written.
+    func withLastBytes(_ count: Int, _ body: (UnsafeRawBufferPointer) -> Void) {
+        tail.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0.suffix(count))) }
+    }
+
     /// Appends bytes as they are.
     mutating func append(plain bytes: [UInt8]) {
         if bytes.count >= OutputQueue.ownedFromBytes {

@@ -49,6 +49,9 @@ public final class GRPCServerSession: HTTP2Session {
     public unowned(unsafe) var plainDelegate: (any PlainRequestDelegate)?
     /// There are no calls here: whatever comes is a plain request.
     public var isPlainAlone = false
+    /// It must not call the session.
+    @exclusivity(unchecked) package var observer: (any GRPCCallObserver)?
+    @exclusivity(unchecked) private var hasIntroduced = false
 
     // Exclusivity is unchecked for what each header field touches: the checks were 5 % of a call, and one thread owns it all.
 
@@ -87,6 +90,7 @@ public final class GRPCServerSession: HTTP2Session {
     /// Answers a call with one message and status OK.
     public func respondUnary(_ stream: StreamID, message: [UInt8]) {
         guard let state = find(stream), !state.pointee.isFinishing else { return }
+        if let observer { message.withUnsafeBytes { observer.answered($0, bytes: $0.count, on: stream) } }
         queue(state, message)
         state.pointee.finish(.ok, [])
         submit(state)
@@ -95,7 +99,7 @@ public final class GRPCServerSession: HTTP2Session {
     /// Answers a call with one message, written straight into the stream's buffer, and status OK.
     public func respondUnary(_ stream: StreamID, write: (inout ByteWriter) -> Void) {
         guard let state = find(stream), !state.pointee.isFinishing else { return }
-        queue(state, write)
+        queue(state, write) { observer?.answered($0, bytes: $0.count, on: stream) }
         state.pointee.finish(.ok, [])
         submit(state)
     }
@@ -103,6 +107,7 @@ public final class GRPCServerSession: HTTP2Session {
     /// Answers a call with one message that lies in `parts`, and status OK. They are kept, not copied, and let go one after the other.
     public func respondUnary(_ stream: StreamID, parts: [[UInt8]]) {
         guard let state = find(stream), !state.pointee.isFinishing else { return }
+        if let observer { lend(parts) { observer.answered($0, bytes: $1, on: stream) } }
         if state.pointee.isGzip { queue(state, Array(parts.joined())) } else { state.pointee.output.append(parts: parts) }
         state.pointee.finish(.ok, [])
         submit(state)
@@ -112,6 +117,7 @@ public final class GRPCServerSession: HTTP2Session {
     /// - Returns: false if they were copied after all, because the stream is compressed.
     package func sendMessage(_ stream: StreamID, parts: [[UInt8]]) -> Bool {
         guard let state = find(stream), !state.pointee.isFinishing else { return true }
+        if let observer { lend(parts) { observer.sent($0, bytes: $1, on: stream) } }
         if state.pointee.isGzip {
             queue(state, Array(parts.joined()))
         } else {
@@ -130,6 +136,7 @@ public final class GRPCServerSession: HTTP2Session {
     /// Queues one message. A large one is kept, not copied.
     public func sendMessage(_ stream: StreamID, _ message: [UInt8]) {
         guard let state = find(stream), !state.pointee.isFinishing else { return }
+        if let observer { message.withUnsafeBytes { observer.sent($0, bytes: $0.count, on: stream) } }
         queue(state, message)
         submit(state)
     }
@@ -137,7 +144,7 @@ public final class GRPCServerSession: HTTP2Session {
     /// Queues one message, written straight into the stream's buffer.
     public func sendMessage(_ stream: StreamID, write: (inout ByteWriter) -> Void) {
         guard let state = find(stream), !state.pointee.isFinishing else { return }
-        queue(state, write)
+        queue(state, write) { observer?.sent($0, bytes: $0.count, on: stream) }
         submit(state)
     }
 
@@ -152,6 +159,7 @@ public final class GRPCServerSession: HTTP2Session {
     /// Ends a call at once, dropping what is queued on it: for a client that does not read. No `cancelled` follows.
     public func abort(_ stream: StreamID, _ code: HTTP2ErrorCode = .cancel) {
         guard let state = find(stream) else { return }
+        observer?.ended(stream, .internal, "the node reset the stream: the program did not read it")
         // The reset may wait behind a full socket, and the memory must not.
         state.pointee.finish(.unavailable, [])
         state.pointee.output = OutputQueue()
@@ -213,11 +221,36 @@ public final class GRPCServerSession: HTTP2Session {
         }
     }
 
-    private func queue(_ state: UnsafeMutablePointer<ServerStream>, _ write: (inout ByteWriter) -> Void) {
-        guard state.pointee.isGzip else { return state.pointee.output.append(write) }
+    /// - Parameter look: gets the message as it was written.
+    @inline(__always)
+    private func queue(
+        _ state: UnsafeMutablePointer<ServerStream>, _ write: (inout ByteWriter) -> Void,
+        look: (UnsafeRawBufferPointer) -> Void
+    ) {
+        guard state.pointee.isGzip else {
+            let before = state.pointee.output.count
+            state.pointee.output.append(write)
+            return state.pointee.output.withLastBytes(state.pointee.output.count - before - 5, look)
+        }
         var writer = ByteWriter()
         write(&writer)
+        writer.bytes.withUnsafeBytes(look)
         queue(state, writer.bytes)
+    }
+
+    /// Lends the first part of a message, with the size of all.
+    private func lend(_ parts: [[UInt8]], _ body: (UnsafeRawBufferPointer, Int) -> Void) {
+        (parts.first ?? []).withUnsafeBytes { body($0, parts.reduce(0) { $0 + $1.count }) }
+    }
+
+    @inline(__always)
+    private func announce(_ state: UnsafeMutablePointer<ServerStream>, request: UnsafeRawBufferPointer?) {
+        guard let observer else { return }
+        if !hasIntroduced {
+            hasIntroduced = true
+            observer.introduce(userAgent: block.userAgent)
+        }
+        observer.began(state.pointee.id, state.pointee.head, request: request)
     }
 
     /// Starts the response, or wakes it.
@@ -258,6 +291,7 @@ public final class GRPCServerSession: HTTP2Session {
     }
 
     private func finish(_ state: UnsafeMutablePointer<ServerStream>, _ code: StatusCode, _ message: String) {
+        observer?.ended(state.pointee.id, code, message)
         state.pointee.finish(code, StatusMessage.encode(message))
         if state.pointee.hasSubmitted {
             submit(state)
@@ -366,6 +400,7 @@ public final class GRPCServerSession: HTTP2Session {
     }
 
     private func cancelled(_ stream: StreamID, isPlain: Bool) {
+        observer?.cancelled(stream)
         if isPlain { plainDelegate?.session(self, plainCancelled: stream) } else { delegate.session(self, cancelled: stream) }
     }
 
@@ -484,6 +519,7 @@ public final class GRPCServerSession: HTTP2Session {
         if methods.kind(method) == .bidirectional {
             state.pointee.isStreaming = true
             state.pointee.isAnnounced = true
+            announce(state, request: nil)
             delegate.session(self, opened: state.pointee.id, block.head)
         }
     }
@@ -559,10 +595,12 @@ public final class GRPCServerSession: HTTP2Session {
     private func hand(_ state: UnsafeMutablePointer<ServerStream>, _ message: UnsafeRawBufferPointer) {
         if state.pointee.isStreaming {
             state.pointee.waits = 0
+            observer?.received(message, on: state.pointee.id)
             delegate.session(self, received: message, on: state.pointee.id)
         } else {
             state.pointee.isAnnounced = true
             state.pointee.hasRequest = true
+            announce(state, request: message)
             delegate.session(self, called: state.pointee.id, state.pointee.head, request: message)
         }
     }
@@ -570,6 +608,7 @@ public final class GRPCServerSession: HTTP2Session {
     /// A fault of the client's in a call that may already be announced: the delegate hears of its end.
     private func fail(_ state: UnsafeMutablePointer<ServerStream>, _ code: StatusCode, _ message: String) {
         let announced = state.pointee.isAnnounced
+        if !announced { announce(state, request: nil) }
         finish(state, code, message)
         if announced { delegate.session(self, cancelled: state.pointee.id) }
     }

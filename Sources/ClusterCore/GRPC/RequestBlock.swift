@@ -32,6 +32,9 @@ struct RequestBlock {
     /// Kept only where it may turn out to be a plain request.
     private(set) var plainFields: [(name: String, value: String)] = []
 
+    /// The first one on the connection.
+    private(set) var userAgent: [UInt8] = []
+
     private var bytes = 0
     private var pseudoFields: PseudoFields = []
     private var hasFields = false
@@ -144,7 +147,10 @@ struct RequestBlock {
             guard bytesEqual(name, "hasleader") else { return false }
             head.requiresLeader = bytesEqual(value, "true")
         case 10:
-            if bytesEqual(name, "user-agent") { return true }
+            if bytesEqual(name, "user-agent") {
+                if userAgent.isEmpty { userAgent = [UInt8](value) }
+                return true
+            }
             guard bytesEqual(name, "connection") else { return false }
             hasConnection = true
         case 12:
