@@ -124,6 +124,7 @@ let engine = [
     module("ClusterCore/Wire", ["Base", "SwiftProtobuf"], exclude: ["Protos", "regenerate.sh"]),
     module("ClusterCore/GatewayJSON", ["Base", "Wire"]),
     module("ClusterCore/LMDBBackend", ["Base", "CLMDB", "Platform", "Store"], settings: core),
+    module("ClusterCore/Ledger", ["Base", "Wire", "DequeModule"], exclude: ["DESIGN.md"], settings: core),
     module("ClusterCore/Log", ["Base", "Raft"], exclude: ["DESIGN.md"], settings: core),
     module("ClusterCore/PosixDisk", ["Log"]),
     module(
@@ -273,6 +274,7 @@ let tools = [
     support(
         "TestServers",
         ["Base", "Client", "Crypto", "GRPC", "TLS", "Wire", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix"]),
+    support("TestLedger", ["Base", "Ledger", "Wire", "SwiftProtobuf"]),
     support("RawHTTP2"),
     support("RawClient", ["Base", "GRPC", "RawHTTP2", "Wire", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix"]),
 ]
@@ -328,6 +330,7 @@ let suites = [
         ]),
     tests("KubernetesTests", ["Base", "Kubernetes", "Model"], exclude: ["Fixtures"]),
     tests("LMDBBackendTests", ["Base", "LMDBBackend", "Store"]),
+    tests("LedgerTests", ["Base", "Ledger", "TestLedger", "Wire"]),
     tests("LogTests", ["Base", "Log", "PosixDisk", "Raft"]),
     tests(
         "PlaygroundTests",

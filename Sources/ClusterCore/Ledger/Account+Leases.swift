@@ -1,0 +1,77 @@
+import Base
+
+// The leases of a program, and the locks that depend on them.
+extension Account {
+    private func index(of lease: LeaseID) -> Int? { report.leases.lastIndex { $0.id == lease } }
+
+    /// Takes a grant or a renewal.
+    func leaseLives(_ id: LeaseID, ttlSeconds: Int64, isRenewal: Bool, at now: Int64) {
+        guard let index = index(of: id) ?? addLease(id, at: now) else { return }
+        report.leases[index].ttlSeconds = Int(form: Int(clamping: ttlSeconds))
+        report.leases[index].renewedAt = now
+        report.leases[index].renewals += isRenewal ? 1 : 0
+        report.leases[index].state = .granted
+        report.leases[index].endedAt = 0
+    }
+
+    private func addLease(_ id: LeaseID, at now: Int64) -> Int? {
+        if report.leases.count == Limit.leases {
+            let isOver: (LeaseReport) -> Bool = {
+                $0.state != .granted || (now - $0.renewedAt) / 1_000_000 > $0.ttlSeconds
+            }
+            if let over = report.leases.firstIndex(where: isOver) {
+                report.leases.remove(at: over)
+            } else {
+                report.hasMoreLeases = true
+                // A lease that is renewed says more about a program than one that only limits the life of a key.
+                guard let plain = report.leases.firstIndex(where: { $0.renewals == 0 }) else { return nil }
+                report.leases.remove(at: plain)
+            }
+        }
+        report.leases.append(LeaseReport(id: id, grantedAt: now))
+        return report.leases.count - 1
+    }
+
+    /// Returns whether the program had the lease.
+    @discardableResult
+    func leaseEnded(_ id: LeaseID, _ state: LeaseReport.State, at now: Int64) -> Bool {
+        report.locks.removeAll { $0.lease == id }
+        guard let index = index(of: id), report.leases[index].state == .granted else { return false }
+        report.leases[index].state = state
+        report.leases[index].endedAt = now
+        return true
+    }
+
+    /// Takes a put with a lease.
+    func attached(_ key: [UInt8], to lease: LeaseID, revision: Revision, at now: Int64) {
+        if let index = index(of: lease), report.leases[index].keys.count < Limit.leaseKeys,
+            !report.leases[index].keys.contains(where: { $0.wrappedValue.bytes == key })
+        {
+            report.leases[index].keys.append(Coded(wrappedValue: Key(key)))
+        }
+        guard let name = LockKey.name(of: key, lease: lease), !report.locks.contains(where: { $0.key.bytes == key })
+        else { return }
+        add(LockReport(name: name, key: Key(key), lease: lease, revision: revision, since: now, state: .queued))
+    }
+
+    func add(_ lock: LockReport) {
+        if report.locks.count == Limit.locks { report.locks.removeFirst() }
+        report.locks.append(lock)
+    }
+
+    func stopsWaiting(for name: [UInt8], lease: LeaseID) {
+        let index = report.locks.firstIndex { $0.state == .waits && $0.name.bytes == name && $0.lease == lease }
+        if let index { report.locks.remove(at: index) }
+    }
+}
+
+/// The key of a lock or an election is its name, a slash, and the lease in hexadecimal.
+public enum LockKey {
+    /// nil: the key is not that of a lock.
+    public static func name(of key: [UInt8], lease: LeaseID) -> Key? {
+        guard let slash = key.lastIndex(of: UInt8(ascii: "/")), key.count - slash <= 17,
+            Hexadecimal.number(key[(slash + 1)...]) == UInt64(bitPattern: lease.rawValue)
+        else { return nil }
+        return Key(Array(key[..<slash]))
+    }
+}

@@ -1,0 +1,193 @@
+import Base
+import QuarterdeckWire
+
+/// One operation of a request, as far as the ledger keeps it.
+struct KeyOperation {
+    enum Kind { case read, put, delete }
+
+    /// Longer keys are cut.
+    static let keyLimitBytes = 256
+    static let valueLimitBytes = 80
+
+    var kind = Kind.read
+    var key: [UInt8] = []
+    var rangeEnd: [UInt8] = []
+    var lease = LeaseID.none
+    /// CRC-32C of the value of a put. nil: the put keeps the old value.
+    var checksum: UInt32?
+    var value: [UInt8]?
+
+    var isWrite: Bool { kind != .read }
+
+    init() {}
+
+    /// Reads a RangeRequest, PutRequest or DeleteRangeRequest.
+    init(_ kind: Kind, _ fields: ProtobufFields, keepsValue: Bool) { read(kind, fields, keepsValue: keepsValue) }
+
+    /// Keeps the memory of its key, unless a record shares it.
+    mutating func clear() {
+        (kind, lease, checksum) = (.read, .none, nil)
+        key.removeAll(keepingCapacity: true)
+        if !rangeEnd.isEmpty { rangeEnd = [] }
+        if value != nil { value = nil }
+    }
+
+    /// The operation must be clear.
+    mutating func read(_ kind: Kind, _ fields: ProtobufFields, keepsValue: Bool) {
+        self.kind = kind
+        if kind == .put { checksum = 0 }
+        for field in fields {
+            switch field.number {
+            case 1 where key.isEmpty:
+                key.append(contentsOf: UnsafeRawBufferPointer(rebasing: field.bytes.prefix(Self.keyLimitBytes)))
+            case 2 where kind == .put:
+                checksum = CRC32C.checksum(field.bytes)
+                if keepsValue { value = Array(field.bytes.prefix(Self.valueLimitBytes)) }
+            case 2: rangeEnd = Self.cut(field.bytes)
+            case 3 where kind == .put: lease = LeaseID(field.value)
+            case 5 where kind == .put && field.value != 0: checksum = nil
+            default: break
+            }
+        }
+    }
+
+    @inline(__always)
+    static func cut(_ bytes: UnsafeRawBufferPointer) -> [UInt8] {
+        let count = min(bytes.count, keyLimitBytes)
+        return [UInt8](unsafeUninitializedCapacity: count) { buffer, size in
+            UnsafeMutableRawBufferPointer(buffer).copyMemory(from: UnsafeRawBufferPointer(rebasing: bytes[..<count]))
+            size = count
+        }
+    }
+}
+
+/// A call that has begun and has not ended. The ledger uses it again for a later call, which saves the allocations.
+final class OpenCall {
+    private(set) var number = 0
+    private(set) var method = MethodID.range
+    private(set) var began: Int64 = 0
+    /// The newest revision that the ledger knew at the start.
+    private(set) var revisionBefore = Revision.zero
+    private(set) var token: [UInt8] = []
+    var bytes = 0
+    /// For a transaction: the first write of its `success` branch, or else its first read.
+    var operation = KeyOperation()
+    /// The first write of the `failure` branch of a transaction.
+    var otherwise: KeyOperation?
+    /// The writes of both branches, if the ledger logs writes.
+    var allWrites: (success: [KeyOperation], failure: [KeyOperation])?
+    /// The state of a Watch or LeaseKeepAlive stream.
+    var stream: OpenStream?
+
+    /// Its answer may take as long as other programs want.
+    var blocks: Bool { method.kind != .unary || method == .lock || method == .campaign }
+
+    func begin(_ number: Int, _ method: MethodID, token: [UInt8], revision: Revision, at now: Int64) {
+        (self.number, self.method, began, revisionBefore, bytes) = (number, method, now, revision, 0)
+        if !token.isEmpty || !self.token.isEmpty { self.token = token }
+        operation.clear()
+        if otherwise != nil { otherwise = nil }
+        if allWrites != nil { allWrites = nil }
+    }
+
+    func read(_ request: UnsafeRawBufferPointer, keepsValue: Bool, listsWrites: Bool) {
+        let fields = ProtobufFields(request)
+        switch method {
+        case .range, .rangeStream: operation.read(.read, fields, keepsValue: false)
+        case .put: operation.read(.put, fields, keepsValue: keepsValue)
+        case .deleteRange: operation.read(.delete, fields, keepsValue: false)
+        case .txn: readTransaction(fields, keepsValue: keepsValue, listsWrites: listsWrites)
+        case .lock, .campaign:
+            operation.key = KeyOperation.cut(fields[1].bytes)
+            operation.lease = LeaseID(fields[2].value)
+        // The second field of a login is the password, and is never read.
+        case .unlock, .leader, .observe, .authenticate: operation.key = KeyOperation.cut(fields[1].bytes)
+        case .resign, .proclaim: operation.key = KeyOperation.cut(fields[1].fields[2].bytes)
+        case .leaseRevoke, .leaseTimeToLive: operation.lease = LeaseID(fields[1].value)
+        default: break
+        }
+    }
+
+    private func readTransaction(_ fields: ProtobufFields, keepsValue: Bool, listsWrites: Bool) {
+        if listsWrites { allWrites = ([], []) }
+        var compared: UnsafeRawBufferPointer?
+        for field in fields {
+            if field.number == 1, compared == nil { compared = field.fields[3].bytes }
+            guard field.number == 2 || field.number == 3 else { continue }
+            add(field.fields, isSuccess: field.number == 2, depth: 0, keepsValue: keepsValue)
+        }
+        if operation.key.isEmpty, let compared { operation.key = KeyOperation.cut(compared) }
+    }
+
+    /// Reads a RequestOp. The writes of both branches of a nested transaction count, since either may run.
+    private func add(_ fields: ProtobufFields, isSuccess: Bool, depth: Int, keepsValue: Bool) {
+        for field in fields {
+            switch field.number {
+            case 1 where isSuccess && operation.key.isEmpty:
+                operation = KeyOperation(.read, field.fields, keepsValue: false)
+            case 2, 3:
+                let isFirst = isSuccess ? !operation.isWrite : otherwise == nil
+                guard isFirst || allWrites != nil else { continue }
+                var write = KeyOperation(field.number == 2 ? .put : .delete, field.fields, keepsValue: keepsValue)
+                if depth > 0 { write.checksum = nil }
+                if isSuccess { allWrites?.success.append(write) } else { allWrites?.failure.append(write) }
+                guard isFirst else { continue }
+                if isSuccess { operation = write } else { otherwise = write }
+            case 4 where depth < 8:
+                for inner in field.fields where inner.number == 2 || inner.number == 3 {
+                    add(inner.fields, isSuccess: isSuccess, depth: depth + 1, keepsValue: keepsValue)
+                }
+            default: break
+            }
+        }
+    }
+
+    /// Takes the answer. A transaction's `operation` is that of the branch that ran from then on.
+    /// - Returns: whether the call has changed a key.
+    func hasWritten(_ answer: ProtobufFields) -> Bool {
+        switch method {
+        case .put, .proclaim: return true
+        case .deleteRange: return answer[2].value > 0
+        case .txn:
+            if answer[2].value == 0 {
+                if let otherwise { operation = otherwise } else { operation.kind = .read }
+                if let writes = allWrites { allWrites = (writes.failure, []) }
+            }
+            return operation.isWrite && Self.hasWritten(transaction: answer, depth: 0)
+        default: return false
+        }
+    }
+
+    private static func hasWritten(transaction: ProtobufFields, depth: Int) -> Bool {
+        transaction.contains { field in
+            field.number == 3
+                && field.fields.contains { answer in
+                    switch answer.number {
+                    case 2: true
+                    case 3: answer.fields[2].value > 0
+                    case 4: depth < 8 && hasWritten(transaction: answer.fields, depth: depth + 1)
+                    default: false
+                    }
+                }
+        }
+    }
+}
+
+extension MethodID {
+    /// The name of the call for people, in etcdctl's words where it has some.
+    var operation: String {
+        switch self {
+        case .range, .rangeStream: "get"
+        case .put: "put"
+        case .deleteRange: "del"
+        case .txn: "txn"
+        case .watch: "watch"
+        case .leaseKeepAlive: "keep-alive"
+        case .leaseGrant: "grant"
+        case .leaseRevoke: "revoke"
+        case .authenticate: "login"
+        case .healthCheck: "health"
+        default: name.prefix(1).lowercased() + name.dropFirst()
+        }
+    }
+}
