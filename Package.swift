@@ -133,8 +133,8 @@ let engine = [
     module(
         "ClusterCore/Server",
         [
-            "Auth", "Base", "BoltFile", "CCrypt", "Crypto", "GRPC", "GatewayJSON", "LMDBBackend", "Log", "Platform",
-            "PosixDisk", "Raft", "Replica", "Store", "TLS", "Wire", "Algorithms", "DequeModule", "Logging",
+            "Auth", "Base", "BoltFile", "CCrypt", "Crypto", "GRPC", "GatewayJSON", "LMDBBackend", "Ledger", "Log",
+            "Platform", "PosixDisk", "Raft", "Replica", "Store", "TLS", "Wire", "Algorithms", "DequeModule", "Logging",
             "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOTLS", "NIOWebSocket",
         ], exclude: ["API/DESIGN.md", "DESIGN.md"]),
     module(
@@ -206,9 +206,9 @@ let console = [
     module(
         "Console/Tools/Serve",
         [
-            "Base", "CProcesses", "CResolver", "Client", "Connections", "HTTP", "Model", "Platform", "PosixDisk",
-            "Replica", "Server", "System", "YAML", "ArgumentParser", "Logging", "NIOConcurrencyHelpers", "NIOCore",
-            "NIOPosix",
+            "Base", "CProcesses", "CResolver", "Client", "Connections", "HTTP", "Ledger", "Model", "Platform",
+            "PosixDisk", "Replica", "Server", "System", "YAML", "ArgumentParser", "Logging", "NIOConcurrencyHelpers",
+            "NIOCore", "NIOPosix",
         ]),
     module(
         "Console/Playground",

@@ -65,6 +65,8 @@ public final class EmbeddedCluster: @unchecked Sendable {
         var isOver: Bool { node == nil && driver == nil }
     }
     private let observer = NIOLockedValueBox<(@Sendable (Event) -> Void)?>(nil)
+    /// Shared by the nodes that start from now on.
+    package let clients = NIOLockedValueBox<ClientMonitor?>(nil)
 
     /// - Parameters:
     ///   - ports: client and peer port of each node, both on 127.0.0.1. 0 for any that is free: a peer port is chosen now, a client port when the
@@ -148,6 +150,7 @@ public final class EmbeddedCluster: @unchecked Sendable {
         await filesClosed(id)
         var environment = NodeEnvironment(clientGroup: clientGroup, replicaGroup: replicaGroup, logger: logger)
         part.faults.govern(&environment)
+        environment.clients = clients.withLockedValue { $0 }
         environment.observe = { [observer] note, at in observer.withLockedValue { $0 }?(Event(node: id, at: at, note: note)) }
         let node = try await Node.start(part.configuration, in: environment)
         latest.withLockedValue { $0[id] = Life(node) }

@@ -33,6 +33,8 @@ public struct NodeEnvironment: Sendable {
     package var metricsGroup: (any EventLoopGroup)?
     /// A founder of a new cluster opens its client ports when it has a leader and is listed as started, as etcd does, or after an election timeout. `Node.start` waits for that.
     package var awaitsFirstLeader = false
+    /// Counts the calls of each program. nil: they are not counted.
+    package var clients: ClientMonitor?
 
     public init(clientGroup: any EventLoopGroup, replicaGroup: any EventLoopGroup, logger: Logger, seed: UInt64 = .random(in: .min ... .max)) {
         self.clientGroup = clientGroup
@@ -231,7 +233,7 @@ public final class Node: @unchecked Sendable {
                         at: ports.port(at: url), port: driver, group: group, tls: tls,
                         bounds: configuration.clientBounds,
                         budget: budget, auth: auth, surface: surface, access: configuration.http, counting: counting,
-                        logger: logger))
+                        clients: environment.clients, logger: logger))
                 }
             }
         }

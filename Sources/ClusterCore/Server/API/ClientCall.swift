@@ -81,6 +81,8 @@ struct ClientCall {
         case defragment
         case observe(ObserveCall)
         case addUser(UserName, Secret)
+        /// A `LedgerQuery` in JSON.
+        case clients([UInt8])
         case changePassword(UserName, Secret)
         case downgrade(PBDowngradeRequest)
         /// Refuses a bad request. Only callers who may make a good one learn what is wrong.
@@ -186,6 +188,8 @@ final class KeepAliveCall {
 /// A read whose only purpose is to succeed.
 final class ReadProbe {
     private let body: (ServiceError?) -> Void
+    /// If set, the probe only asks for the user of its credential.
+    var identified: ((UserName) -> Void)?
     init(_ body: @escaping (ServiceError?) -> Void) { self.body = body }
     func finish(_ error: ServiceError?) { body(error) }
 }

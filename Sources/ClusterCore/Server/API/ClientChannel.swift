@@ -18,6 +18,8 @@ final class ClientChannel: @unchecked Sendable {
     /// Set, like `identity`, by whoever terminates TLS, before the first byte of a call.
     var isSecure = false
     var identity: ClientIdentity?
+    /// nil: the node has no ledger of clients.
+    var observed: ObservedConnection?
     /// Set once it has turned out to be HTTP/1.1.
     var http: HTTPConnection?
     /// Set once that has become a WebSocket.
@@ -29,8 +31,9 @@ final class ClientChannel: @unchecked Sendable {
 
     init(channel: any Channel) { self.channel = channel }
 
-    func setReading(_ reading: Bool) {
-        try? channel.syncOptions?.setOption(.autoRead, value: reading)
+    func setPaused(_ isPaused: Bool) {
+        if let observed, observed.monitor.isPlayground { return observed.gate?.setPaused(isPaused) ?? () }
+        try? channel.syncOptions?.setOption(.autoRead, value: !isPaused)
     }
 
     /// Goes on after a pause.
@@ -114,6 +117,8 @@ final class ProtocolSniffer: ChannelInboundHandler, RemovableChannelHandler {
                 let connection = GRPCConnection(loop: loop, isSecure: record.isSecure, identity: record.identity,
                                                 minPingInterval: record.isSecure ? nil : loop.bounds.keepAlive.minPingInterval)
                 record.grpc = connection
+                connection.observed = record.observed
+                connection.session.observer = record.observed
                 // Settings follow a preface at once.
                 connection.greetingTimer = timer
                 timer = nil
@@ -121,6 +126,7 @@ final class ProtocolSniffer: ChannelInboundHandler, RemovableChannelHandler {
             } else {
                 let connection = HTTPConnection(loop: loop, isSecure: record.isSecure, identity: record.identity)
                 record.http = connection
+                connection.observed = record.observed
                 try context.channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: true)
                 try pipeline.addHandlers(GatewaySocket.codec(for: record, connection, loop), position: .after(self))
             }

@@ -55,9 +55,11 @@ public final class ClientListener: Sendable {
     /// Serves at an address that the node has taken already.
     static func start(at claimed: ClaimedPort, port: any ReplicaPort, group: any EventLoopGroup, tls: TLSPort?,
                       bounds: ClientBounds, budget: MemoryBudget, auth: AuthDesk,
-                      surface: ClientSurface, access: HTTPAccess, counting: [ClientListener], logger: Logger) async throws -> ClientListener {
+                      surface: ClientSurface, access: HTTPAccess, counting: [ClientListener],
+                      clients: ClientMonitor?, logger: Logger) async throws -> ClientListener {
         try await start(port: port, group: group, tls: tls, bounds: bounds, budget: budget, auth: auth,
-                        surface: surface, access: access, counting: counting, logger: logger) { bootstrap in
+                        surface: surface, access: access, counting: counting, clients: clients,
+                        logger: logger) { bootstrap in
             try await claimed.listen(claimed.url.isSocketFile ? bootstrap : bootstrap.noticingLostHosts(), backlog: backlog)
         }
     }
@@ -66,7 +68,8 @@ public final class ClientListener: Sendable {
 
     private static func start(port: any ReplicaPort, group: any EventLoopGroup, tls: TLSPort?, bounds: ClientBounds,
                               budget: MemoryBudget, auth: AuthDesk,
-                              surface: ClientSurface, access: HTTPAccess, counting: [ClientListener], logger: Logger,
+                              surface: ClientSurface, access: HTTPAccess, counting: [ClientListener],
+                              clients: ClientMonitor? = nil, logger: Logger,
                               bind: (ServerBootstrap) async throws -> any Channel) async throws -> ClientListener {
         var eventLoops: [any EventLoop] = []
         for eventLoop in group.makeIterator() { eventLoops.append(eventLoop) }
@@ -83,6 +86,7 @@ public final class ClientListener: Sendable {
             loop.surface = surface
             loop.access = access
             loop.rejections = rejections
+            loop.clients = surface == .metrics ? nil : clients
             loop.siblings = (surface == .metrics ? [] : loops) + counting.flatMap(\.loops)
             port.attach(loop)
         }
@@ -144,7 +148,7 @@ public final class ClientListener: Sendable {
     /// Stands still as a process under SIGSTOP: the kernel still takes connections and bytes, nothing reads or answers them.
     /// The future completes when it is in force; the event loops must live until then.
     public func setPaused(_ paused: Bool) -> EventLoopFuture<Void> {
-        var steps = [server.setOption(.autoRead, value: !paused)]
+        var steps = [server.setOption(.autoRead, value: !paused || loops.contains(where: \.readsWhilePaused))]
         for loop in loops { steps.append(loop.eventLoop.submit { loop.setPaused(paused) }) }
         return EventLoopFuture.andAllComplete(steps, on: server.eventLoop)
     }

@@ -128,6 +128,7 @@ extension ClientLoop {
         if life.isDraining, case .observe = admission { return fail(place, .stopped) }
         switch admission {
         case .defragment: defragment(place)
+        case .clients(let query): reportClients(query, place)
         case .downgrade(let request): downgrade(request, place)
         case .observe(let call):
             setWork(place, .observe(call))

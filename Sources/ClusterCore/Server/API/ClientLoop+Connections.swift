@@ -21,6 +21,7 @@ extension ClientLoop {
     func adopt(_ channel: any Channel, through acceptor: TLSAcceptor? = nil, rejections: RejectionLog) -> EventLoopFuture<Void> {
         let record = ClientChannel(channel: channel)
         channel.closeFuture.whenComplete { _ in self.unregister(record) }
+        record.observed = try? clients?.observe(channel, of: identity.member)
         register(record)
         guard let acceptor else {
             return eventLoop.makeCompletedFuture {
@@ -29,6 +30,7 @@ extension ClientLoop {
         }
         return acceptor.accept(channel) { channel, identity in
             record.identity = identity
+            record.observed?.certificate = identity?.commonName.bytes ?? []
             record.isSecure = isSecured(channel)
             try channel.pipeline.syncOperations.addHandler(ProtocolSniffer(record: record, loop: self, rejections: rejections))
         }
@@ -37,7 +39,7 @@ extension ClientLoop {
     func register(_ channel: ClientChannel) {
         connections.channels[ObjectIdentifier(channel)] = channel
         counters.connections += 1
-        if life.isPaused { channel.setReading(false) }
+        if life.isPaused { channel.setPaused(true) }
         startMaintenance()
     }
 
@@ -51,12 +53,15 @@ extension ClientLoop {
 
     // MARK: Standing still and ending
 
+    /// A playground's paused node reads on, so that the ledger sees the calls that wait for it. It answers none.
+    var readsWhilePaused: Bool { clients?.isPlayground == true }
+
     /// Stands still as a stopped process does: nothing is read, written or timed. What arrives waits.
     func setPaused(_ paused: Bool) {
         eventLoop.preconditionInEventLoop()
         guard paused != life.isPaused, !life.isClosed else { return }
         life.isPaused = paused
-        for channel in connections.channels.values { channel.setReading(!paused) }
+        for channel in connections.channels.values { channel.setPaused(paused) }
         if paused {
             deadlines.timer?.cancel()
             deadlines.timer = nil

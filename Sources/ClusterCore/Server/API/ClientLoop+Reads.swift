@@ -64,7 +64,7 @@ extension ClientLoop {
             case .rangeStream(let call):
                 calls[place].roomDeadline = .distantFuture
                 send(call, place, grant, caller, header, reader)
-            case .probe: answerProbe(place)
+            case .probe: answerProbe(place, caller)
             case .hash: read(.hash(through: nil)) { () throws(ServiceError) in try grant.auth.requireRoot(caller) }
             case .hashKV(let revision):
                 read(.hash(through: revision)) { () throws(ServiceError) in try grant.auth.requireRoot(caller) }
@@ -84,12 +84,13 @@ extension ClientLoop {
         }
     }
 
-    private func answerProbe(_ place: Int) {
+    private func answerProbe(_ place: Int, _ caller: Caller? = nil) {
         guard case .probe(let probe) = calls[place].work else {
             preconditionFailure("\(calls[place].method) is no probe")
         }
         close(place)
-        counters.read()
+        if probe.identified == nil { counters.read() }
+        if let caller { probe.identified?(caller.user) }
         probe.finish(nil)
     }
 

@@ -2,6 +2,7 @@ import Base
 import NIOCore
 import QuarterdeckAuth
 import QuarterdeckGRPC
+import QuarterdeckLedger
 import QuarterdeckWire
 import Replica
 import Store
@@ -184,6 +185,9 @@ extension GRPCConnection {
             try ask(method, stream, head, .changeMembership(.update(MemberID(request.id), peerURLs: request.peerUrls)))
 
         case .status:
+            if loop.clients != nil, let query = LedgerField.read(raw) {
+                return try ask(method, stream, head, .permission(.root), .admission(.clients(query)))
+            }
             try ignored(raw)
             try ask(method, stream, head, .status)
         case .alarm:

@@ -107,6 +107,8 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
     let isSecure: Bool
     /// Who the client is by its certificate.
     let identity: ClientIdentity?
+    /// For a link of the gateway, the HTTP connection of its current call.
+    var observed: ObservedConnection?
     /// Requests to the HTTP endpoints whose answers are not complete.
     var httpStreams: [StreamID: HTTPStream] = [:]
     /// The last signed token that was found right: a client sends the same one with every request.
@@ -378,19 +380,18 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
 
     /// What the request says of its sender. A token counts before a certificate, whether it is right or not. (§9.5)
     func credential(_ head: RequestHead) -> Credential {
-        let token = head.token.isEmpty ? head.authorization : head.token
-        guard !token.isEmpty else {
+        guard !head.token.isEmpty || !head.authorization.isEmpty else {
             // The gateway's certificate is not its client's.
             guard let identity, !head.isFromGateway else { return .none }
             return .commonName(identity.commonName)
         }
-        return credential(ofToken: token)
+        let token = head.bareToken
+        let credential = credential(ofToken: token)
+        if let observed, observed.isNew(token: token) { loop.identify(token, credential, for: observed) }
+        return credential
     }
 
-    private static let bearer = Array("Bearer ".utf8)
-
-    private func credential(ofToken sent: [UInt8]) -> Credential {
-        let token = sent.starts(with: GRPCConnection.bearer) ? Array(sent.dropFirst(GRPCConnection.bearer.count)) : sent
+    private func credential(ofToken token: [UInt8]) -> Credential {
         switch loop.auth.tokens {
         case .simple: return .token(token)
         case .none: return .invalid

@@ -7,6 +7,7 @@ import Replica
 
 /// What carries one request and its answer: a connection of HTTP/1.1, or a stream of HTTP/2.
 protocol HTTPCarrier: AnyObject {
+    var observed: ObservedConnection? { get }
     /// Whether a further part of the answer would leave soon.
     var isWritable: Bool { get }
     /// The client waits to hear that its body is wanted.
@@ -112,6 +113,7 @@ final class HTTPCall {
     /// Bytes held of a body that is not complete.
     var waitingBytes: Int { gateway?.waitingBytes ?? 0 }
     var isWritable: Bool { !isOver && carrier.isWritable }
+    var observed: ObservedConnection? { isOver ? nil : carrier.observed }
 
     // MARK: The way of a request, in etcd's order
 

@@ -16,6 +16,7 @@ final class HTTPConnection: ChannelInboundHandler, RemovableChannelHandler, HTTP
     /// Who the client is by its certificate.
     private let identity: ClientIdentity?
     private var context: ChannelHandlerContext?
+    var observed: ObservedConnection?
 
     /// The request that is read or answered; nil between requests.
     private var call: HTTPCall?

@@ -52,6 +52,7 @@ final class HTTPStream: HTTPCarrier {
 
     // MARK: The answer
 
+    var observed: ObservedConnection? { connection.observed }
     var isWritable: Bool { !connection.isClogged && connection.session.bufferedBytes(id) < HTTPStream.maxAheadBytes }
 
     func sendContinue() { connection.session.sendContinue(id) }

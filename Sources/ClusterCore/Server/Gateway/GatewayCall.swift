@@ -127,6 +127,7 @@ final class GatewayCall: GatewayCaller {
         }
         guard NIODeadline.now() < deadline else { return fail(.deadlineExceeded, "context deadline exceeded") }
         let link = http.loop.takeLink()
+        link.observe(for: http.observed, userAgent: http.head.headers.first(name: "User-Agent") ?? "")
         guard link.start(route.method, metadata, timeout: timeout, for: self) else {
             http.loop.giveBack(link)
             return fail(.unavailable, ServiceError.stopped.message)
@@ -269,6 +270,7 @@ extension ClientLoop {
     func takeLink() -> GatewayLink { connections.spareLinks.popLast() ?? GatewayLink(loop: self) }
 
     func giveBack(_ link: GatewayLink) {
+        link.observe(for: nil, userAgent: "")
         if link.isFree, !life.isDraining, connections.spareLinks.count < ClientLoop.maxSpareLinks { connections.spareLinks.append(link) } else { link.end() }
     }
 

@@ -52,6 +52,12 @@ final class GatewayLink: GRPCClientDelegate {
         return true
     }
 
+    /// Counts the next call as one of this HTTP connection.
+    func observe(for connection: ObservedConnection?, userAgent: String) {
+        server.observed = connection
+        server.session.observer = connection?.gatewayCall(userAgent: userAgent)
+    }
+
     func send(_ message: [UInt8]) {
         if let stream { client.sendMessage(stream, message) }
     }
@@ -65,6 +71,7 @@ final class GatewayLink: GRPCClientDelegate {
         caller = nil
         guard let stream else { return }
         self.stream = nil
+        server.session.observer?.cancelled(stream)
         client.cancel(stream)
         pump()
     }
@@ -116,7 +123,7 @@ final class GatewayLink: GRPCClientDelegate {
 
     /// Carries bytes both ways until nothing moves any more.
     func pump() {
-        guard !isPumping, !hasEnded, !loop.life.isPaused else { return }
+        guard !isPumping, !hasEnded, !loop.life.isPaused || loop.readsWhilePaused else { return }
         isPumping = true
         var failure: String?
         do throws(ProtocolFault) {

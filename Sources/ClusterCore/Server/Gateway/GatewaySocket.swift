@@ -19,6 +19,7 @@ final class GatewaySocket: ChannelInboundHandler, HTTPCarrier {
     private var unfinished: [UInt8] = []
     private var idleTimer: Scheduled<Void>?
     private var isClosing = false
+    private(set) var observed: ObservedConnection?
 
     /// The handlers of HTTP/1.1 with a way out of it where the gateway is served.
     static func codec(for record: ClientChannel, _ connection: HTTPConnection, _ loop: ClientLoop) -> [any ChannelHandler] {
@@ -33,6 +34,7 @@ final class GatewaySocket: ChannelInboundHandler, HTTPCarrier {
                 let socket = GatewaySocket(head, isSecure: record.isSecure, identity: record.identity, loopBound.value)
                 record.http = nil
                 record.gatewaySocket = socket
+                socket.observed = record.observed
                 // A message in as many frames as anybody sends.
                 let whole = NIOWebSocketFrameAggregator(minNonFinalFragmentSize: 1, maxAccumulatedFrameCount: 1_024, maxAccumulatedFrameSize: maxBytes)
                 try channel.pipeline.syncOperations.addHandlers([whole, socket])
@@ -56,7 +58,9 @@ final class GatewaySocket: ChannelInboundHandler, HTTPCarrier {
         self.loop = loop
         // Whatever it was asked with, it is a call; of the other headers only these count. A browser cannot set any of its own.
         var request = HTTPRequestHead(version: head.version, method: .POST, uri: head.uri)
-        for name in ["Host", "Origin"] { for value in head.headers[name] { request.headers.add(name: name, value: value) } }
+        for name in ["Host", "Origin", "User-Agent"] {
+            for value in head.headers[name] { request.headers.add(name: name, value: value) }
+        }
         if let token = GatewaySocket.token(head.headers) { request.headers.add(name: "Authorization", value: "Bearer \(token)") }
         takesManyRequests = HTTPTarget(head.uri).flatMap { GatewayRoute.find($0.path) }?.method.kind == .bidirectional
         call = HTTPCall(request, on: self, of: loop, isSecure: isSecure, identity: identity)

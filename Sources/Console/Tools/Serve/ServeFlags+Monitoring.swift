@@ -13,6 +13,9 @@ extension ServeFlags {
             + "dpanic, panic and fatal leave only why a node stops."),
         ServeFlag("log-format", .choice(["json", "console"]), "json", "json, or console: a line for people. (etcd 3.6)"),
         ServeFlag("debug", .truth, "false", "The same as --log-level debug. (etcd 3.4)"),
+        ServeFlag(
+            "log-writes", .truth, "false",
+            "Log each write of a client with its keys and its author, without values. (not in etcd)"),
         .idle("log-package-levels", .text, "", "the log has one level. (etcd 3.4)"),
         ServeFlag("enable-log-rotation", .truth, "false", "Begin a new file when the one in --log-outputs reaches maxsize."),
         ServeFlag("log-rotation-config-json", .text, LogRotation.standard, "maxsize in MB; maxage in days and maxbackups, 0 for no limit; localtime for the names of old "

@@ -22,6 +22,7 @@ struct ServeOptions: Sendable {
     var syncsDisk = true
     /// The console that started this node and ends it with itself.
     var console: pid_t?
+    var logsWrites = false
 
     /// All settings together, checked against each other. etcd's rules and messages where it has them.
     init(_ settings: ServeSettings) throws(CommandFailure) {
@@ -51,6 +52,7 @@ struct ServeOptions: Sendable {
         syncsDisk = !settings.truth("unsafe-no-fsync")
         node.syncsStore = syncsDisk
         if !syncsDisk { settings.warn("--unsafe-no-fsync: nothing waits for the disk; a power cut can take acknowledged writes, votes, and this member's data with them") }
+        logsWrites = settings.truth("log-writes")
         if settings.isGiven("supervised") { console = pid_t(settings.number("supervised")) }
         warnings = settings.warnings
     }

@@ -6,6 +6,7 @@ import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
 import PosixDisk
+import QuarterdeckLedger
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import Replica
@@ -35,11 +36,16 @@ enum ServeRunner {
         let leastLoops = console == nil ? min(2, System.coreCount) : 1
         let clientGroup = MultiThreadedEventLoopGroup(numberOfThreads: max(leastLoops, min(4, System.coreCount / 2)))
         let configuration = options.node
+        let logWrite: @Sendable (LoggedWrite) -> Void = { logger.log($0) }
+        // A playground counts its clients itself, in a proxy.
+        let clients =
+            console == nil ? ClientMonitor(isPlayground: false, logWrite: options.logsWrites ? logWrite : nil) : nil
         // A console that does not say how things stand is not there any more, and its end is ours.
         if let console, wait(for: console.hasOrdered, or: signals) { return 130 }
         let started = Completion.after {
             var environment = NodeEnvironment(clientGroup: clientGroup, replicaGroup: replicaGroup, logger: logger)
             environment.disk = disk
+            environment.clients = clients
             console?.faults.govern(&environment)
             // A playground shows the first election.
             environment.awaitsFirstLeader = console == nil

@@ -1,0 +1,156 @@
+import Base
+import NIOCore
+import QuarterdeckGRPC
+import QuarterdeckLedger
+import QuarterdeckWire
+
+/// Passes the calls of a client's connection to the ledger. Confined to the connection's event loop.
+package final class ObservedConnection: GRPCCallObserver {
+    let monitor: ClientMonitor
+    weak var gate: ClientGate?
+    /// The common name of the client's certificate.
+    var certificate: [UInt8] = []
+    /// 0: not known.
+    package private(set) var process = 0
+    /// nil until the search for its process has ended. No byte is read before.
+    private(set) var counted: LedgerConnection?
+
+    private let member: MemberID
+    private let address: String
+    private var hasIntroduced = false
+    private var hasGatewayCalls = false
+    /// Streams of HTTP/2 are odd, so calls of the gateway get the even numbers.
+    private var lastGatewayCall: StreamID = 0
+    private var lastToken: [UInt8] = []
+
+    init(_ monitor: ClientMonitor, member: MemberID, address: SocketAddress?) {
+        self.monitor = monitor
+        self.member = member
+        self.address = address?.ipAddress.map { String($0.trimmingPrefix("::ffff:")) } ?? "socket file"
+    }
+
+    func identify(_ process: ProcessFinder.Process?) {
+        self.process = process?.id ?? 0
+        let origin = ProgramIdentity(name: process?.name ?? "", process: self.process, address: address)
+        counted = monitor.withLedger {
+            $0.connect(from: origin, to: member, isRunning: ProcessFinder.isRunning, at: $1)
+        }
+    }
+
+    func closed(byClient: Bool) {
+        guard let counted = counted.take() else { return }
+        monitor.withLedger { _, now in
+            // Servers close idle HTTP connections, and no program waits because of that.
+            counted.closed(byClient: byClient || hasGatewayCalls && !counted.hasOpenCalls, at: now)
+        }
+    }
+
+    /// The observer for one call of the JSON gateway, whatever stream carries it.
+    package func gatewayCall(userAgent: String) -> any GRPCCallObserver {
+        introduce(userAgent: Array(userAgent.utf8))
+        hasGatewayCalls = true
+        lastGatewayCall = lastGatewayCall &+ 2
+        return GatewayObserver(self, number: lastGatewayCall)
+    }
+
+    // MARK: Users
+
+    /// Whether the ledger does not know the user of this token. It is true once for the same token in a row.
+    func isNew(token: [UInt8]) -> Bool {
+        guard token != lastToken else { return false }
+        lastToken = token
+        return monitor.withLedger { ledger, _ in !ledger.knows(token: token) }
+    }
+
+    func learn(token: [UInt8], user: [UInt8]) {
+        monitor.withLedger { ledger, _ in ledger.learn(token: token, user: user) }
+    }
+
+    // MARK: GRPCCallObserver
+
+    package func introduce(userAgent: [UInt8]) {
+        guard !hasIntroduced, let counted else { return }
+        hasIntroduced = true
+        monitor.withLedger { counted.introduce(library: userAgent, certificate: certificate, at: $1) }
+        // Without a process, its program and so its faults are known only now.
+        if process == 0 { gate?.updateSoon() }
+    }
+
+    package func began(_ stream: StreamID, _ head: RequestHead, request: UnsafeRawBufferPointer?) {
+        guard let counted, let method = MethodID(rawValue: head.method) else { return }
+        monitor.withLedger { counted.began(Int(stream), method, token: head.bareToken, request: request, at: $1) }
+    }
+
+    package func received(_ message: UnsafeRawBufferPointer, on stream: StreamID) {
+        guard let counted else { return }
+        monitor.withLedger { counted.received(message, on: Int(stream), at: $1) }
+    }
+
+    package func sent(_ message: UnsafeRawBufferPointer, bytes: Int, on stream: StreamID) {
+        guard let counted else { return }
+        monitor.withLedger { counted.sent(message, bytes: bytes, on: Int(stream), at: $1) }
+    }
+
+    package func answered(_ message: UnsafeRawBufferPointer, bytes: Int, on stream: StreamID) {
+        guard let counted else { return }
+        let brokenProgram: Int? = monitor.withLedger { _, now in
+            let wasBroken = counted.isBroken
+            counted.answered(Int(stream), message, bytes: bytes, at: now)
+            return counted.isBroken && !wasBroken ? counted.program : nil
+        }
+        guard let brokenProgram else { return }
+        gate?.dropAndReset()
+        monitor.hasLostAnswer(of: brokenProgram)
+    }
+
+    package func ended(_ stream: StreamID, _ code: StatusCode, _ message: String) {
+        guard let counted else { return }
+        monitor.withLedger { counted.ended(Int(stream), code, message, at: $1) }
+    }
+
+    package func cancelled(_ stream: StreamID) {
+        guard let counted else { return }
+        monitor.withLedger { counted.cancelled(Int(stream), at: $1) }
+    }
+}
+
+/// Gives every event the number of one call.
+private final class GatewayObserver: GRPCCallObserver {
+    private let connection: ObservedConnection
+    private let number: StreamID
+
+    init(_ connection: ObservedConnection, number: StreamID) {
+        self.connection = connection
+        self.number = number
+    }
+
+    /// The gateway's own client is not the caller.
+    func introduce(userAgent: [UInt8]) {}
+
+    func began(_ stream: StreamID, _ head: RequestHead, request: UnsafeRawBufferPointer?) {
+        connection.began(number, head, request: request)
+    }
+
+    func received(_ message: UnsafeRawBufferPointer, on stream: StreamID) { connection.received(message, on: number) }
+
+    func sent(_ message: UnsafeRawBufferPointer, bytes: Int, on stream: StreamID) {
+        connection.sent(message, bytes: bytes, on: number)
+    }
+
+    func answered(_ message: UnsafeRawBufferPointer, bytes: Int, on stream: StreamID) {
+        connection.answered(message, bytes: bytes, on: number)
+    }
+
+    func ended(_ stream: StreamID, _ code: StatusCode, _ message: String) { connection.ended(number, code, message) }
+    func cancelled(_ stream: StreamID) { connection.cancelled(number) }
+}
+
+extension RequestHead {
+    private static let bearer = Array("Bearer ".utf8)
+
+    /// The token of either header, without `Bearer`.
+    var bareToken: [UInt8] {
+        let sent = token.isEmpty ? authorization : token
+        return sent.count >= 7 && sent.starts(with: Self.bearer) ? Array(sent.dropFirst(7)) : sent
+    }
+}

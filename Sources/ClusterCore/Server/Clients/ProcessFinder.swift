@@ -1,0 +1,127 @@
+import NIOConcurrencyHelpers
+import NIOCore
+import QuarterdeckPlatform
+
+/// Finds the process behind a connection from this machine, on a thread of its own.
+final class ProcessFinder: @unchecked Sendable {
+    // @unchecked: `lock` protects `waiting`, and the other variables are confined to `queue`.
+    struct Process: Sendable {
+        var id: Int
+        var name: String
+    }
+
+    private struct Search {
+        var loop: any EventLoop
+        var reply: @Sendable (Process?) -> Void
+    }
+
+    /// A connection waits this long for the result at most.
+    let patience: TimeAmount
+    /// The searches may take 2 % of a core, since a search reads `/proc/*/fd`, which can be large.
+    private let isLimited: Bool
+    private let waitingLimit: Int
+    private static let creditLimitNanoseconds: Int64 = 300_000_000
+
+    private let queue = DispatchQueue(label: "processes")
+    private let lock = NIOLock()
+    private var waiting: [ObjectIdentifier: Search] = [:]
+    private var recent: [pid_t] = []
+    private var creditNanoseconds = creditLimitNanoseconds
+    private var creditedAt = NIODeadline.now()
+
+    /// - Parameter isGenerous: for a playground, in which faults depend on the process.
+    init(isGenerous: Bool) {
+        isLimited = !isGenerous
+        (patience, waitingLimit) = isGenerous ? (.seconds(3), 1_024) : (.milliseconds(200), 256)
+    }
+
+    static let machine: String = {
+        var name = [CChar](repeating: 0, count: 256)
+        gethostname(&name, name.count - 1)
+        return String(decoding: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    }()
+
+    /// Begins a search. `reply` is called on the channel's loop, unless `cancel` comes first.
+    /// - Returns: false if the connection is not from this machine, or if too many searches wait.
+    func find(_ channel: any Channel, for owner: AnyObject, _ reply: @escaping @Sendable (Process?) -> Void) -> Bool {
+        guard let from = channel.remoteAddress.flatMap(SocketOwner.End.init),
+            let to = channel.localAddress.flatMap(SocketOwner.End.init),
+            from.address == to.address || from.address.count == 4 && from.address[0] == 127
+        else { return false }
+        let id = ObjectIdentifier(owner)
+        let hasRoom = lock.withLock {
+            if waiting.count < waitingLimit { waiting[id] = Search(loop: channel.eventLoop, reply: reply) }
+            return waiting[id] != nil
+        }
+        guard hasRoom else { return false }
+        // The closure keeps the owner, so that no other object gets its identifier.
+        nonisolated(unsafe) let owner = owner
+        queue.async { [self] in
+            let process = lock.withLock { waiting[id] != nil } ? search(from, to) : nil
+            lock.withLock {
+                guard let search = waiting.removeValue(forKey: ObjectIdentifier(owner)) else { return }
+                search.loop.execute { search.reply(process) }
+            }
+        }
+        return true
+    }
+
+    /// Call this before the channel's loop ends.
+    func cancel(for owner: AnyObject) { lock.withLock { waiting[ObjectIdentifier(owner)] = nil } }
+
+    private func search(_ from: SocketOwner.End, _ to: SocketOwner.End) -> Process? {
+        let start = NIODeadline.now()
+        creditNanoseconds += (start - creditedAt).nanoseconds / 50
+        creditNanoseconds = min(creditNanoseconds, Self.creditLimitNanoseconds)
+        creditedAt = start
+        guard creditNanoseconds > 0 || !isLimited else { return nil }
+        let used = Self.threadNanoseconds()
+        defer { creditNanoseconds -= Self.threadNanoseconds() - used }
+        guard let id = SocketOwner.find(from: from, to: to, likely: recent) else { return nil }
+        recent = [id] + recent.filter { $0 != id }.prefix(7)
+        let words = ProcFile.text("/proc/\(id)/cmdline")?.split(separator: "\0").map(String.init) ?? []
+        let name = Self.name(of: words, command: ProcFile.text("/proc/\(id)/comm")?.trimmed ?? "")
+        return Process(id: Int(id), name: String(decoding: name.utf8.prefix(60), as: UTF8.self))
+    }
+
+    private static func threadNanoseconds() -> Int64 {
+        var time = timespec()
+        clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
+        return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
+    }
+
+    /// The name that its user knows a program by. For an interpreter it is that of the script or module.
+    /// - Parameter command: the kernel's name of the process, which is that of a script with `#!`.
+    static func name(of words: [String], command: String) -> String {
+        guard let program = words.first?.fileName, !program.isEmpty else { return command }
+        let interpreters = ["python", "pypy", "node", "deno", "bun", "ruby", "perl", "php", "java", "dotnet"]
+        guard interpreters.contains(String(program.prefix { $0.isLetter })) else { return program }
+        // Other arguments may be code or secrets.
+        let endings = [".py", ".js", ".mjs", ".ts", ".rb", ".pl", ".php", ".jar", ".dll"]
+        for (before, word) in zip(words, words.dropFirst()) {
+            if ["-c", "-e"].contains(before) { break }
+            if before == "-m" || before != "-cp" && endings.contains(where: word.hasSuffix) { return word.fileName }
+        }
+        return command.isEmpty ? program : command
+    }
+
+    /// A zombie has ended.
+    static func isRunning(_ process: Int) -> Bool {
+        guard let status = ProcFile.text("/proc/\(process)/stat") else { return false }
+        return status.split(separator: ")").last?.dropFirst().first != "Z"
+    }
+}
+
+extension SocketOwner.End {
+    /// An IPv4 address inside an IPv6 address counts as IPv4. nil for a socket file.
+    fileprivate init?(_ address: SocketAddress) {
+        var bytes: [UInt8]
+        switch address {
+        case .v4(let v4): bytes = withUnsafeBytes(of: v4.address.sin_addr) { Array($0) }
+        case .v6(let v6): bytes = withUnsafeBytes(of: v6.address.sin6_addr) { Array($0) }
+        case .unixDomainSocket: return nil
+        }
+        if bytes.starts(with: [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff]) { bytes.removeFirst(12) }
+        self.init(address: bytes, port: address.port ?? 0)
+    }
+}
