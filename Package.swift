@@ -166,7 +166,7 @@ let console = [
     cModule("Console/Support/CProcesses"),
     cModule("Console/Support/CNcurses", ["CProcesses"], links: ["ncursesw", "tinfo"]),
     cModule("Console/Support/CResolver", links: ["resolv"]),
-    module("Console/Model", ["Auth", "Base", "Client", "Algorithms"]),
+    module("Console/Model", ["Auth", "Base", "Client", "Ledger", "Algorithms"]),
     module("Console/Support/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
     module("Console/Support/YAML", ["CYAML"]),
     module("Console/Incidents", ["Base", "Model"]),
@@ -188,14 +188,16 @@ let console = [
     module(
         "Console/Connections",
         [
-            "Base", "Client", "Crypto", "Model", "Platform", "Processes", "System", "TLS", "Tunnels", "YAML", "NIOCore",
-            "NIOHTTP1", "NIOPosix",
+            "Base", "Client", "Crypto", "Ledger", "Model", "Platform", "Processes", "System", "TLS", "Tunnels", "YAML",
+            "NIOCore", "NIOHTTP1", "NIOPosix",
         ]),
     module(
         "Console/Screens/KeyScreens",
         ["Auth", "Base", "Kubernetes", "Model", "ScreenKit", "Values", "Widgets", "YAML", "Algorithms"]),
-    module("Console/Screens/ClusterScreens", ["KeyScreens", "Model", "ScreenKit", "Widgets", "Algorithms"]),
-    module("Console/Screens/FailoverScreens", ["Base", "KeyScreens", "Model", "ScreenKit", "Widgets"]),
+    module(
+        "Console/Screens/ClusterScreens",
+        ["Base", "KeyScreens", "Ledger", "Model", "ScreenKit", "Widgets", "Algorithms"]),
+    module("Console/Screens/FailoverScreens", ["Base", "KeyScreens", "Ledger", "Model", "ScreenKit", "Widgets"]),
     module(
         "Console/Tools/Backup",
         [
@@ -213,8 +215,9 @@ let console = [
     module(
         "Console/Playground",
         [
-            "Base", "CProcesses", "Connections", "Model", "Platform", "Processes", "Raft", "Replica", "Serve", "Server",
-            "System", "YAML", "Logging", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
+            "Base", "CProcesses", "Connections", "GRPC", "GatewayJSON", "Ledger", "Model", "Platform", "Processes",
+            "Raft", "Replica", "Serve", "Server", "System", "Wire", "YAML", "DequeModule", "Logging",
+            "NIOConcurrencyHelpers", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix",
         ]),
     module(
         "Console/Screens/UI",
@@ -229,9 +232,9 @@ let console = [
     module(
         "Console/Session",
         [
-            "Auth", "Backup", "Base", "CProcesses", "Client", "Connections", "Incidents", "Kubernetes", "Model",
-            "Platform", "Playground", "Processes", "Server", "Simulation", "Store", "System", "Transfer", "Values",
-            "YAML", "Algorithms", "HeapModule",
+            "Auth", "Backup", "Base", "CProcesses", "Client", "Connections", "Incidents", "Kubernetes", "Ledger",
+            "Model", "Platform", "Playground", "Processes", "Server", "Simulation", "Store", "System", "Transfer",
+            "Values", "YAML", "Algorithms", "HeapModule",
         ]),
     module(
         "Console/Terminal",
@@ -243,8 +246,8 @@ let console = [
         "Console/App",
         [
             "Apply", "Backup", "Base", "COpenSSL", "CProcesses", "Client", "Connections", "Ctl", "Exporter", "HTTP",
-            "Incidents", "Model", "Platform", "Playground", "Processes", "Procfile", "Replica", "ScreenKit", "Serve",
-            "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "UI", "Widgets", "YAML",
+            "Incidents", "Ledger", "Model", "Platform", "Playground", "Processes", "Procfile", "Replica", "ScreenKit",
+            "Serve", "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "UI", "Widgets", "YAML",
             "ArgumentParser", "CAllocator",
         ], linker: allocator),
     .executableTarget(
@@ -366,8 +369,8 @@ let suites = [
     tests(
         "UITests",
         [
-            "Auth", "Base", "ClusterScreens", "FailoverScreens", "KeyScreens", "Model", "ScreenKit", "UI", "Values",
-            "Widgets", "YAML",
+            "Auth", "Base", "ClusterScreens", "FailoverScreens", "KeyScreens", "Ledger", "Model", "ScreenKit",
+            "TestLedger", "UI", "Values", "Widgets", "Wire", "YAML",
         ], exclude: ["Goldens"]),
 ]
 

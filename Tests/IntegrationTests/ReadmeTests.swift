@@ -42,6 +42,7 @@ extension Integration.ReadmeTests {
         "./run scenario leader-killed-five-times": .prints("passed"),
         "./run attach 127.0.0.1:2379": .opens("attached"),
         "./run ctl get /app/ --prefix": .prints("/app/greeting\nhello again\n"),
+        "./run clients": .prints("etcdctl"),
         "./run dump /app/ -o app.yaml": .prints("1 key "),
         "./run snapshot save backup.db": .prints("Snapshot saved at backup.db"),
         "./run backup run --to backups": .serves("backup"),

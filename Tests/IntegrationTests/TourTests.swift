@@ -89,7 +89,7 @@ private struct Stop {
     var answers: [String]
     /// It must have this text.
     var expected = ""
-    /// Explains things, or shows the log of servers: words such as "failed" are no failure of the console.
+    /// It explains things, or shows logs or the calls of other programs. So it may have words such as "failed".
     var isProse = false
 
     init(_ name: String, _ keys: String, changes: Bool = false, _ answers: [String] = ["\r"]) {
@@ -121,11 +121,12 @@ private struct Stop {
         }
         // First the view itself, until all of it has come.
         var stops = [Stop(view.title, way, [])]
-        stops[0].isProse = view == .log
+        let isProse = view == .log || view == .clients
+        stops[0].isProse = isProse
         func add(_ entry: CatalogueEntry, _ place: String, _ keys: String) {
             guard let key = entry.keys.first else { return }
             var stop = Stop("\(entry.name) in \(place)", way + keys + key.typed, changes: entry.changes, answers[entry.name] ?? ["\r"])
-            stop.isProse = view == .log
+            stop.isProse = isProse
             stops.append(stop)
         }
         // Whose rights are meant depends on the panel.

@@ -199,7 +199,8 @@ import Testing
         #expect(Self.session(Self.killed(verdicts: false)).model.elections.elections.last?.check == nil)
         var session = Self.session(Self.killed(verdicts: false))
         session.press(KeyPress("4"))
-        #expect(session.screen.contains("clients waited") && !session.screen.contains("lost writes"), "only what was measured")
+        #expect(session.screen.contains("canary waited") && !session.screen.contains("lost writes"),
+                "only what was measured")
         var script = Self.killed(verdicts: false)
         script.verdict(9_500_000, acknowledged: 900)
         script.verdict(12_500_000, acknowledged: 1_000, violations: ["key /w/3: revision 48,100 was acknowledged and is gone"])

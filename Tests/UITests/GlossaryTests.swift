@@ -45,7 +45,9 @@ import Testing
         ]
         check(states.map { RoleLanes.text($0).label }, on: .overview)
         check(["quorum", "commit", "applied", "term 12", "t12", "rev", "RW", "ASK", "RO", "REPLAY", "CHAOS 2 on", "NOSPACE", "CORRUPT", "probe", "snapshot"], on: .overview)
-        check(["heartbeats", "clients", "term", "1 column", "no writes", "clients waited", "lost writes", "votes"] + Election.Phase.allCases.map(\.title), on: .elections)
+        check(
+            ["heartbeats", "canary", "term", "1 column", "no writes", "canary waited", "lost writes", "votes"]
+                + Election.Phase.allCases.map(\.title), on: .elections)
         check(StageLatency.Stage.allCases.map(\.title) + LatencySource.allCases.map { $0.title.lowercased() }.filter { !$0.hasSuffix("latency") }, on: .latency)
         check(["p50", "p99.9", "baseline", "proposals", "pending", "slow applies", "leader changes", "retried", "failed", "n"], on: .latency)
         check(["rev", "v3", "lease", "created", "◷ 27s", "Δ12s", "compacted"], on: .keys)
@@ -114,7 +116,7 @@ import Testing
         #expect(Self.says(session, "More than half of the voting members: 2 of 3, 3 of 5."))
         #expect(!GlossaryTests.words(Scene.play(.keys, Size(columns: 80, rows: 24))).contains("quorum"))
         let elections = GlossaryTests.words(Scene.play(.elections, Size(columns: 120, rows: 36)))
-        for word in ["clients", "no writes", "first commit"] { #expect(elections.contains(word), "\(word)") }
+        for word in ["canary", "no writes", "first commit"] { #expect(elections.contains(word), "\(word)") }
     }
 
     @Test func aSearchFindsWordsFromEverywhereAndEnterShowsThemInFull() {

@@ -10,6 +10,7 @@ enum Scene: String, CaseIterable {
     case electionsEmpty, elections, electionsLive, electionsSteps, electionsCompare, electionsPolled, replay
     case chaos, chaosQuiet, chaosForm, chaosLocked, scenario, log, logHeld, logAttached, mosaic
     case oneReached, noRights, majorityLost
+    case clients, clientsAlone, clientsOutside, electionsPrograms, latencyPrograms
 
     static func play(_ scene: Scene, _ size: Size, glyphs: GlyphSet = .unicode) -> Session {
         var session = Session(size, kind: scene.isAttached ? .attached : .playground, mode: scene.isAttached ? .ask : .readWrite, glyphs: glyphs)
@@ -17,7 +18,12 @@ enum Scene: String, CaseIterable {
         return session
     }
 
-    var isAttached: Bool { [.attached, .electionsPolled, .chaosLocked, .logAttached, .oneReached, .noRights, .majorityLost].contains(self) }
+    var isAttached: Bool {
+        [
+            .attached, .electionsPolled, .chaosLocked, .logAttached, .oneReached, .noRights, .majorityLost,
+            .clientsOutside,
+        ].contains(self)
+    }
 
     private static func run(_ scene: Scene, _ s: inout Session) {
         switch scene {
@@ -30,6 +36,12 @@ enum Scene: String, CaseIterable {
         case .oneReached: Sample.polled(&s) { Sample.reachOnly(0, &$0, now: $1) }
         case .noRights: Sample.polled(&s) { state, _ in Sample.refuse(&state) }
         case .majorityLost: Sample.loseMajority(&s)
+        case .clients, .electionsPrograms, .latencyPrograms:
+            ClientScript.playMinute(to: &s)
+            if scene == .electionsPrograms { s.press(KeyPress("4"), KeyPress("("), KeyPress("(")) }
+            if scene != .electionsPrograms { s.press(KeyPress(scene == .clients ? "#" : "5")) }
+        case .clientsAlone: ClientScript.playAlone(to: &s)
+        case .clientsOutside: ClientScript.playOutside(to: &s)
         case .electionsEmpty:
             s.tell(.cluster(s.model.cluster))
             s.wait(4_000)

@@ -62,7 +62,9 @@ final class ClientConnection: ChannelInboundHandler, GRPCClientDelegate {
         self.configuration = configuration
         self.keepAliveInterval = keepAliveInterval
         expectsTLS = isTLS
-        session = GRPCClientSession(delegate: self, authority: endpoint.authority, isTLS: isTLS, maxReceiveMessageBytes: configuration.maximumAnswerBytes)
+        session = GRPCClientSession(delegate: self, authority: endpoint.authority, isTLS: isTLS,
+                                    userAgent: configuration.userAgent,
+                                    maxReceiveMessageBytes: configuration.maximumAnswerBytes)
     }
 
     private let expectsTLS: Bool

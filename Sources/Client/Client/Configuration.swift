@@ -93,6 +93,8 @@ public struct ClientConfiguration: Sendable {
     /// A Quarterdeck node that has restarted without a quorum answers, though its state may be older than it has shown.
     /// For tools that show and repair members.
     package var acceptsOldState = false
+    /// The `user-agent` of its calls.
+    package var userAgent = "quarterdeck"
 
     /// A configuration with every other setting at its default.
     public init(endpoints: [Endpoint]) { self.endpoints = endpoints }

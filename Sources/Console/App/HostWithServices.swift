@@ -80,6 +80,7 @@ final class HostWithServices: NodeHost {
     var isTemporary: Bool { host.isTemporary }
     var engine: String? { host.engine }
     var faultSupport: FaultSupport { host.faultSupport }
+    var clients: ClientMonitor? { host.clients }
     func observe(_ handler: @escaping @Sendable (NodeEvent) -> Void) { host.observe(handler) }
     func statuses() -> [NodeStatus] { host.statuses() }
     func kill(_ id: MemberID) async throws { try await host.kill(id) }

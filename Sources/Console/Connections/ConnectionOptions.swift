@@ -38,6 +38,7 @@ extension ConnectionOptions {
     package func configurationForMembers() throws -> ClientConfiguration {
         var configuration = try configuration()
         configuration.acceptsOldState = true
+        configuration.userAgent = LedgerReader.userAgent
         return configuration
     }
 

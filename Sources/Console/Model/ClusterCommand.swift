@@ -101,6 +101,8 @@ public enum ClusterCommand: Hashable, Sendable {
     /// Count the space that Kubernetes objects take. Answers: `.registry`.
     case registry(RegistryCommand)
 
+    case clients(LedgerCommand)
+
     // MARK: Recordings
     /// Record everything that the console receives to a file, for `quarterdeck replay`. nil ends the recording. Answer: `.finished`.
     case record(RequestID, path: String?)
@@ -152,6 +154,8 @@ extension ClusterCommand {
         case .deleteUnguarded(let id, let keys): Change(request: id, title: keys.count == 1 ? "delete" : "delete \(keys.count) keys") { _ in EtcdctlText.delete(keys) }
         case .deletePrefix(let id, let prefix, _): Change(request: id, title: "delete prefix") { _ in EtcdctlText.delete(prefix: prefix) }
         case .restore(let id, let keys): Change(request: id, title: "restore \(keys.count) keys") { _ in EtcdctlText.restore(keys) }
+        case .addFault(let id, .client, _): Change(request: id, title: "fault")
+        case .healFault(let id, .client): Change(request: id, title: "heal")
         case .addFault(let id, _, _): Change(request: id, title: "fault", disturbsNodes: true)
         case .healFault(let id, _), .healAllFaults(let id): Change(request: id, title: "heal", disturbsNodes: true)
         case .restartNode(let id, _): Change(request: id, title: "restart", disturbsNodes: true)
@@ -167,7 +171,9 @@ extension ClusterCommand {
         case .leases(let command): command.change
         case .access(let command): command.change
         case .loadDirectory, .loadValue, .loadHistory, .loadLease, .countPrefix, .search, .cancelSearch, .followKeys, .tryAccess, .readOld, .openWatch, .closeWatch,
-            .saveEvents, .scrapeMetrics, .registry, .bookmarks, .record, .readLog, .endLog, .replay, .report, .refresh, .lesson, .preview:
+            .saveEvents, .scrapeMetrics, .registry, .bookmarks, .record, .readLog, .endLog, .replay, .report,
+            .refresh, .lesson, .preview,
+            .clients:
             nil
         }
     }

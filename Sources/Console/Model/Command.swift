@@ -202,6 +202,7 @@ public enum DataEvent: Sendable {
     /// Sent whenever the alerts change.
     case alerts(AlertNews)
     case members(MemberNews)
+    case clients(ClientNews)
     /// A write got no answer in time, and may still be carried out. `.finished` follows when the cluster shows the result.
     case unanswered(RequestID, reason: String)
     case finished(CommandResult)

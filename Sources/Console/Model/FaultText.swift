@@ -20,6 +20,7 @@ public enum FaultText {
             return "\(place) \(text(wire))"
         case .disk(let node, let disk): return "\(name(node)) disk: \(text(disk))"
         case .clock(let node, let clock): return "\(name(node)) clock: \(text(clock))"
+        case .client(let fault): return ClientText.text(of: fault, name)
         }
     }
 
@@ -33,7 +34,7 @@ public enum FaultText {
         case .cut(let from, let to): "cut \(name(from)) → \(name(to))"
         case .isolate(let node): "cut off \(name(node))"
         case .partition(let groups): "partition " + groups.map { $0.map(name).sorted().joined(separator: " ") }.joined(separator: " | ")
-        case .wire, .disk, .clock: line(fault, name)
+        case .wire, .disk, .clock, .client: line(fault, name)
         }
     }
 

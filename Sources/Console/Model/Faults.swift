@@ -1,3 +1,5 @@
+import QuarterdeckLedger
+
 /// A fault that a person enables on nodes that this console started. Nodes are named by member ID.
 public enum Fault: Hashable, Codable, Sendable {
     // MARK: Processes
@@ -24,6 +26,9 @@ public enum Fault: Hashable, Codable, Sendable {
     case disk(MemberID, DiskFault)
     case clock(MemberID, ClockFault)
 
+    // MARK: Programs
+    case client(ClientFault)
+
     /// The affected nodes, for marking them.
     public var nodes: [MemberID] {
         switch self {
@@ -31,6 +36,7 @@ public enum Fault: Hashable, Codable, Sendable {
         case .cut(let from, let to): [from, to]
         case .partition(let groups): groups.flatMap { $0 }
         case .wire(let from, let to, _): [from, to].compactMap { $0 }
+        case .client: []
         }
     }
 }
@@ -95,6 +101,7 @@ public struct ActiveFault: Hashable, Codable, Sendable, Identifiable {
 /// The kinds of faults that a person can choose.
 public enum FaultKind: String, CaseIterable, Hashable, Codable, Sendable {
     case kill, stop, pause, tornTail, cut, isolate, partition, wire, diskSlow, diskStuck, diskFull, diskBroken, clockJump, clockDrift
+    case client
 }
 
 public struct FaultSupport: Hashable, Codable, Sendable {
@@ -121,6 +128,7 @@ extension Fault {
         case .disk(_, .broken): .diskBroken
         case .clock(_, .jump): .clockJump
         case .clock(_, .drift): .clockDrift
+        case .client: .client
         }
     }
 }

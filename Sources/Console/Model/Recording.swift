@@ -20,7 +20,7 @@ public struct RecordingHeader: Hashable, Codable, Sendable {
 
     public init(program: String, start: Moment, cluster: ClusterState, logs: [String]? = nil) {
         format = RecordingHeader.formatName
-        // Earlier versions of the program still open what a console records.
+        // Earlier versions of the program still open what a console records, unless it has other clients.
         version = logs == nil ? 1 : RecordingHeader.newestVersion
         self.logs = logs
         self.program = program
@@ -44,6 +44,7 @@ public struct RecordedEvent: Sendable {
 
     private enum Kind: String, CodingKey {
         case t, cluster, events, workload, raft, samples, metrics, canary, canaryOn, canaryCheck, faults, faultSupport, logs, scenario, alerts, writes, stalledReads
+        case clients
     }
 
     private static func kind(of event: DataEvent) -> Kind? {
@@ -64,6 +65,7 @@ public struct RecordedEvent: Sendable {
         case .alerts: .alerts
         case .writes: .writes
         case .stalledReads: .stalledReads
+        case .clients(let news): news.recorded == nil ? nil : .clients
         default: nil
         }
     }
@@ -94,6 +96,7 @@ extension RecordedEvent: Codable {
         case .alerts: .alerts(AlertNews(active: try line.decode([Alert].self, forKey: kind)))
         case .writes: .writes(try line.decode(WriteSample.self, forKey: kind))
         case .stalledReads: .stalledReads(try line.decode([StalledRead].self, forKey: kind))
+        case .clients: .clients(try line.decode(ClientNews.self, forKey: kind))
         case .t: preconditionFailure("not a kind")
         }
         // The file may come from anywhere.
@@ -121,6 +124,7 @@ extension RecordedEvent: Codable {
         case .alerts(let news): try line.encode(news.active, forKey: kind)
         case .writes(let sample): try line.encode(sample, forKey: kind)
         case .stalledReads(let reads): try line.encode(reads, forKey: kind)
+        case .clients(let news): try line.encode(news.recorded, forKey: kind)
         default: break
         }
     }

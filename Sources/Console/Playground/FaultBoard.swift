@@ -1,4 +1,5 @@
 import QuarterdeckConnections
+import QuarterdeckLedger
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
@@ -41,6 +42,7 @@ package actor FaultBoard {
         self.tasks = tasks
         self.host = host
         self.report = report
+        host.clients?.onAnswerLost { [weak self] program in tasks.add { [self] in await self?.answerLost(program) } }
     }
 
     /// Takes the news of the host from its owner.
@@ -59,6 +61,13 @@ package actor FaultBoard {
     package func add(_ fault: Fault, milliseconds: Int64? = nil, by: String = "you") async throws -> String {
         if let reason = host.faultSupport.reason(fault.kind) { throw NodeHostError(reason) }
         try check(fault)
+        if case .client(let client) = fault, client.effect == .reset {
+            let count = await host.clients?.reset(program: client.program) ?? 0
+            guard count > 0 else { throw NodeHostError("\(ClientText.safe(client.name)) has no connection now") }
+            let connections = Format.plural(Int64(count), "connection")
+            report(.event(.note("\(line(fault)) by \(by): \(connections) reset", isBad: true)))
+            return line(fault)
+        }
         let now = Clock.now()
         let ends = milliseconds.map { now.advanced(byMilliseconds: $0) }
         let until = milliseconds.map { ", for \(Format.period(milliseconds: $0))" } ?? ""
@@ -149,7 +158,7 @@ package actor FaultBoard {
             }
         case .pause(let node):
             try await inOrder(.node(node)) { [host] in try await host.pause(node) }
-        case .cut, .isolate, .partition, .wire, .disk, .clock:
+        case .cut, .isolate, .partition, .wire, .disk, .clock, .client:
             try await applyPlan()
         }
     }
@@ -170,7 +179,7 @@ package actor FaultBoard {
         case .pause(let node):
             try await inOrder(.node(node)) { [host] in try await host.resume(node) }
             forget { $0.id == found.id }
-        case .cut, .isolate, .partition, .wire, .disk, .clock:
+        case .cut, .isolate, .partition, .wire, .disk, .clock, .client:
             forget { $0.id == found.id }
             do {
                 try await applyPlan()
@@ -216,7 +225,23 @@ package actor FaultBoard {
 
     /// Applies the newest plan after those before it, so that plans never overtake each other.
     private func applyPlan() async throws {
-        try await inOrder(.plan) { [host] in try await host.obey(self.plan) }
+        try await inOrder(.plan) { [host] in
+            try await host.obey(self.plan)
+            await host.clients?.obey(self.clientFaults)
+        }
+    }
+
+    private var clientFaults: [ClientFault] {
+        active.compactMap { if case .client(let fault) = $0.fault { fault } else { nil } }
+    }
+
+    /// This fault ends when it has happened once.
+    private func answerLost(_ program: Int) async {
+        for fault in clientFaults where fault.program == program && fault.effect == .loseAnswer {
+            forget { $0.fault == .client(fault) }
+            report(.event(.faultOff("the answer to a write of \(ClientText.safe(fault.name)) was lost")))
+        }
+        try? await applyPlan()
     }
 
     private var plan: FaultPlan { FaultBoard.plan(of: active.map(\.fault), nodes: host.nodes.map(\.id)) }
@@ -249,6 +274,11 @@ package actor FaultBoard {
             }
             guard (0...100).contains(wire.lossPercent), (0...100).contains(wire.duplicatePercent) else { throw NodeHostError("loss and duplication must lie between 0 and 100 %") }
             guard wire.bytesPerSecond ?? 1 > 0 else { throw NodeHostError("the rate must be above 0; cut the link to let nothing through") }
+        case .client(let fault):
+            guard host.clients != nil else { throw NodeHostError("these nodes do not know their clients") }
+            if case .delay(let milliseconds) = fault.effect, !(1...60_000).contains(milliseconds) {
+                throw NodeHostError("the delay must lie between 1 ms and a minute")
+            }
         case .disk(_, .slow(let milliseconds)):
             guard (1...3_600_000).contains(milliseconds) else { throw NodeHostError("the delay must lie between 1 ms and an hour") }
         case .clock(_, .jump(let milliseconds)):
@@ -268,7 +298,7 @@ package actor FaultBoard {
         func cut(_ from: MemberID, _ to: MemberID) { if from != to { plan[from: from.rawValue, to: to.rawValue].isCut = true } }
         for fault in faults {
             switch fault {
-            case .kill, .stop, .pause, .tornTail: break
+            case .kill, .stop, .pause, .tornTail, .client: break
             case .cut(let from, let to): cut(from, to)
             case .isolate(let node):
                 for other in nodes {
@@ -318,7 +348,7 @@ extension Fault {
     fileprivate var isPlanned: Bool {
         switch self {
         case .kill, .stop, .pause, .tornTail: false
-        case .cut, .isolate, .partition, .wire, .disk, .clock: true
+        case .cut, .isolate, .partition, .wire, .disk, .clock, .client: true
         }
     }
 

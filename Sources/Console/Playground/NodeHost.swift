@@ -44,6 +44,8 @@ package protocol NodeHost: AnyObject, Sendable {
     func obey(_ plan: FaultPlan) async throws
     /// The faults that this engine does not support. Never changes.
     var faultSupport: FaultSupport { get }
+    /// Counts the calls of the programs that use these nodes, and carries out their faults.
+    var clients: ClientMonitor? { get }
 
     /// Stops all nodes cleanly, and removes the data directory if it is temporary. Takes about 200 ms at most. Never throws.
     func shutDown() async
@@ -54,6 +56,7 @@ package protocol NodeHost: AnyObject, Sendable {
 
 extension NodeHost {
     package var engine: String? { nil }
+    package var clients: ClientMonitor? { nil }
 }
 
 package struct HostedNode: Hashable, Sendable {

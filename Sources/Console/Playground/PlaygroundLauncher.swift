@@ -1,5 +1,6 @@
 import Base
 import Logging
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckSystem
@@ -27,6 +28,7 @@ package enum PlaygroundLauncher {
         let directory = try options.dataDirectory ?? TemporaryDirectory.make()
         let isTemporary = options.dataDirectory == nil
         let program: any NodeProgram
+        let inner = options.engine == .embedded ? [:] : try innerPorts(of: nodes)
         switch options.engine {
         case .embedded:
             var replica = ReplicaOptions()
@@ -40,10 +42,33 @@ package enum PlaygroundLauncher {
             let logger = Logger(label: "quarterdeck") { _ in FunnelLogHandler(funnel, names: names) }
             let cluster = EmbeddedCluster(ports: ports, dataDirectory: directory, token: token, options: replica, logger: logger)
             return EmbeddedNodeHost(cluster: cluster, dataDirectory: directory, isTemporary: isTemporary)
-        case .process: program = ServeProgram(executable: OwnExecutable.path, nodes: nodes, options: options, dataDirectory: directory)
-        case .etcd: program = try EtcdProgram(etcd!, wrapper: OwnExecutable.path, nodes: nodes, options: options, dataDirectory: directory)
+        case .process:
+            program = ServeProgram(
+                executable: OwnExecutable.path, nodes: nodes, options: options, dataDirectory: directory,
+                clientPorts: inner)
+        case .etcd:
+            program = try EtcdProgram(
+                etcd!, wrapper: OwnExecutable.path, nodes: nodes, options: options, dataDirectory: directory,
+                clientPorts: inner)
         }
-        return ProcessNodeHost(program: program, nodes: nodes, dataDirectory: directory, isTemporary: isTemporary, funnel: funnel)
+        return ProcessNodeHost(
+            program: program, nodes: nodes, dataDirectory: directory, isTemporary: isTemporary, funnel: funnel,
+            proxy: ClientProxy(innerPorts: inner))
+    }
+
+    /// A free port above each node's own, on which it listens behind a proxy.
+    static func innerPorts(of nodes: [HostedNode], besides others: Set<Int> = []) throws -> [MemberID: Int] {
+        var taken = others.union(nodes.flatMap { [$0.clientPort, $0.peerPort] })
+        var ports: [MemberID: Int] = [:]
+        for node in nodes {
+            let above = node.peerPort + 1..<min(65_536, node.peerPort + 1_000)
+            guard let port = above.first(where: { !taken.contains($0) && LoopbackPort.isFree($0) }) else {
+                throw NodeHostError("no free port found above \(node.peerPort): give another --base-port")
+            }
+            ports[node.id] = port
+            taken.insert(port)
+        }
+        return ports
     }
 
     /// - Parameter number: `errno`.

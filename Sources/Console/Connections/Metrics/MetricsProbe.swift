@@ -50,16 +50,18 @@ package struct MetricsProbe: Sendable {
         }
     }
 
-    package func fetch(_ endpoint: Endpoint) async throws(Failure) -> String { try await page(at: endpoint).text }
+    package func fetch(_ endpoint: Endpoint, path: String = "/metrics") async throws(Failure) -> String {
+        try await page(at: endpoint, path: path).text
+    }
 
-    package func page(at endpoint: Endpoint) async throws(Failure) -> Page {
+    package func page(at endpoint: Endpoint, path: String = "/metrics") async throws(Failure) -> Page {
         let tls = try tlsContext(for: endpoint)
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let promise = loop.makePromise(of: Page.self)
         let host = MetricsProbe.host(endpoint)
         let connected = configuration.connect(to: endpoint, tls: tls, on: loop, timeout: MetricsProbe.timeout) { pipeline in
             try pipeline.addHTTPClientHandlers()
-            try pipeline.addHandler(PageHandler(host: host, promise: promise))
+            try pipeline.addHandler(PageHandler(host: host, path: path, promise: promise))
         }
         connected.whenFailure { promise.fail($0) }
         connected.whenSuccess { channel in
@@ -86,14 +88,16 @@ package struct MetricsProbe: Sendable {
         typealias InboundIn = HTTPClientResponsePart
         typealias OutboundOut = HTTPClientRequestPart
         private let host: String
+        private let path: String
         private let promise: EventLoopPromise<Page>
         private var body = ByteBuffer()
         private var asked = Moment(milliseconds: 0)
         private var time: ServerTime?
         private var hasAsked = false
 
-        init(host: String, promise: EventLoopPromise<Page>) {
+        init(host: String, path: String, promise: EventLoopPromise<Page>) {
             self.host = host
+            self.path = path
             self.promise = promise
         }
 
@@ -108,14 +112,15 @@ package struct MetricsProbe: Sendable {
             hasAsked = true
             asked = Clock.now()
             let headers = HTTPHeaders([("Host", host), ("Accept", "text/plain"), ("Connection", "close")])
-            context.write(wrapOutboundOut(.head(HTTPRequestHead(version: .http1_1, method: .GET, uri: "/metrics", headers: headers))), promise: nil)
+            let head = HTTPRequestHead(version: .http1_1, method: .GET, uri: path, headers: headers)
+            context.write(wrapOutboundOut(.head(head)), promise: nil)
             context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
         }
 
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
             switch unwrapInboundIn(data) {
             case .head(let head):
-                if head.status != .ok { end(context, "HTTP \(head.status.code) for /metrics") }
+                if head.status != .ok { end(context, "HTTP \(head.status.code) for \(path)") }
                 time = head.headers.first(name: "Date").flatMap { ServerTime($0, asked: asked, answered: Clock.now()) }
             case .body(var part):
                 body.writeBuffer(&part)

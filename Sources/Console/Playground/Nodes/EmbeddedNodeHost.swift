@@ -14,6 +14,7 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
     let nodes: [HostedNode]
     let dataDirectory: String
     let isTemporary: Bool
+    let clients: ClientMonitor? = ClientMonitor(isPlayground: true)
     private let cluster: EmbeddedCluster
 
     private struct Life {
@@ -32,6 +33,7 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
             HostedNode(id: $0.id, name: $0.name, clientEndpoint: $0.clientURL.authority, peerEndpoint: $0.peerURL.authority)
         }
         lives = NIOLockedValueBox(Dictionary(uniqueKeysWithValues: cluster.nodes.map { ($0.id, Life()) }))
+        cluster.clients.withLockedValue { [clients] in $0 = clients }
     }
 
     func observe(_ handler: @escaping @Sendable (NodeEvent) -> Void) { self.handler.withLockedValue { $0 = handler } }

@@ -14,15 +14,17 @@ struct EtcdProgram: NodeProgram {
     private let options: PlaygroundOptions
     private let dataDirectory: String
     private let nodes: [HostedNode]
-    /// The real peer ports of the members. The members advertise other ports, which belong to this process.
+    /// The real ports of the members. The members advertise other ports, which belong to this process.
     private let peerPorts: [MemberID: Int]
+    private let clientPorts: [MemberID: Int]
     private let proxy: LinkProxy
     private let processes = SharedProcesses()
 
     private final class SharedProcesses: Sendable { let pids = Mutex<[MemberID: pid_t]>([:]) }
 
     /// - Throws: `NodeHostError` with one line.
-    init(_ etcd: EtcdBinary, wrapper: String, nodes: [HostedNode], options: PlaygroundOptions, dataDirectory: String) throws {
+    init(_ etcd: EtcdBinary, wrapper: String, nodes: [HostedNode], options: PlaygroundOptions, dataDirectory: String,
+         clientPorts: [MemberID: Int]) throws {
         for node in nodes {
             let member = dataDirectory + "/" + node.name + "/member"
             guard !["/log", "/store"].contains(where: { FileManager.default.fileExists(atPath: member + $0) }) else {
@@ -35,14 +37,8 @@ struct EtcdProgram: NodeProgram {
         self.nodes = nodes
         self.options = options
         self.dataDirectory = dataDirectory
-        let taken = Set(nodes.flatMap { [$0.clientPort, $0.peerPort] })
-        var ports: [MemberID: Int] = [:]
-        for node in nodes {
-            guard let port = (node.peerPort + 1..<min(65_536, node.peerPort + 1_000)).first(where: { port in
-                !taken.contains(port) && !ports.values.contains(port) && LoopbackPort.isFree(port)
-            }) else { throw NodeHostError("no free port found above \(node.peerPort): give another --base-port") }
-            ports[node.id] = port
-        }
+        self.clientPorts = clientPorts
+        let ports = try PlaygroundLauncher.innerPorts(of: nodes, besides: Set(clientPorts.values))
         peerPorts = ports
         proxy = LinkProxy(nodes.map { .init(node: $0.id, port: $0.peerPort, memberPort: ports[$0.id]!) }) { [processes] from, to in
             SocketOwner.find(from, to, among: processes.pids.withLock { $0 })
@@ -59,7 +55,8 @@ struct EtcdProgram: NodeProgram {
 
     func command(for node: HostedNode) -> [String] {
         [wrapper, "bound", "--parent", "\(getpid())", "--", binary, "--name", node.name, "--data-dir", dataDirectory + "/" + node.name,
-         "--listen-client-urls", "http://\(node.clientEndpoint)", "--advertise-client-urls", "http://\(node.clientEndpoint)",
+         "--listen-client-urls", "http://127.0.0.1:\(clientPorts[node.id] ?? node.clientPort)",
+         "--advertise-client-urls", "http://\(node.clientEndpoint)",
          "--listen-peer-urls", "http://127.0.0.1:\(peerPorts[node.id]!)", "--initial-advertise-peer-urls", "http://\(node.peerEndpoint)",
          "--initial-cluster", nodes.map { "\($0.name)=http://\($0.peerEndpoint)" }.joined(separator: ","), "--initial-cluster-token", PlaygroundLauncher.token,
          "--initial-cluster-state", "new", "--heartbeat-interval", "\(options.heartbeatMilliseconds)", "--election-timeout", "\(options.electionMilliseconds)",

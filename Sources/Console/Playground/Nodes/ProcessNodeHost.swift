@@ -35,6 +35,7 @@ final class ProcessNodeHost: NodeHost {
     private let program: any NodeProgram
     private let funnel: LogFunnel
     private let reader: NodeLogReader
+    private let proxy: ClientProxy?
 
     private struct Life {
         var state = NodeProcessState.starting
@@ -56,8 +57,10 @@ final class ProcessNodeHost: NodeHost {
     /// For all nodes together, at the end of the console.
     private static let shutDownLimitMilliseconds = 3_000
 
-    init(program: any NodeProgram, nodes: [HostedNode], dataDirectory: String, isTemporary: Bool, funnel: LogFunnel) {
+    init(program: any NodeProgram, nodes: [HostedNode], dataDirectory: String, isTemporary: Bool, funnel: LogFunnel,
+         proxy: ClientProxy? = nil) {
         self.program = program
+        self.proxy = proxy
         self.nodes = nodes
         self.dataDirectory = dataDirectory
         self.isTemporary = isTemporary
@@ -68,6 +71,7 @@ final class ProcessNodeHost: NodeHost {
 
     var engine: String? { program.engine }
     var faultSupport: FaultSupport { program.faultSupport }
+    var clients: ClientMonitor? { proxy?.monitor }
 
     func observe(_ handler: @escaping @Sendable (NodeEvent) -> Void) { self.handler.withLock { $0 = handler } }
 
@@ -129,6 +133,14 @@ final class ProcessNodeHost: NodeHost {
             }
             try? await Task.sleep(for: .milliseconds(5))
         }
+        do {
+            try await proxy?.open(node)
+        } catch {
+            end(process, id, by: SIGKILL, "\(error)")
+            _ = await process.ended()
+            throw NodeHostError("\(node.name): \(error)")
+        }
+        if process.end != nil { await proxy?.close(id) }
         // Keep the state if the node has been paused or has ended since.
         set(id, runningState(id), from: { $0 == .starting }, life: process)
     }
@@ -162,6 +174,8 @@ final class ProcessNodeHost: NodeHost {
 
     private func ended(_ process: ChildProcess, _ end: ChildProcess.End, _ id: MemberID) {
         guard lives.withLock({ $0[id]!.process === process }) else { return } // The starter reports an end before this.
+        // At the end of the console the proxy's loop may have stopped.
+        isOver.withLock { if !$0 { proxy?.closeSoon(id) } }
         let reason = reason(end, id)
         funnel.add(LogLine(at: Clock.now(), node: id, level: .warning, part: "process", text: "process \(process.pid): \(reason)"))
         set(id, .dead(reason: reason), life: process)
@@ -211,6 +225,7 @@ final class ProcessNodeHost: NodeHost {
         let process = try running(id)
         // Report the end first: the other nodes can elect a leader before the system reports it.
         set(id, .dead(reason: "killed"), life: process)
+        await proxy?.close(id)
         end(process, id, by: SIGKILL, "killed")
         _ = await process.ended()
     }
@@ -288,6 +303,7 @@ final class ProcessNodeHost: NodeHost {
             }
         }
         await program.shutDown()
+        await proxy?.stop()
         abandon()
     }
 

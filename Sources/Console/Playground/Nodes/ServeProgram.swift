@@ -9,6 +9,8 @@ struct ServeProgram: NodeProgram {
     let nodes: [HostedNode]
     let options: PlaygroundOptions
     let dataDirectory: String
+    /// The real client ports. The nodes advertise those of the `ClientProxy`.
+    let clientPorts: [MemberID: Int]
 
     let engine = "processes"
     let takesOrders = true
@@ -16,14 +18,15 @@ struct ServeProgram: NodeProgram {
 
     func command(for node: HostedNode) -> [String] {
         [executable, "serve", "--name", node.name, "--data-dir", dataDirectory + "/" + node.name,
-         "--listen-client-urls", "http://\(node.clientEndpoint)", "--advertise-client-urls", "http://\(node.clientEndpoint)",
+         "--listen-client-urls", "http://127.0.0.1:\(port(of: node))",
+         "--advertise-client-urls", "http://\(node.clientEndpoint)",
          "--listen-peer-urls", "http://\(node.peerEndpoint)", "--initial-advertise-peer-urls", "http://\(node.peerEndpoint)",
          "--initial-cluster", nodes.map { "\($0.name)=http://\($0.peerEndpoint)" }.joined(separator: ","), "--initial-cluster-token", PlaygroundLauncher.token,
          "--heartbeat-interval", "\(options.heartbeatMilliseconds)", "--election-timeout", "\(options.electionMilliseconds)",
          "--supervised", "\(getpid())"] + options.nodeArguments
     }
 
-    func port(of node: HostedNode) -> Int { node.clientPort }
+    func port(of node: HostedNode) -> Int { clientPorts[node.id] ?? node.clientPort }
     func prepare() async throws {}
     func hasStarted(_ node: HostedNode, as process: pid_t) {}
     func obey(_ plan: FaultPlan) async {}

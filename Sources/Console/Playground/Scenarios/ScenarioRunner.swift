@@ -670,6 +670,7 @@ extension Fault {
         case .wire: "wire"
         case .diskSlow, .diskStuck, .diskFull, .diskBroken: "disk"
         case .clockJump, .clockDrift: "clock"
+        case .client: "client"
         }
     }
 }

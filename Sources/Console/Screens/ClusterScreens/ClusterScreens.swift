@@ -8,4 +8,5 @@ package let clusterScreens: [any Screen.Type] = [
     LogScreen.self,
     ClustersScreen.self,
     IncidentsScreen.self,
+    ClientsScreen.self,
 ]

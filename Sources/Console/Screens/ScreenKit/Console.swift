@@ -21,6 +21,7 @@ package struct Console: Sendable {
     package var sheet = LessonSheet()
     package var pending: [PendingRequest] = []
     package var undo = UndoHistory()
+    var authorRequests = AuthorRequests()
     var requests: Set<RequestID> { Set(pending.map(\.id)) }
     /// The commands for the runtime, in order.
     package fileprivate(set) var commands: [Command] = []

@@ -1,6 +1,7 @@
 /// The views of the console, in the order of their number keys.
 public enum ViewID: Int, CaseIterable, Hashable, Sendable {
     case overview = 1, keys, watch, elections, latency, members, leases, access, chaos, log, clusters, registry, incidents
+    case clients
 
     /// Its key: 1 to 9 and 0, and a sign for what is not about the cluster that is shown.
     package var keyLabel: String {
@@ -8,6 +9,7 @@ public enum ViewID: Int, CaseIterable, Hashable, Sendable {
         case .clusters: "@"
         case .registry: "%"
         case .incidents: "!"
+        case .clients: "#"
         default: String(rawValue % 10)
         }
     }
@@ -29,6 +31,7 @@ public enum ViewID: Int, CaseIterable, Hashable, Sendable {
         case .clusters: "Clusters"
         case .registry: "Kubernetes"
         case .incidents: "Incidents"
+        case .clients: "Clients"
         }
     }
 

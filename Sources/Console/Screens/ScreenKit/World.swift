@@ -55,6 +55,7 @@ package struct World: Sendable {
 
     package var elections = ElectionHistory()
     package var latency = LatencyHistory()
+    package var clients = ClientBook()
 
     package static let eventLimit = 500
 
@@ -103,6 +104,7 @@ extension ClusterReader {
     package var recorded: RecordedPast? { world.recorded }
     package var elections: ElectionHistory { world.elections }
     package var latency: LatencyHistory { world.latency }
+    package var clients: ClientBook { world.clients }
 
     /// `--read-only` and a recording win over the mode of the cluster.
     package var mode: WriteMode { isReadOnly || replay != nil ? .readOnly : cluster.mode }

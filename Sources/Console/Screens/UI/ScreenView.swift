@@ -134,7 +134,10 @@ extension Model {
         let hasTitles = rect.columns >= ViewID.allCases.filter(\.hasTab).reduce(1) { $0 + $1.title.cellWidth + 3 } + 1
         // The bracket of the first one is in the margin.
         var x = rect.column + (isWide ? 1 : 0)
-        return ViewID.allCases.filter { $0.hasTab || $0 == screen && isWide }.map { view in
+        // Clients gets a tab when there is a program to look at.
+        let extra = !screen.hasTab ? screen : clients.programs.contains { !$0.report.isConsole } ? .clients : screen
+        let hasRoom = extra == screen ? isWide : rect.columns >= 118
+        return ViewID.allCases.filter { $0.hasTab || $0 == extra && hasRoom }.map { view in
             let text = "\(view.keyLabel) \(hasTitles ? view.title : view.shortTitle)"
             let width = text.cellWidth + 2
             // Narrow screens have one blank between tabs; the open one's brackets take a cell more.

@@ -23,6 +23,7 @@ extension Model {
             world.elections.heard(fresh)
             world.latency.heard(fresh, cluster: cluster)
         case .metrics(let fresh): world.latency.heard(fresh)
+        case .clients(let news): world.clients.hear(news)
         case .canary(let writes): world.elections.heard(writes)
         case .isCanaryOn(let isOn): world.isCanaryOn = isOn
         case .canaryCheck(let check):

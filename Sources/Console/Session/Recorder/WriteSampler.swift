@@ -58,7 +58,6 @@ struct WriteTally {
 /// Reads the newest revisions every ten seconds, by a watch that begins in the past and ends at once. It reads a sample where there are many, so that neither the
 /// cluster nor the recorder pays more for a busy cluster. Values arrive, and only their sizes are kept.
 struct WriteSampler: Sendable {
-    private static let period = Duration.seconds(10)
     /// The most that one round reads.
     private static let revisionLimit: Int64 = 500
     private static let eventLimit: Int64 = 1_000
@@ -70,6 +69,7 @@ struct WriteSampler: Sendable {
     let client: EtcdClient
     let scope: KeyScope
     let post: @Sendable (WriteSample) -> Void
+    var period = Duration.seconds(10)
 
     func run() async {
         var last: (revision: Revision, at: Int64)?, wanted: Int64 = 20
@@ -88,7 +88,7 @@ struct WriteSampler: Sendable {
                 sample.failure = "they cannot be read (\(ClusterSession.text(of: error)))"
             }
             if !Task.isCancelled, sample != WriteSample() { post(sample) }
-            try? await Task.sleep(for: WriteSampler.period, tolerance: .seconds(1))
+            try? await Task.sleep(for: period, tolerance: period / 10)
         }
     }
 

@@ -5,6 +5,7 @@ import QuarterdeckSystem
 extension ClusterSession {
     /// A kind of work of which only one runs at a time.
     enum Slot: Hashable {
+        case authors
         case search, comparison, following, registry, accounts, snapshot, transfer
         case watch(WatchID)
         case listedValues, directoryContent

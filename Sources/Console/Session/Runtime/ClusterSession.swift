@@ -20,6 +20,7 @@ package final class ClusterSession: CommandRunner {
     let faults: FaultBoard?
     let canary: Canary
     private let outages: OutageMeter
+    private let clients: ClientFeed
     let scenarios: ScenarioController?
     private let journal: Journal
     let recorder: SessionRecorder
@@ -91,6 +92,9 @@ package final class ClusterSession: CommandRunner {
             }
         }
         keys = KeyReader(ClientKeys(client: client), scope: scope, mailbox: mailbox, in: tasks) { monitor.time(of: $0) }
+        clients = ClientFeed(client: client, local: host?.clients, scope: scope, mailbox: mailbox) {
+            monitor.reachable()
+        }
         outages = OutageMeter { mailbox.publish(.outage($0)) }
         canary = Canary(configuration: configuration, in: tasks, outages: outages) { mailbox.post($0) }
         recorder = SessionRecorder(program: "quarterdeck \(Version.text)") { [weak mailbox] event in
@@ -145,6 +149,7 @@ package final class ClusterSession: CommandRunner {
             tasks.add { [past] in await past.run { monitor.cluster } }
         }
         tasks.add { [alerts] in await alerts.run() }
+        tasks.add { [clients] in await clients.run() }
     }
 
     package func perform(_ command: ClusterCommand) {
@@ -153,7 +158,7 @@ package final class ClusterSession: CommandRunner {
             return finish(request, .failed("nothing was changed: \(mismatch)"), since: Clock.monotonicNanoseconds())
         }
         // Start the canary before the change, to show its effect on clients.
-        if host != nil, command.change?.disturbsNodes == true { canary.arm() }
+        if host != nil, command.change?.disturbsNodes == true, needsCanary(for: command) { canary.arm() }
         journal.began(command)
         switch command {
         case .loadDirectory(let request): tasks.add { await self.keys.loadDirectory(request) }
@@ -225,12 +230,26 @@ package final class ClusterSession: CommandRunner {
         case .transfer(let command): perform(command)
         case .keyText(let command): tasks.add { await self.perform(command) }
         case .bookmarks(let command): bookmarks.perform(command, telling: mailbox)
+        case .clients(.look(let isOn)): clients.look(isOn)
+        case .clients(.showValues(let programs)): clients.show(valuesOf: programs)
+        case .clients(.findAuthors(let revisions)):
+            replace(.authors) { [clients, mailbox] in
+                let authors = await clients.authors(of: revisions)
+                mailbox.post(.clients(.authors(authors)))
+            }
         case .refresh:
             scope.forget()
             retries.wakeAll()
             monitor.refresh()
             past.reports?.list()
         }
+    }
+
+    /// A user's program shows the effect of a fault itself, and the canary would run its revisions up. Scenarios and
+    /// lessons quote the canary's figures.
+    private func needsCanary(for command: ClusterCommand) -> Bool {
+        if case .runScenario = command { return true }
+        return host?.clients?.hasCaller != true || scenarios?.isRunning == true
     }
 
     package var recordingFolder: RecordingFolder? { past.folder }
@@ -382,6 +401,7 @@ package final class ClusterSession: CommandRunner {
         retries.wakeAll()
         monitor.refresh()
         mailbox.post(.keysStale)
+        clients.askAgain()
     }
 
     private func tryAccess(_ key: Key) async {

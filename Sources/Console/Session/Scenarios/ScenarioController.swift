@@ -33,6 +33,8 @@ package final class ScenarioController: Sendable {
         self.firstPage = firstPage
     }
 
+    var isRunning: Bool { state.withLock { $0.run != nil } }
+
     /// Called when the nodes run.
     package func begin(in session: ClusterSession) {
         if let first {

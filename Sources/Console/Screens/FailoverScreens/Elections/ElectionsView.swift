@@ -28,11 +28,19 @@ extension ElectionsScreen {
             return Sentence(.bad, "No leader for \(Format.span(milliseconds: (elections.clock - election.lostAt) / 1_000)): writes wait.", next: Sentence.Line(tone: .neutral, texts: story(of: election)))
         }
         if election.cause == .firstLeader { return Sentence(.good, "\(name(election.leader)) leads term \(election.term), the first leader of this session.", "\(name(election.leader)) leads term \(election.term).") }
+        if election.check?.lost ?? 0 == 0, let line = programSentence(of: election) {
+            return Sentence(line: line, next: Sentence.Line(tone: .neutral, texts: story(of: election)))
+        }
+        let writer = writer(of: election)
         let around = election.toleranceMilliseconds.map { ", ± \($0) ms" } ?? ""
-        let wait = election.noWrites.map { (wasMeasured(election) ? "Clients waited " : "No write was possible for ") + Format.exact($0) + around } ?? "No leader for \(Format.exact(election.noLeader ?? 0))"
+        let opening = wasMeasured(election) ? "\(writer.subject) waited " : "No write was possible for "
+        let wait = election.noWrites.map { opening + Format.exact($0) + around }
+            ?? "No leader for \(Format.exact(election.noLeader ?? 0))"
         let failed = election.clients?.failed ?? 0, lost = election.check?.lost
         var rest: [String] = []
-        if election.clients != nil { rest.append(failed == 0 ? "No write failed" : "\(Format.plural(Int64(failed), "write")) failed") }
+        if election.clients != nil {
+            rest.append("\(failed == 0 ? "None" : Format.count(failed)) of \(writer.writes) failed")
+        }
         if let lost { rest.append(lost == 0 ? rest.isEmpty ? "No write was lost" : "none was lost" : "\(Format.plural(Int64(lost), "write")) lost") }
         let tail = rest.isEmpty ? "" : " \(rest.joined(separator: failed == 0 || lost ?? 0 == 0 ? ", and " : ", "))."
         let isLong = election.noWrites ?? 0 >= Self.longWaitMicroseconds
@@ -97,7 +105,7 @@ extension ElectionsScreen {
         for election in [a, b] where row + 1 < inside.endRow {
             let axis = axis(election)
             canvas.text("#\(election.number)", inside.column, row, .ink(election.number == a.number ? .accent : .text, .bold))
-            canvas.text("clients", inside.column, row + 1, .ink(.text))
+            canvas.text(writer(of: election).label, inside.column, row + 1, .ink(.text))
             for column in axis.column..<axis.endColumn {
                 let (scalar, slot) = Self.phaseGlyph(election, axis.time(of: column), axis.time(of: column) + step)
                 canvas.glyph(scalar, column, row, .ink(slot))
@@ -168,7 +176,8 @@ extension ElectionsScreen {
             row += 1
         }
         guard election.clients == nil, !isCanaryOn, mode != .readOnly, row + 1 < inside.endRow else { return }
-        canvas.spans([Span("C", .key, .bold), Span(" starts a canary, which measures clients", .dim)], inside.column, row + 1, width: inside.columns)
+        canvas.spans([Span("C", .key, .bold), Span(" starts a canary, which times writes", .dim)],
+                     inside.column, row + 1, width: inside.columns)
     }
 
     /// The most important first.
@@ -176,13 +185,18 @@ extension ElectionsScreen {
         let around = election.toleranceMilliseconds.map { " ± \($0) ms" } ?? "", isOver = election.electedAt != nil
         func reference(_ value: (Election) -> Int64?) -> String? { (other == nil ? elections.median(value) : other.flatMap(value)).map { Format.exact($0) } }
         func count(_ value: Int?) -> String? { value.map { Format.count($0) } }
-        var list = [
-            Cost(title: wasMeasured(election) ? "clients waited" : "no writes", text: election.noWrites.map { Format.exact($0) + around }, reference: reference(\.noWrites)),
+        var list = programCosts(of: election)
+            .map { Cost(title: $0.title, text: $0.text, slot: $0.isBad ? .bad : .title) }
+        list += [
+            Cost(title: wasMeasured(election) ? writer(of: election).label + " waited" : "no writes",
+                 text: election.noWrites.map { Format.exact($0) + around }, reference: reference(\.noWrites)),
+            Cost(title: "its failed writes", text: count(election.clients?.failed),
+                 slot: election.clients?.failed ?? 0 > 0 ? .bad : .title, reference: count(other?.clients?.failed)),
+            Cost(title: "its retried writes", text: count(election.clients?.retried),
+                 reference: count(other?.clients?.retried)),
             Cost(
                 title: "no leader", text: election.noLeader.map { Format.exact($0) + around } ?? "\(Format.span(milliseconds: (elections.clock - election.lostAt) / 1_000)) so far",
                 slot: isOver ? .title : .bad, reference: reference(\.noLeader)),
-            Cost(title: "failed writes", text: count(election.clients?.failed), slot: election.clients?.failed ?? 0 > 0 ? .bad : .title, reference: count(other?.clients?.failed)),
-            Cost(title: "retried writes", text: count(election.clients?.retried), reference: count(other?.clients?.retried)),
             Cost(title: "lost writes", text: count(election.check?.lost), slot: election.check?.lost ?? 0 > 0 ? .bad : .ok, reference: count(other?.check?.lost)),
             Cost(title: "acknowledged and checked", text: count(election.check?.checked), slot: .dim),
         ]
@@ -214,7 +228,12 @@ extension ElectionsScreen {
                 return election.cause == .firstLeader ? .empty : exact(election.noLeader, isRough: election.toleranceMilliseconds != nil, .dim)
             },
             Column("NO WRITES", 10, .right, rank: 3) { $0.cause == .firstLeader ? .empty : exact($0.noWrites, isRough: $0.toleranceMilliseconds != nil) },
-            Column("FAILED", 6, .right, rank: 6) { $0.cause == .firstLeader ? .empty : .text($0.clients.map { Format.count($0.failed) }, $0.clients?.failed ?? 0 > 0 ? .bad : .dim) },
+            Column("FAILED", 6, .right, rank: 6) { election in
+                let counts = impacts(of: election).map(\.failedCount) + [election.clients?.failed].compactMap(\.self)
+                let sum = counts.reduce(0, +)
+                if election.cause == .firstLeader { return .empty }
+                return .text(counts.isEmpty ? nil : Format.count(sum), sum > 0 ? .bad : .dim)
+            },
             Column("LOST", 4, .right, rank: 7) { $0.cause == .firstLeader ? .empty : .text($0.check.map { String($0.lost) }, $0.check?.lost ?? 0 > 0 ? .bad : .dim) },
         ]
         if isLarge {

@@ -4,16 +4,23 @@ import QuarterdeckWidgets
 
 /// Roles, votes, clients and phases on one time axis. It shows the present, or one election over the whole width.
 extension ElectionsScreen {
-    var layout: ElectionsLayout { ElectionsLayout(body: bodyRect, lanes: elections.lanes.count, focused: panel, enlarged: enlargedPanel) }
+    var layout: ElectionsLayout {
+        let lanes = elections.lanes.count + programLanes.count
+        return ElectionsLayout(body: bodyRect, lanes: lanes, focused: panel, enlarged: enlargedPanel)
+    }
 
     // MARK: Time and columns
 
-    private var labelWidth: Int { max(bodyRect.columns >= 110 ? 12 : 9, min(16, elections.lanes.map(\.name.cellWidth).max() ?? 0) + 2) }
+    private var labelWidth: Int {
+        let names = elections.lanes.map(\.name) + programLanes.map(\.program.label)
+        return max(bodyRect.columns >= 110 ? 12 : 9, min(16, names.map(\.cellWidth).max() ?? 0) + 2)
+    }
 
     /// The place of the lanes.
     var timelinePlot: Rect {
         let inside = layout.timeline.content
-        return Rect(column: inside.column + labelWidth, row: inside.row + 1, columns: inside.columns - labelWidth, rows: inside.rows - 1)
+        let columns = inside.columns - labelWidth - figuresWidth
+        return Rect(column: inside.column + labelWidth, row: inside.row + 1, columns: columns, rows: inside.rows - 1)
     }
 
     var timelineWidth: Int {
@@ -60,11 +67,14 @@ extension ElectionsScreen {
         drawMarks(&canvas, axis, timelinePlot)
         func next(_ title: String, _ draw: (inout Canvas, Int) -> Void) {
             guard row < inside.endRow else { return }
-            canvas.text(title, inside.column, row, .ink(.text))
+            canvas.text(title, inside.column, row, width: labelWidth - 1, .ink(.text))
             draw(&canvas, row)
             row += 1
         }
-        next("clients") { drawClients(&$0, axis, $1) }
+        for impact in programLanes { next(impact.program.label) { drawLane(of: impact, &$0, axis, $1) } }
+        if programLanes.isEmpty || isCanaryOn || hasOwnWrites(axis) {
+            next(writer(from: axis.start, to: axis.end).label) { drawClients(&$0, axis, $1) }
+        }
         let isLarge = SizeClass(bodyRect) == .large
         if isLarge {
             next("heartbeats") { drawHeartbeats(&$0, axis, $1) }
@@ -149,7 +159,7 @@ extension ElectionsScreen {
             // The lane of a node shows these itself.
             switch mark.fault {
             case .kill, .stop, .tornTail, .pause, .isolate: continue
-            case .cut, .partition, .wire, .disk, .clock: break
+            case .cut, .partition, .wire, .disk, .clock, .client: break
             }
             for node in mark.fault.nodes {
                 if let position = place(node, mark.at) { canvas.glyph(mark.isOn ? "▲" : "▽", position.column, position.row, .ink(mark.isOn ? .warn : .ok, .bold)) }
@@ -184,6 +194,28 @@ extension ElectionsScreen {
     }
 
     // MARK: Clients
+
+    /// The console's own writers, whose figures are not those of a user's program.
+    enum Writer {
+        case canary, workload, both
+
+        var label: String { self == .workload ? "workload" : "canary" }
+        var subject: String { self == .both ? "The console's writes" : "The " + label }
+        var writes: String { self == .both ? "them" : "its writes" }
+    }
+
+    func writer(from: Int64, to: Int64) -> Writer {
+        guard !workload.samples(from: Moment(microseconds: from), to: Moment(microseconds: to)).isEmpty else {
+            return .canary
+        }
+        return elections.writes(from: from - ElectionHistory.waitMicroseconds, to: to).isEmpty ? .workload : .both
+    }
+
+    private func hasOwnWrites(_ axis: TimeAxis) -> Bool {
+        writer(from: axis.start, to: axis.end) != .canary || !elections.writes(from: axis.start, to: axis.end).isEmpty
+    }
+
+    func writer(of election: Election) -> Writer { writer(from: election.lostAt, to: election.end + 1_000) }
 
     /// A time in which no client got an answer.
     private func gap(of election: Election) -> (from: Int64, to: Int64)? {

@@ -12,6 +12,8 @@ struct LatencyLayout: Hashable {
     var fsync = Rect.empty
     var rates = Rect.empty
     var slow = Rect.empty
+    /// The user's programs, above all others.
+    var programs = Rect.empty
     /// One row without a border: the workload and the verdict about it. Always there.
     var verdict: Rect
 

@@ -12,6 +12,7 @@ extension LatencyScreen {
         let violations = verdictViolations.count
         if violations > 0 { return Sentence(.bad, "The workload found \(Format.plural(Int64(violations), "write or read")) that broke the guarantees.", "Writes were lost, or reads were wrong.") }
         if let worst = problems.first, worst.severity > .note { return clusterSentence }
+        if !workload.isOn, let programSentence { return programSentence }
         let second = now.milliseconds / 1_000
         func p99(_ source: LatencySource, _ nodes: [MemberID]) -> Int? {
             latency.sum(latency.keys(source, nodes: nodes, now: now), from: second - 60, to: second + 1, isFine: true)?.histogram.quantile(0.99)
@@ -19,8 +20,10 @@ extension LatencyScreen {
         if workload.isOn, let put = p99(.put, []), let get = p99(.get, []) {
             let (puts, gets) = (Format.milliseconds(put), Format.milliseconds(get))
             return Sentence(
-                put > 100_000 ? .warning : .good, "99 % of the puts took at most \(puts) ms in the last minute, and of the gets \(gets) ms.",
-                "99 % of the puts take at most \(puts) ms, gets \(gets) ms.", "p99: puts \(puts) ms, gets \(gets) ms")
+                put > 100_000 ? .warning : .good,
+                "99 % of the workload's puts took at most \(puts) ms in the last minute, and of its gets \(gets) ms.",
+                "99 % of the workload's puts take at most \(puts) ms, gets \(gets) ms.",
+                "workload p99: puts \(puts) ms, gets \(gets) ms")
         }
         let disks = cluster.members.filter(\.isUp).compactMap { member in p99(.walFsync, [member.id]).map { (name: member.name, p99: $0) } }
         guard let worst = disks.max(by: { $0.p99 < $1.p99 }) else { return clusterSentence }
@@ -38,11 +41,18 @@ extension LatencyScreen {
         var body = body
         // The verdict has no room in a small window. Else it is above the row for the last action.
         body.rows += isSmall ? 1 : -1
-        return LatencyLayout(body: body, members: cluster.members.count, focus: panel, hasSlow: !latency.slow.isEmpty || !verdictViolations.isEmpty, hasWorkload: hasWorkload, isEnlarged: enlargedPanel != nil)
+        let programs = body.takeTop(programRows(in: body))
+        var layout = LatencyLayout(
+            body: body, members: cluster.members.count, focus: panel,
+            hasSlow: !latency.slow.isEmpty || !verdictViolations.isEmpty, hasWorkload: hasWorkload,
+            isEnlarged: enlargedPanel != nil)
+        layout.programs = programs
+        return layout
     }
 
     func draw(_ canvas: inout Canvas, _ body: Rect) {
         let layout = layout(body)
+        drawPrograms(&canvas, layout.programs)
         drawHeatMap(&canvas, layout.heat, state.source, isMain: true)
         drawHeatMap(&canvas, layout.companion, state.source.companion, isMain: false)
         let shown = [state.source, state.source.companion]
@@ -616,7 +626,7 @@ extension LatencyScreen {
     /// A wrong clock does not slow requests. A node that has failed slows only the requests that it was serving.
     private func isHarmless(_ active: ActiveFault, at start: Moment) -> Bool {
         switch active.fault {
-        case .clock: true
+        case .clock, .client: true
         case .kill, .stop, .tornTail: start - active.since > 2_000
         default: false
         }

@@ -78,6 +78,7 @@ extension KeysScreen {
         }
         state.value.fit(columns: panels(in: bodyRect).value.content.columns)
         settleListedValues()
+        findAuthors(of: state.history.versions.map(\.revision))
         settleEditor()
         fitOverlay()
     }

@@ -131,10 +131,19 @@ extension KeysScreen {
         let revisions = versions.map { "rev " + Format.count($0.revision) }
         var columns: [Column<Int>] = [
             Column("", revisions.map(\.cellWidth).max() ?? 1, .right, rank: 0) { .text(revisions[$0], .dim) },
-            Column("", 7, .right, rank: 1) { .text(versions[$0].at.map { Format.age(milliseconds: now - $0) }, .dim) },
+            Column("", 7, .right, rank: 1) { row in
+                let time = timeOfWrite(versions[row].revision) ?? versions[row].at
+                return .text(time.map { Format.age(milliseconds: now - $0) }, .dim)
+            },
             Column("", 1, rank: 1) { _ in .empty },
             Column("", 12, rank: 0, isFlexible: true) { index in .fitted { change(history, index, width: $0) } },
         ]
+        let authors = versions.compactMap { clients.authors[$0.revision] }
+        let widths = authors.map { clients.name(of: $0).cellWidth + ($0.user.isEmpty ? 0 : $0.user.cellWidth + 4) }
+        if let longest = widths.max() {
+            let width = min(longest + 1, rect.columns / 4)
+            columns.insert(Column("", width, rank: 1) { authorCell(versions[$0].revision) }, at: 3)
+        }
         if rect.columns >= 100 {
             columns.insert(Column("", 6, .right, rank: 3) { .text(versions[$0].version == 0 ? "—" : "v\(versions[$0].version)", .dim) }, at: 1)
             columns.insert(Column("", 7, .right, rank: 2) { .text(versions[$0].version == 0 ? "—" : Format.bytes(versions[$0].value.count), .dim) }, at: 2)

@@ -59,6 +59,9 @@ package struct WatchScreen: Screen {
         guard let index = state.index else { return }
         let session = state.sessions[index]
         state.sessions[index].lines.step = session.lines.isHeld ? 1 : session.oneIn(visibleRows: session.lines.cursor.visible)
+        guard clients.hasLedger else { return }
+        let (rows, cursor) = (state.sessions[index].lines.rows, session.lines.cursor)
+        findAuthors(of: rows.dropFirst(cursor.top).prefix(cursor.visible).compactMap(\.event?.revision))
     }
 }
 

@@ -78,7 +78,12 @@ extension WatchScreen {
             },
         ]
         if sessions.contains(where: { $0.fromRevision != nil }) { columns.insert(Column("FROM", 9, .right, rank: 7) { .text(sessions[$0].fromRevision.map { Format.count($0) } ?? "now", .dim) }, at: 1) }
-        drawList(&canvas, rect, .watchList, title: [Span("Watches", .title, .bold)], right: [Span(sessions.isEmpty ? "none open" : "\(sessions.count) open", .dim)], Table(sessions.indices, columns, empty: empty))
+        var facts = [Span(sessions.isEmpty ? "none open" : "\(sessions.count) open", .dim)]
+        if case let theirs = clients.userPrograms.reduce(0, { $0 + $1.report.watchCount }), theirs > 0 {
+            facts += [Span(" here, \(Format.count(theirs)) in other programs: ", .dim), Span("#", .key, .bold)]
+        }
+        drawList(&canvas, rect, .watchList, title: [Span("Watches", .title, .bold)], right: facts,
+                 Table(sessions.indices, columns, empty: empty))
     }
 
     /// The last events of the selected watch, for the overview.
@@ -128,7 +133,10 @@ extension WatchScreen {
     private func table(_ lines: LineBuffer<WatchSession.Line>.Rows, of session: WatchSession, _ room: Int, hasTitles: Bool = true) -> Table<LineBuffer<WatchSession.Line>.Rows> {
         let filter = session.lines.cursor.filter.text, zone = timeZoneOffsetSeconds
         var columns: [Column<WatchSession.Line>] = [
-            Column("TIME", 12, rank: 3, of: \.event) { .text($0.revision <= session.past ? "—" : Format.stamp($0.at, zone: zone), .faint) },
+            Column("TIME", 12, rank: 3, of: \.event) { event in
+                let time = timeOfWrite(event.revision) ?? (event.revision <= session.past ? nil : event.at)
+                return .text(time.map { Format.stamp($0, zone: zone) } ?? "—", .faint)
+            },
             Column("REV", 9, .right, rank: 4, of: \.event) { .text(Format.count($0.revision), .faint) },
             Column("OP", 3, rank: 0, of: \.event) { .text($0.isDelete ? "DEL" : "PUT", $0.isDelete ? .delete : $0.kv.version == 1 ? .add : .dim, $0.isDelete || $0.kv.version == 1 ? .bold : []) },
             Column("KEY", min(60, max(16, room * 30 / 100)), rank: 1, of: \.event) { event in .fitted { key(event, of: session, filter: filter, room: $0) } },
@@ -136,6 +144,9 @@ extension WatchScreen {
             Column("V", 6, .right, rank: 5, of: \.event) { .text($0.isDelete ? nil : "v\($0.kv.version)", .dim) },
             Column("SIZE", 7, .right, rank: 6, of: \.event) { .text($0.isDelete ? nil : Format.shortBytes(Int64($0.kv.value.count)), .dim) },
         ]
+        if hasTitles, clients.hasLedger {
+            columns.insert(Column("BY", room >= 150 ? 24 : 14, rank: 3, of: \.event) { authorCell($0.revision) }, at: 2)
+        }
         if !hasTitles { for index in columns.indices { columns[index].title = "" } }
         let empty =
             switch session.state {

@@ -2,8 +2,27 @@ import QuarterdeckModel
 import QuarterdeckWidgets
 
 extension ClusterReader {
-    /// The state of the cluster in one line. With trouble it is the worst problem, and the next one is below it.
+    /// The worst problem of the cluster, or else the worst trouble of a client. The next one is below it.
     package var clusterSentence: Sentence {
+        var sentence = membersSentence
+        let troubles = clients.troubles(at: now.microseconds)
+        guard let worst = troubles.first else { return sentence }
+        guard sentence.tone == .good || sentence.tone == .neutral else {
+            sentence.next = sentence.next ?? Self.line(of: worst)
+            return sentence
+        }
+        let label = troubles.count > 1 ? " shows \(troubles.count - 1) more" : " Clients"
+        let way = [Span("#", .key, .bold), Span(label, .dim)]
+        let below = Sentence.Line(tone: .neutral, texts: sentence.line.texts)
+        return Sentence(line: Self.line(of: worst), facts: [way], next: below)
+    }
+
+    package static func line(of trouble: ClientTrouble) -> Sentence.Line {
+        Sentence.Line(tone: .warning, texts: [trouble.text, trouble.shortText])
+    }
+
+    /// The state of the cluster in one line. With trouble it is the worst problem, and the next one is below it.
+    package var membersSentence: Sentence {
         if let file = cluster.file {
             if case .lost(_, let reason) = cluster.connection { return Sentence(.bad, "The snapshot cannot be read: \(reason)") }
             return Sentence(

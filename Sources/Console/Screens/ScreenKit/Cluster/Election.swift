@@ -120,7 +120,7 @@ extension Fault {
     fileprivate var endsLeadership: Bool {
         switch self {
         case .kill, .stop, .pause, .tornTail, .isolate, .partition: true
-        case .cut, .wire, .disk, .clock: false
+        case .cut, .wire, .disk, .clock, .client: false
         }
     }
 

@@ -204,6 +204,7 @@ package struct ElectionHistory: Hashable, Sendable {
     package mutating func heard(_ active: [ActiveFault], before: [ActiveFault], at now: Moment) {
         let at = now.microseconds
         func mark(_ fault: ActiveFault, _ isOn: Bool, _ at: Int64) {
+            guard fault.fault.kind != .client else { return }
             marks.append(FaultMark(at: at, id: fault.id, fault: fault.fault, by: fault.by, isOn: isOn))
         }
         for fault in active where !before.contains(where: { $0.id == fault.id }) { mark(fault, true, fault.since.microseconds) }

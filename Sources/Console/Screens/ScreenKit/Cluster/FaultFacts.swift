@@ -110,6 +110,7 @@ extension ClusterReader {
         case .disk(let node, _):
             let fsync = cluster.members.first { $0.id == node }?.fsyncMicroseconds.map { "fsync \(Format.milliseconds($0)) ms" }
             return fsync ?? lag(node)
+        case .client: return nil
         case .clock(let node, _):
             return cluster.members.first { $0.id == node }.map { RoleLanes.text(condition(of: $0)).label }
         }

@@ -1,7 +1,8 @@
 /// The words of the screens. The name of a word comes first, then its other labels, and then the screens on which it has this meaning. The text has two sentences:
 /// the meaning of the word, and its consequence for the reader of the screen.
 extension Glossary {
-    static let words = [members, elections, log, space, keys, leasesAndRights, latencies, faults, console].flatMap { $0.map { GlossaryWord($0.key, $0.value) } }
+    static let words = [members, elections, log, space, keys, leasesAndRights, latencies, faults, clients, console]
+        .flatMap { $0.map { GlossaryWord($0.key, $0.value) } }
 
     private static let members: KeyValuePairs = [
         "member | members | node | nodes | voter | voters | NAME":
@@ -54,8 +55,9 @@ extension Glossary {
             "There were several candidates at the same time, and none got a majority. Each waits for a random time before it tries again, so the next round usually has a winner.",
         "heartbeat | heartbeats":
             "A short message by which the leader shows the others that it works, ten times a second unless set otherwise. Its row has dots while they were sent.",
-        "clients | @elections":
-            "Whether clients got answers, as the canary and the workload measured it: ─ yes, ╌ they waited, ✕ a write failed. Where the row is empty, no client was writing.",
+        "lane | @elections":
+            "A program, the canary or the workload over time: ─ no call waited, ╌ it waited, ✕ a call failed. "
+            + "Programs are measured at the nodes, which cannot see a call that waits for a connection.",
         "phases | @elections": "The parts of an election, below the time that each of them took. Writes wait until the last one is over.",
         "election timer | timer | TIMER | timers":
             "The time until the member becomes a candidate, unless a message of the leader restarts it. Its length is random, so that there are seldom several candidates at the same time.",
@@ -63,7 +65,7 @@ extension Glossary {
             "The time until the first member noticed that the leader was gone, by its timer or by a broken connection. It is usually the longest part of an election.",
         "first commit | COMMIT | @elections": "The time from the election until the new leader committed its first entry. Only then can it acknowledge writes.",
         "no leader | NO LEADER": "No member leads a majority. Writes and linearizable reads wait for the next election; a figure beside it says how long that took.",
-        "no writes | NO WRITES | clients waited":
+        "no writes | NO WRITES | canary waited | workload waited":
             "How long no write succeeded around an election, the same on every page. The canary and the workload measure it while they run, as clients feel it; without them it ends when the new leader commits its first entry.",
         "lost writes | LOST | @elections":
             "Writes that were acknowledged and are missing all the same, as far as the workload and the canary have checked. Anything but 0 breaks what Raft promises.",
@@ -227,6 +229,39 @@ extension Glossary {
         "# | @chaos": "The number of the fault. `heal #3` in the palette ends this one.",
         "# | @elections": "The number of the election in this session. ★ marks the one that you keep for comparing.",
         "# | @watch": "The number of the watch. It has no meaning beyond this list.",
+    ]
+
+    private static let clients: KeyValuePairs = [
+        "program | PROGRAM | programs":
+            "A process of this machine, or else all callers with the same address, library and certificate. "
+            + "A process that is started again keeps its row.",
+        "CALLS/S | @clients":
+            "The mean of five seconds. Each request counts, and so does each new watch and each renewal of a lease.",
+        "LAST MINUTE | @clients": "Its calls a second over the last minute. The newest are on the right.",
+        "FAILED | @clients":
+            "Its calls that got an error or no answer, and its watches that a node or a fault has ended. "
+            + "A call that never reached a node is not known.",
+        "P99 | @clients":
+            "99 % of its calls of the last 30 to 60 seconds took at most this long in the node. "
+            + "The figure can be a quarter too high, and has no time in the network.",
+        "READS/S | @clients": "The bytes of its answers and events in a second. Headers are not counted.",
+        "WRITES/S | @clients": "The bytes of its requests in a second. Headers are not counted.",
+        "WATCHES | @clients":
+            "Its open watches. `0 of 1` means that a node or a fault has ended one, and it has no new one.",
+        "LEASES | @clients":
+            "The leases that it has granted or renewed within their time. A plus means that it has more.",
+        "LOCKS | @clients":
+            "The locks and elections that it holds or waits for. They are known by the Lock service, or by keys of the "
+            + "form NAME/LEASE.",
+        "NODE | @clients": "The members that it has a connection to. Empty means that it has none now.",
+        "USER | @clients": "The users that it has logged in as. It is empty without authentication.",
+        "LIBRARY | @clients": "The user agent that it sends. Most clients send that of their gRPC or HTTP library.",
+        "SLOWEST | @latency": "Its slowest call of the last minute. A call that still waits counts, too.",
+        "EACH SECOND | @latency":
+            "Its slowest call of each second, from 0.1 ms to 2 s on a logarithmic scale. ✕ marks a failed call.",
+        "BY | @watch":
+            "The program that wrote the change, as the ledger of clients has it. It is empty for old changes and for "
+            + "keys whose lease has ended.",
     ]
 
     private static let console: KeyValuePairs = [

@@ -1,0 +1,150 @@
+import Base
+import QuarterdeckLedger
+
+/// Joins the reports of all ledgers of a cluster. A program that talks to three members gets one row.
+package struct ClientBook: Sendable {
+    private enum Limit {
+        static let ledgers = 16
+        static let calls = 200
+        static let seconds = 62
+        static let stalls = 1_024
+        static let findings = 1_024
+        static let authors = 4_096
+    }
+
+    private struct Ledger: Sendable {
+        var life: String
+        var machine = ""
+        var sequence = 0
+        var since: Int64 = 0
+        var programs: [Int: ProgramReport] = [:]
+        var isLost = false
+    }
+
+    /// Oldest first.
+    private var ledgers: [Ledger] = []
+    private var findings: [CallID: WriteFinding] = [:]
+    /// In the order of their first calls.
+    package private(set) var programs: [ClientProgram] = []
+    package private(set) var authors: [Revision: WriteAuthor] = [:]
+    /// Why there is no ledger. nil: there is one, or it is not known yet.
+    package private(set) var absence: (reason: String, isRefused: Bool)?
+    package private(set) var outside = OutsideClients()
+
+    package init() {}
+
+    package var hasLedger: Bool { !ledgers.isEmpty }
+    /// The ledgers that no longer answer. Their counts are those of their last reports.
+    package var lostCount: Int { ledgers.count(where: \.isLost) }
+    /// The start of the counts, in microseconds.
+    package var since: Int64? { ledgers.map(\.since).min() }
+    /// All programs but the console.
+    package var userPrograms: [ClientProgram] { programs.filter { !$0.report.isConsole } }
+
+    package func finding(of call: CallRecord) -> WriteFinding? { findings[CallID(call)] }
+
+    /// The console's own writes have its name.
+    package func name(of author: WriteAuthor) -> String {
+        let isConsole = programs.contains { $0.report.isConsole && $0.report.identity.isSame(as: author.program) }
+        return isConsole ? ClientProgram.consoleName : author.program.title
+    }
+
+    package mutating func hear(_ news: ClientNews) {
+        switch news {
+        case .reports(let reports):
+            for report in reports { add(report) }
+            absence = nil
+        case .lost(let life):
+            for index in ledgers.indices where ledgers[index].life == life { ledgers[index].isLost = true }
+        case .findings(let fresh):
+            if findings.count > Limit.findings { forgetUnlistedFindings() }
+            for finding in fresh { findings[finding.call] = finding }
+            return
+        case .authors(let fresh):
+            if authors.count > Limit.authors { authors = [:] }
+            for author in fresh { authors[author.revision] = author }
+            return
+        case .noLedger(let reason, let isRefused): return absence = (reason, isRefused)
+        case .outside(let facts): return outside = facts
+        }
+        join()
+    }
+
+    private mutating func forgetUnlistedFindings() {
+        let listed = Set(programs.flatMap { $0.report.failedCalls.map(CallID.init) })
+        findings = findings.filter { listed.contains($0.key) }
+    }
+
+    private mutating func add(_ report: LedgerReport) {
+        if !ledgers.contains(where: { $0.life == report.life }) {
+            if ledgers.count == Limit.ledgers { ledgers.remove(at: ledgers.firstIndex(where: \.isLost) ?? 0) }
+            ledgers.append(Ledger(life: report.life))
+        }
+        guard let index = ledgers.firstIndex(where: { $0.life == report.life }) else { return }
+        ledgers[index].isLost = false
+        let known = ledgers[index].sequence
+        guard report.sequence > known else { return }
+        (ledgers[index].machine, ledgers[index].since) = (report.machine, report.since)
+        ledgers[index].sequence = report.sequence
+        let numbers = Set(report.numbers.prefix(2 * ClientLedger.programLimit))
+        for var program in report.programs where numbers.contains(program.number) {
+            if let old = ledgers[index].programs[program.number] { Self.extend(&program, old, after: known) }
+            ledgers[index].programs[program.number] = program
+        }
+        ledgers[index].programs = ledgers[index].programs.filter { numbers.contains($0.key) }
+    }
+
+    /// A report has only the calls, seconds and stalls that have changed since the one before.
+    private static func extend(_ new: inout ProgramReport, _ old: ProgramReport, after known: Int) {
+        for list in [\ProgramReport.calls, \.failedCalls] {
+            let fresh = new[keyPath: list].filter { $0.sequence > known }
+            new[keyPath: list] = fresh.isEmpty ? old[keyPath: list] : (old[keyPath: list] + fresh).suffix(Limit.calls)
+        }
+        let (second, stall) = (new.seconds.first?.second ?? .max, new.stalls.first?.number ?? .max)
+        new.seconds = (old.seconds.filter { $0.second < second } + new.seconds).suffix(Limit.seconds)
+        new.stalls = (old.stalls.filter { $0.number < stall } + new.stalls).suffix(Limit.stalls)
+    }
+
+    private mutating func join() {
+        var places: [[String]: Int] = [:]
+        programs = []
+        for ledger in ledgers {
+            for (number, report) in ledger.programs.sorted(by: { $0.key < $1.key }) {
+                let source = ProgramSource(life: ledger.life, number: number)
+                let program = ClientProgram(report, source: source, isOld: ledger.isLost)
+                // Within one ledger, a process number may have been used twice.
+                let key = report.isConsole ? [] : report.identity.key(on: ledger.machine)
+                if let place = places[key], report.isConsole || programs[place].sources.last?.life != ledger.life {
+                    programs[place].add(program)
+                } else {
+                    places[key] = programs.count
+                    programs.append(program)
+                }
+            }
+        }
+        programs.sort { ($0.report.firstAt, $0.id.number) < ($1.report.firstAt, $1.id.number) }
+        let running = programs.indices.filter {
+            programs[$0].report.identity.process != 0 && !programs[$0].report.hasEnded
+        }
+        for group in Dictionary(grouping: running, by: { programs[$0].name }).values where group.count > 1 {
+            for index in group { programs[index].hasNamesake = true }
+        }
+    }
+}
+
+extension ProgramIdentity {
+    fileprivate func key(on machine: String) -> [String] {
+        if process != 0 { return [machine, name, String(process)] }
+        let isLocal = address.hasPrefix("127.") || address == "::1" || address == "socket file"
+        return [isLocal ? machine : "", address, library, certificate]
+    }
+
+    fileprivate func isSame(as other: ProgramIdentity) -> Bool {
+        process != 0 ? process == other.process && name == other.name : self == other
+    }
+
+    /// Its process, or else its certificate or address. Safe to draw.
+    package var title: String {
+        Format.text([name, certificate, address].first { !$0.isEmpty }?.utf8 ?? "other programs".utf8)
+    }
+}

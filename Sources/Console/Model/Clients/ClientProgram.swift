@@ -1,0 +1,169 @@
+import Base
+import QuarterdeckLedger
+
+/// One program, with the sum of its counts in all ledgers.
+package struct ClientProgram: Sendable {
+    package static let consoleName = "this console"
+    /// A program without a known process counts as present for this long after its last call.
+    private static let presenceMicroseconds: Int64 = 10_000_000
+
+    package private(set) var report: ProgramReport
+    /// Never empty.
+    package private(set) var sources: [ProgramSource]
+    /// All of its ledgers are lost, so that only its past is known.
+    package private(set) var isOld: Bool
+    /// Another program that runs has the same name.
+    var hasNamesake = false
+
+    init(_ report: ProgramReport, source: ProgramSource, isOld: Bool) {
+        self.report = report
+        sources = [source]
+        self.isOld = isOld
+        guard isOld else { return }
+        (self.report.connections, self.report.watchCount) = (0, 0)
+        (self.report.waitingSince, self.report.disconnectedAt) = (0, 0)
+        (self.report.members, self.report.latency, self.report.watches) = ([], [], [])
+        (self.report.leases, self.report.locks) = ([], [])
+    }
+
+    package var id: ProgramSource { sources[0] }
+    package var name: String { report.isConsole ? Self.consoleName : report.identity.title }
+    /// The name, with the process if another program has the same name.
+    package var label: String { hasNamesake ? "\(name) \(report.identity.process)" : name }
+
+    package func isPresent(at now: Int64) -> Bool {
+        guard !isOld, !report.hasEnded else { return false }
+        return report.identity.process != 0 || report.connections > 0 || now - report.lastAt < Self.presenceMicroseconds
+    }
+
+    // MARK: Figures
+
+    /// The figure of each of the last whole seconds, oldest first. nil: before its first call.
+    package func series(_ count: Int, at now: Int64, _ figure: (SecondCount) -> Int) -> [Int?] {
+        let end = Int(now / 1_000_000)
+        var values: [Int?] = (end - count..<end).map { $0 >= report.firstAt / 1_000_000 ? 0 : nil }
+        for second in report.seconds where (end - count..<end).contains(second.second) {
+            values[second.second - end + count] = figure(second)
+        }
+        return values
+    }
+
+    /// The mean of the five seconds before the last one, whose report may still be on its way.
+    package func rate(at now: Int64, _ figure: (SecondCount) -> Int) -> Double {
+        let values = series(5, at: now - 1_000_000, figure).compactMap(\.self)
+        return values.isEmpty ? 0 : Double(values.reduce(0, +)) / Double(values.count)
+    }
+
+    /// The upper bound of the bucket, or the slowest call. nil: it has made no call lately.
+    package func latencyMicroseconds(_ share: Double) -> Int? {
+        var rest = report.latency.reduce(0) { $0 + Double($1.count) } * share
+        for bucket in report.latency {
+            rest -= Double(bucket.count)
+            guard rest <= 0 else { continue }
+            return Int(min(bucket.upperMicroseconds, report.seconds.map(\.slowestMicroseconds).max() ?? .max))
+        }
+        return nil
+    }
+
+    package var openWatches: [WatchReport] { report.watches.filter { $0.endedAt == 0 } }
+
+    /// The watches that a node or a fault has ended, and that the program has not opened again.
+    package var lostWatches: [WatchReport] {
+        report.watches.filter { ended in
+            !ended.endReason.isEmpty
+                && !report.watches.contains { other in
+                    (other.endedAt == 0 || other.openedAt > ended.endedAt) && other.range.covers(ended.range)
+                }
+        }
+    }
+
+    package func liveLeases(at now: Int64) -> [LeaseReport] {
+        report.leases.filter { $0.state == .granted && !$0.isOverdue(at: now) }
+    }
+
+    // MARK: Several ledgers
+
+    mutating func add(_ program: ClientProgram) {
+        let other = program.report
+        sources += program.sources
+        report.hasEnded = isOld ? other.hasEnded : program.isOld ? report.hasEnded : report.hasEnded && other.hasEnded
+        isOld = isOld && program.isOld
+        let counts: [WritableKeyPath<ProgramReport, Int>] = [
+            \.connections, \.connects, \.callCount, \.failedCount, \.receivedBytes, \.sentBytes, \.watchCount,
+            \.summedPrograms, \.refusedLogins,
+        ]
+        for count in counts { report[keyPath: count] += other[keyPath: count] }
+        report.runs = max(report.runs, other.runs)
+        report.firstAt = min(report.firstAt, other.firstAt)
+        report.lastAt = max(report.lastAt, other.lastAt)
+        report.refusedLoginAt = max(report.refusedLoginAt, other.refusedLoginAt)
+        report.waitingSince = [report.waitingSince, other.waitingSince].filter { $0 > 0 }.min() ?? 0
+        report.disconnectedAt = report.connections > 0 ? 0 : max(report.disconnectedAt, other.disconnectedAt)
+        report.hasMoreLeases = report.hasMoreLeases || other.hasMoreLeases
+        report.users += other.users.filter { !report.users.contains($0) }
+        report.members = Set(report.members + other.members).sorted()
+        report.watches += other.watches
+        report.locks += other.locks
+        // It may have had a connection to another member in that time.
+        report.stalls = (report.stalls + other.stalls).filter { $0.calls > 0 }.sorted { $0.to < $1.to }
+        report.calls = (report.calls + other.calls).sorted { $0.end < $1.end }
+        report.failedCalls = (report.failedCalls + other.failedCalls).sorted { $0.end < $1.end }
+        addTables(of: other)
+    }
+
+    private mutating func addTables(of other: ProgramReport) {
+        report.failures.merge(other.failures, by: \.message) { $0.count += $1.count }
+        report.latency.merge(other.latency, by: \.index) { $0.count += $1.count }
+        report.latency.sort { $0.index < $1.index }
+        report.usage.merge(other.usage, by: { [Key($0.operation), $0.prefix, Key($0.isRest ? [1] : [])] }) {
+            $0.count += $1.count
+            $0.bytes += $1.bytes
+        }
+        report.listings.merge(other.listings, by: { [$0.key, $0.rangeEnd] }) {
+            $0.count += $1.count
+            ($0.since, $0.lastAt) = (min($0.since, $1.since), max($0.lastAt, $1.lastAt))
+        }
+        report.seconds.merge(other.seconds, by: \.second) {
+            ($0.calls, $0.failed) = ($0.calls + $1.calls, $0.failed + $1.failed)
+            ($0.receivedBytes, $0.sentBytes) = ($0.receivedBytes + $1.receivedBytes, $0.sentBytes + $1.sentBytes)
+            $0.slowestMicroseconds = max($0.slowestMicroseconds, $1.slowestMicroseconds)
+        }
+        report.seconds.sort { $0.second < $1.second }
+        report.leases.merge(other.leases, by: \.id) { own, theirs in
+            let (renewals, keys) = (own.renewals + theirs.renewals, own.keys + theirs.keys)
+            if max(theirs.renewedAt, theirs.endedAt) > max(own.renewedAt, own.endedAt) { own = theirs }
+            (own.renewals, own.keys) = (renewals, keys)
+        }
+    }
+}
+
+extension Array {
+    /// Appends the elements whose key is new, and combines the others.
+    fileprivate mutating func merge<ID: Hashable>(
+        _ others: [Element], by key: (Element) -> ID, _ combine: (inout Element, Element) -> Void
+    ) {
+        let places = Dictionary(indices.map { (key(self[$0]), $0) }) { first, _ in first }
+        for other in others {
+            if let place = places[key(other)] { combine(&self[place], other) } else { append(other) }
+        }
+    }
+}
+
+extension CallRecord {
+    package var end: Int64 { at + tookMicroseconds }
+}
+
+extension LeaseReport {
+    /// An election gives all leases their full time again, so that an overdue lease may still exist.
+    package func isOverdue(at now: Int64) -> Bool { (now - renewedAt) / 1_000_000 > ttlSeconds }
+}
+
+extension KeyRange {
+    fileprivate func covers(_ other: KeyRange) -> Bool {
+        switch (self, other) {
+        case (_, .single), (.from, _): contains(other.start)
+        case (.bounded(_, let end), .bounded(let start, let otherEnd)): contains(start) && otherEnd <= end
+        default: false
+        }
+    }
+}

@@ -1,0 +1,91 @@
+import Base
+import NIOCore
+import NIOPosix
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckProcesses
+import Server
+
+/// Has the client ports of nodes that are processes, and passes each connection on to the port on which its node really
+/// listens. So the console counts the calls of every program and can disturb them, also on real etcd and across a
+/// kill. A port is open only while its node runs, so that clients of a dead node are refused.
+final class ClientProxy: @unchecked Sendable {
+    // @unchecked: the variables are confined to `loop`.
+    let monitor = ClientMonitor(isPlayground: true)
+    /// The ports of 127.0.0.1 on which the nodes listen.
+    let innerPorts: [MemberID: Int]
+    private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    private let loop: any EventLoop
+    private var listeners: [MemberID: any Channel] = [:]
+    private var connections: [ObjectIdentifier: LinkConnection] = [:]
+
+    init(innerPorts: [MemberID: Int]) {
+        self.innerPorts = innerPorts
+        loop = group.next()
+    }
+
+    /// - Throws: `NodeHostError` with one line.
+    func open(_ node: HostedNode) async throws {
+        guard let inner = innerPorts[node.id] else { return }
+        await close(node.id)
+        do {
+            let listener = try await LinkConnection.listen(on: node.clientPort, group) {
+                try self.accept($0, node.id, inner)
+            }
+            try await loop.submit { self.listeners[node.id] = listener }.get()
+        } catch {
+            throw (error as? IOError).map { PlaygroundLauncher.refusal(of: node.clientPort, $0.errnoCode) }
+                ?? NodeHostError("\(node.clientEndpoint): \(error)")
+        }
+    }
+
+    /// Connections end when the node closes them.
+    func close(_ node: MemberID) async { try? await closeSoon(node).get() }
+
+    @discardableResult
+    func closeSoon(_ node: MemberID) -> EventLoopFuture<Void> {
+        loop.flatSubmit { [self] in listeners.removeValue(forKey: node)?.close() ?? loop.makeSucceededVoidFuture() }
+    }
+
+    /// Closes all ports and connections.
+    func stop() async { try? await group.shutdownGracefully() }
+
+    private func accept(_ channel: any Channel, _ node: MemberID, _ port: Int) throws {
+        let observed = try monitor.observe(channel, of: node, isProxy: true)
+        let connection = LinkConnection(channel, port: port) { [weak self] in self?.connections[$0] = nil }
+        connections[ObjectIdentifier(connection)] = connection
+        var head = ByteBuffer()
+        connection.inspect = { [unowned self, unowned connection] bytes in
+            head.writeImmutableBuffer(bytes)
+            let own = "GET \(LedgerReader.proxyPath)".utf8
+            if zip(head.readableBytesView, own).allSatisfy(==) { return answer(head, on: connection, observed) }
+            connection.inspect = nil
+            connection.connect()
+            connection.forth.put(head)
+        }
+        try channel.pipeline.syncOperations.addHandlers(CallSniffer(observed), LinkHandler(connection, .asking))
+    }
+
+    /// Answers `quarterdeck clients` once its request is whole. The proxy cannot check a login, so only processes of
+    /// the playground's own user get the ledger. A browser would send another host.
+    private func answer(_ request: ByteBuffer, on connection: LinkConnection, _ observed: ObservedConnection) {
+        let text = String(buffer: request)
+        guard text.hasSuffix("\r\n\r\n") else { return request.readableBytes > 64 << 10 ? connection.reset() : () }
+        var process = stat()
+        guard stat("/proc/\(observed.process)", &process) == 0, process.st_uid == geteuid(),
+            text.contains("\r\nHost: 127.0.0.1:")
+        else { return connection.reset() }
+        let digits = Array(text.utf8.dropFirst(4 + LedgerReader.proxyPath.count).prefix { $0 != 0x20 })
+        let query = stride(from: 0, to: digits.count - 1, by: 2).map {
+            UInt8(Hexadecimal.number(digits[$0..<$0 + 2]) ?? 0)
+        }
+        let body = monitor.report(json: query) ?? []
+        var answer = ByteBuffer(string: "HTTP/1.1 \(body.isEmpty ? "400 Bad Request" : "200 OK")\r\n")
+        answer.writeString(
+            "Content-Type: application/json\r\nContent-Length: \(body.count)\r\nConnection: close\r\n\r\n")
+        answer.writeBytes(body)
+        let channel = connection.asking
+        channel.writeAndFlush(answer).whenComplete { _ in channel.close(promise: nil) }
+    }
+}

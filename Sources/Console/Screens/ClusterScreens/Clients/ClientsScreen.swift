@@ -1,0 +1,236 @@
+import Base
+import QuarterdeckKeyScreens
+import QuarterdeckLedger
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The programs that talk to the cluster: their figures, their watches, leases and locks, and their calls.
+struct ClientsScreen: Screen {
+    var state: ClientsState
+    let world: World
+    let others: ScreenStates
+    var console: Console
+
+    static let id = ViewID.clients
+    static let panels: [Panel] = [.programs, .programFacts, .programCalls]
+    static let contexts: [Context] = [.clients]
+    static let initial = ClientsState()
+    static let lists: [Panel: PanelList<ClientsScreen>] = [
+        .programs: PanelList(\.state.list.cursor, hasFilter: true, resting: .marked),
+        .programFacts: PanelList(\.state.facts, head: 0),
+        .programCalls: PanelList(\.state.calls.cursor, head: 0, resting: .hidden),
+    ]
+
+    static let entries: [CatalogueEntry] = [
+        CatalogueEntry(
+            .open, "open-program", .clients, KeyPress(.enter), "calls", "go to its calls, or from a call to its key",
+            rank: 10),
+        ClientsVerb.row(
+            .keys, "program-keys", .clients, "b", "its keys", "browse the prefix that it uses most", rank: 22),
+        ClientsVerb.row(
+            .values, "program-values", .clients, "v", "values", "show the values of its next puts", rank: 23),
+        ClientsVerb.row(.sort, "sort-programs", .clients, "s", "sort", "sort by the next column", rank: 24),
+        ClientsVerb.row(
+            .cut, "cut-program", .clients, "X", "cut off", "cut it off from all nodes, or link it again", rank: 11),
+        ClientsVerb.row(.reset, "disconnect-program", .clients, "D", "disconnect", "reset its connections", rank: 12),
+        ClientsVerb.row(
+            .loseAnswer, "lose-answer", .clients, "L", "lose answer", "lose the answer to its next write", rank: 14),
+        ClientsVerb.row(
+            .fault, "program-fault", .clients, "F", "fault", "delay it, or cut it off from one node", rank: 13),
+        CatalogueEntry(.healAll, "heal-all", .clients, KeyPress("H"), "heal all", "heal all faults", rank: 15),
+    ]
+
+    // MARK: Rows
+
+    /// In the order of the list.
+    var rows: [ClientProgram] {
+        let filter = state.list.filter.text.lowercased()
+        let matching = clients.programs.filter { program in
+            let identity = program.report.identity
+            let words = [program.name, identity.library, identity.address, String(identity.process)]
+            return filter.isEmpty || (words + program.report.users).contains { $0.lowercased().contains(filter) }
+        }
+        let ranks = matching.map(rank(of:))
+        return matching.indices.sorted {
+            (ranks[$0].group, ranks[$1].figure, $0) < (ranks[$1].group, ranks[$0].figure, $1)
+        }
+        .map { matching[$0] }
+    }
+
+    /// Trouble comes first, and the console last. Within a group the largest figure comes first.
+    private func rank(of program: ClientProgram) -> (group: Int, figure: Double) {
+        let time = now.microseconds
+        if program.report.isConsole { return (3, 0) }
+        return switch state.order {
+        case .arrival: (!program.isPresent(at: time) ? 2 : program.troubles(at: time).isEmpty ? 1 : 0, 0)
+        case .calls: (0, program.rate(at: time, \.calls))
+        case .failures: (0, Double(program.report.failedCount))
+        case .latency: (0, Double(program.latencyMicroseconds(0.99) ?? 0))
+        case .bytes: (0, program.rate(at: time) { $0.sentBytes + $0.receivedBytes })
+        }
+    }
+
+    var selected: ClientProgram? { clients.programs.first { $0.id == state.list.selected } }
+
+    /// The newest first. Failed calls stay after the calls around them are gone.
+    var calls: [CallRecord] {
+        guard let report = selected?.report else { return [] }
+        let listed = Set(report.calls.map(CallID.init))
+        let all = report.calls + report.failedCalls.filter { !listed.contains(CallID($0)) }
+        return all.sorted { ($0.end, $0.sequence) > ($1.end, $1.sequence) }
+    }
+
+    private var selectedCall: CallRecord? { calls.first { CallID($0) == state.calls.selected } }
+
+    // MARK: Events
+
+    static func hears(_ event: DataEvent) -> Bool { if case .logs = event { true } else { false } }
+    mutating func hear(_ event: DataEvent) { if case .logs(let lines) = event { state.slowCallers.add(lines) } }
+    mutating func forget() { state.slowCallers = SlowCallers() }
+    mutating func enter() { if replay == nil { ask(.clients(.look(true))) } }
+
+    mutating func leave() {
+        state.showsValues = false
+        askForValues()
+        if replay == nil { ask(.clients(.look(false))) }
+    }
+
+    mutating func moved(in panel: Panel) {
+        guard panel == .programs else { return }
+        state.hasChosen = true
+        state.facts = ListCursor(isPage: true)
+    }
+
+    mutating func settle() {
+        let rows = rows
+        state.list.show(rows.map(\.id), at: now)
+        // The console's own row is selected only by a person, or while there is no other.
+        if selected?.report.isConsole == true, !state.hasChosen, let first = rows.first { state.list.select(first.id) }
+        state.facts.resize(to: factLines.count)
+        // The newest call stays on top, unless the person looks at one.
+        state.calls.cursor.isUnmarked = panel != .programCalls
+        if panel != .programCalls { state.calls.cursor.resize(to: 0) }
+        state.calls.show(calls.map(CallID.init))
+        askForValues()
+    }
+
+    private mutating func askForValues() {
+        let wanted = state.showsValues ? selected?.sources ?? [] : []
+        if exchange(&state.valuesOf, with: wanted) != wanted { ask(.clients(.showValues(wanted))) }
+    }
+
+    // MARK: Actions
+
+    var activeContexts: [Context] { isOutside ? [.everywhere] : [.clients, .everywhere] }
+
+    func obstacle(to verb: Verb) -> String? {
+        if verb == .healAll { return nodeObstacle(to: verb, nil) }
+        let own = if case .own(let own) = verb { own.verb as? ClientsVerb } else { ClientsVerb?.none }
+        guard own != nil || verb == .open else { return nil }
+        if own?.isFault == true, cluster.kind == .attached { return Self.playgroundOnly }
+        guard let program = selected else { return "no program is listed" }
+        if own == .values, replay != nil { return "a recording has no values" }
+        if own == .keys, mostUsedPrefix(of: program) == nil { return "\(program.name) has not used any key" }
+        guard own?.isFault == true else { return nil }
+        if program.report.isConsole { return "the console must stay connected: select another program" }
+        if program.report.summedPrograms > 0 { return "this row is the sum of several programs" }
+        if own == .reset, program.report.connections == 0 { return "\(program.name) has no connection now" }
+        return state.list.obstacle(at: now)
+    }
+
+    func hint(of verb: Verb) -> String? {
+        if verb == .open, panel == .programCalls { return "key" }
+        guard case .own(let own) = verb, own.verb as? ClientsVerb == .cut, let program = selected else { return nil }
+        return isOn(fault(.cut(nil), of: program)) ? "link again" : nil
+    }
+
+    mutating func perform(_ verb: Verb) {
+        if verb == .healAll { return healAll() }
+        guard let program = selected else { return }
+        if verb == .open {
+            guard panel == .programCalls else { return panel = .programCalls }
+            guard let call = selectedCall, call.hasKey else { return say("this call has no key", .dim) }
+            return open(KeysScreen.self) { $0.show(call.key) }
+        }
+        guard case .own(let own) = verb, let action = own.verb as? ClientsVerb else { return }
+        switch action {
+        case .keys: if let prefix = mostUsedPrefix(of: program) { open(KeysScreen.self) { $0.show(prefix) } }
+        case .values:
+            state.showsValues.toggle()
+            say(state.showsValues ? "its next puts show the start of their values" : "values are hidden", .dim)
+        case .sort:
+            state.order = state.order.next
+            say("sorted by \(state.order.rawValue)", .dim)
+        case .cut: toggle(fault(.cut(nil), of: program))
+        case .loseAnswer: toggle(fault(.loseAnswer, of: program))
+        case .reset: add([fault(.reset, of: program)], milliseconds: nil)
+        case .fault: overlay = Form(ClientFaultForm(program, members: cluster.members))
+        }
+    }
+
+    mutating func stepBack() -> Bool {
+        guard panel != .programs else { return false }
+        panel = .programs
+        return true
+    }
+
+    private func fault(_ effect: ClientFault.Effect, of program: ClientProgram) -> Fault {
+        .client(ClientFault(program: program.id.number, name: program.name, effect))
+    }
+
+    private func isOn(_ fault: Fault) -> Bool { faults.contains { $0.fault == fault } }
+    private mutating func toggle(_ fault: Fault) {
+        if isOn(fault) { heal(fault) } else { add([fault], milliseconds: nil) }
+    }
+
+    func faults(of program: ClientProgram) -> [ActiveFault] {
+        faults.filter { if case .client(let fault) = $0.fault { fault.program == program.id.number } else { false } }
+    }
+
+    private func mostUsedPrefix(of program: ClientProgram) -> Key? {
+        program.report.usage.filter { !$0.prefix.bytes.isEmpty }.max { $0.count < $1.count }?.prefix
+    }
+}
+
+struct ClientsState: Sendable {
+    enum Order: String, CaseIterable, Sendable {
+        case arrival = "trouble and arrival"
+        case calls = "calls a second"
+        case failures, latency
+        case bytes = "bytes a second"
+
+        var next: Order { Self.allCases.drop { $0 != self }.dropFirst().first ?? .arrival }
+    }
+
+    var list = ListPanel<ProgramSource>()
+    var facts = ListCursor(isPage: true)
+    var calls = ListPanel<CallID>()
+    var order = Order.arrival
+    /// The person has moved in the list.
+    var hasChosen = false
+    var showsValues = false
+    /// As the session was last asked.
+    var valuesOf: [ProgramSource] = []
+    var slowCallers = SlowCallers()
+}
+
+enum ClientsVerb: ScreenVerb {
+    case keys, values, sort, cut, reset, loseAnswer, fault
+
+    var isFault: Bool { ![.keys, .values, .sort].contains(self) }
+}
+
+extension CallRecord {
+    fileprivate var hasKey: Bool { ["get", "put", "del", "txn", "watch"].contains(operation) && !key.bytes.isEmpty }
+}
+
+extension Panel {
+    static let programs = Panel("programs")
+    static let programFacts = Panel("programFacts")
+    static let programCalls = Panel("programCalls")
+}
+
+extension Context {
+    package static let clients = Context(screen: .clients)
+}

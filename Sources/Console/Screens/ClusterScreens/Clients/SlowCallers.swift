@@ -1,0 +1,51 @@
+import Base
+import QuarterdeckModel
+
+/// Counts the lines "request stats" of etcd's logs by caller. etcd 3.5 writes one for each call that takes more than
+/// 300 ms, with the caller's address.
+struct SlowCallers: Sendable {
+    struct Caller: Hashable, Sendable {
+        var host: String
+        var method: String
+        var count = 0
+        var slowestMilliseconds: Int64 = 0
+        var lastAt: Moment
+    }
+
+    private static let limit = 100
+
+    private(set) var callers: [Caller] = []
+    /// The lines of further callers.
+    private(set) var unlistedCount = 0
+    /// A member's log is read.
+    private(set) var hasLog = false
+
+    mutating func add(_ lines: [LogLine]) {
+        for line in lines where line.source != nil {
+            hasLog = true
+            guard line.text.hasPrefix("request stats") else { continue }
+            let fields = line.text.split(separator: "  ")
+            func value(_ name: String) -> Substring? {
+                fields.first { $0.hasPrefix(name + "=") }?.dropFirst(name.count + 1)
+            }
+            guard let remote = value("remote") else { continue }
+            let host = String(remote[..<(remote.lastIndex(of: ":") ?? remote.endIndex)])
+            let method = String(value("response type")?.split(separator: "/").last ?? "")
+            let time = value("time spent").flatMap { TimeSpan(goDuration: String($0)) }
+            add(
+                Caller(
+                    host: host, method: method, count: 1, slowestMilliseconds: time?.milliseconds ?? 0, lastAt: line.at)
+            )
+        }
+    }
+
+    private mutating func add(_ new: Caller) {
+        guard let index = callers.firstIndex(where: { $0.host == new.host && $0.method == new.method }) else {
+            if callers.count < Self.limit { callers.append(new) } else { unlistedCount += 1 }
+            return
+        }
+        callers[index].count += 1
+        callers[index].slowestMilliseconds = max(callers[index].slowestMilliseconds, new.slowestMilliseconds)
+        callers[index].lastAt = max(callers[index].lastAt, new.lastAt)
+    }
+}
