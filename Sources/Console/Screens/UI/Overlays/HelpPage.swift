@@ -159,7 +159,11 @@ extension Model {
             let keys = Catalogue.entries.filter { verbs.contains($0.verb) }.map { $0.keys[0].label(glyphs) }
             return (keys.joined(separator: " "), text)
         }
-        return (moves + [("1…0", "the views"), ("@", "the clusters that have a name"), ("%", "the objects of Kubernetes, by size"), ("!", "recorded incidents, and space")]).map {
+        let views = [
+            ("1…0", "the views"), ("#", "the programs that use the cluster"), ("@", "the clusters that have a name"),
+            ("%", "the objects of Kubernetes, by size"), ("!", "recorded incidents, and space"),
+        ]
+        return (moves + views).map {
             HelpLine(key: $0.0, text: $0.1, heading: $0.0, paragraphs: [$0.1])
         }
     }
