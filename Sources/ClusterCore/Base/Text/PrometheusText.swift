@@ -15,7 +15,7 @@ package struct PrometheusText: Sendable {
     }
 
     /// - Parameters:
-    ///   - labels: as they stand between the braces.
+    ///   - labels: as they are written between the braces.
     ///   - more: further labels, with the comma before them.
     package mutating func line(_ name: String, _ labels: String, more: String = "", _ value: String) {
         text += name

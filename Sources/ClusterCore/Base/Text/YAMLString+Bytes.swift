@@ -1,6 +1,6 @@
 // Keys and values, which may be any bytes.
 extension YAMLString {
-    /// A scalar and its line end. Every reader takes it for the same text, never for a number or a date.
+    /// A scalar and its line end. Every reader treats it as the same text, never as a number or a date.
     package static func appendValue(_ bytes: [UInt8], indent: Int, _ text: inout [UInt8]) {
         if !isPlain(bytes), let string = string(bytes), isBlock(bytes, string) { return block(bytes, indent, &text) }
         appendInline(bytes, &text)
