@@ -29,10 +29,12 @@ final class PseudoTerminal {
 
     /// - Parameters:
     ///   - environment: added to (and over) this process's.
-    ///   - knowsFrames: see `VirtualScreen.repaints`.
-    init(_ command: [String], environment: [String: String] = [:], columns: Int = 120, rows: Int = 36, directory: String? = nil, knowsFrames: Bool = false) throws {
+    init(
+        _ command: [String], environment: [String: String] = [:], columns: Int = 120, rows: Int = 36,
+        directory: String? = nil
+    ) throws {
         screen = VirtualScreen(columns: columns, rows: rows)
-        screen.knowsFrames = knowsFrames
+        screen.knowsFrames = true
         var size = winsize(ws_row: UInt16(rows), ws_col: UInt16(columns), ws_xpixel: 0, ws_ypixel: 0)
         var master: Int32 = -1, slave: Int32 = -1
         var name = [CChar](repeating: 0, count: 128)
@@ -127,8 +129,16 @@ final class PseudoTerminal {
     // MARK: Waiting
 
     /// Takes in what the program writes for at most this long; returns early after something came.
+    ///
+    /// A frame may arrive in parts. It is read to its end, so that no test sees the new title above the old page.
     @discardableResult
     func pump(milliseconds: Int) -> Bool {
+        guard readOutput(milliseconds: milliseconds) else { return false }
+        while screen.modes.contains(2026), readOutput(milliseconds: 2_000) {}
+        return true
+    }
+
+    private func readOutput(milliseconds: Int) -> Bool {
         var polled = pollfd(fd: master, events: Int16(POLLIN), revents: 0)
         guard poll(&polled, 1, Int32(milliseconds)) > 0 else { return false }
         var buffer = [UInt8](repeating: 0, count: 65_536)

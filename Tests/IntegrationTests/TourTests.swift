@@ -258,7 +258,8 @@ private final class Tour {
         try FileManager.default.createDirectory(atPath: home, withIntermediateDirectories: true)
         let environment = ["HOME": home, "TMPDIR": home, "XDG_CONFIG_HOME": scratch.file("config"), "NO_COLOR": "1"]
         let terminal = try PseudoTerminal(
-            [quarterdeck] + arguments, environment: environment, columns: size.columns, rows: size.rows, directory: home, knowsFrames: true)
+            [quarterdeck] + arguments, environment: environment, columns: size.columns, rows: size.rows,
+            directory: home)
         visitors.append(Visitor(terminal, name, asksFirst: asksFirst))
         return visitors[visitors.count - 1]
     }
