@@ -38,6 +38,7 @@ extension Replica {
         case .leaderChanged(let leader, _):
             counters.leaderChanges += leader == .none ? 0 : 1
             if leader != .none {
+                if options.failsLikeEtcd, leadership.lastChange != nil { failUnconfirmedReads(into: &effects) }
                 leadership.absentSince = nil
                 leadership.lastChange = now
                 askNewLeader(into: &effects)

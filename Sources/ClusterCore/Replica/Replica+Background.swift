@@ -11,6 +11,12 @@ extension Replica {
     /// apart; it forgets a dead leader only after an election timeout, this member at once, when the leader's process is gone.)
     var patienceWithoutLeader: TimeSpan { options.raft.electionTimeout * 3 }
 
+    /// Whether new calls and streams that need a leader are refused. etcd takes no call before its first leader, so
+    /// those wait.
+    var refusesForLackOfLeader: Bool {
+        leadership.isAbsent || options.failsLikeEtcd && raft.leader == .none && leadership.lastChange != nil
+    }
+
     func checkLeader(at now: Instant, into effects: inout ReplicaEffects) {
         leadership.absentSince = raft.leader == .none ? leadership.absentSince ?? now : nil
         leadership.isAbsent = leadership.absentSince.map { now - $0 >= patienceWithoutLeader } ?? false

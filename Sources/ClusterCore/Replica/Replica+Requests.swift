@@ -198,6 +198,7 @@ extension Replica {
         guard !proposals.pending.isEmpty else { return }
         var lost: [UInt64] = []
         for (number, pending) in proposals.pending where pending.term != .zero && (pending.term < term || planted(.proposesAgainInOneTerm)) { lost.append(number) }
+        if options.failsLikeEtcd { lost.removeAll { proposals.pending[$0]?.token != nil } }
         guard !lost.isEmpty else { return }
         lost.sort()
         for number in lost {
@@ -238,6 +239,16 @@ extension Replica {
         reads.batches[at].waitsForLeader = true
         counters.readIndexesFailed += 1
         if raft.leader != .none { leadership.mustAskAgain = true }
+    }
+
+    /// Fails the reads that wait for a leader's confirmation, as etcd does when the leader changes.
+    func failUnconfirmedReads(into effects: inout ReplicaEffects) {
+        for at in reads.batches.indices where reads.batches[at].index == nil {
+            for token in exchange(&reads.batches[at].tokens, with: []) {
+                effects.answers.append((token, .failed(.leaderChanged)))
+                callers.ofRequests.removeValue(forKey: token)
+            }
+        }
     }
 
     /// Answers every read whose index is applied, all with one snapshot.

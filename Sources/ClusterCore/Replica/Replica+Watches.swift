@@ -29,7 +29,7 @@ extension Replica {
         switch control {
         case .open(let requiresLeader, let credential):
             // Without a stream its requests find nothing, so that no event comes before the refusal.
-            if requiresLeader, leadership.isAbsent { return effects.leaderlessStreams.append(stream) }
+            if requiresLeader, refusesForLackOfLeader { return effects.leaderlessStreams.append(stream) }
             if credential != .none { callers.ofStreams[stream] = WatchCaller(credential: credential) }
             tellHub(.open(fragmentBytes: options.maxRequestBytes + (512 << 10), at: now), on: stream, into: &effects)
             if requiresLeader { leadership.add(stream) }

@@ -141,7 +141,7 @@ public final class Replica {
         case .request(let token, let request, let requiresLeader, let credential):
             if isRemoved {
                 effects.answers.append((token, .failed(.stopped)))
-            } else if requiresLeader && leadership.isAbsent {
+            } else if requiresLeader && refusesForLackOfLeader {
                 effects.answers.append((token, .failed(.noLeader)))
             } else {
                 take(request, token, from: credential, at: now, into: &effects)
@@ -281,7 +281,7 @@ public final class Replica {
             compactRevision: keys.compactRevision.rawValue, size: expectedSize, leases: leases.count,
             watchers: keys.watchers, alarms: alarms, isLearner: isLearner, membership: membership, counters: counters,
             store: keys.store, pendingRequests: pendingRequests, isAuthEnabled: auth.isEnabled,
-            authRevision: auth.revision, isLeaderless: leadership.isAbsent)
+            authRevision: auth.revision, isLeaderless: refusesForLackOfLeader)
         status.mayBeBehindItself = mayBeBehindItself
         return status
     }

@@ -354,6 +354,9 @@ public struct ReplicaOptions: Sendable {
     public var watchLimits = WatchLimits()
     /// How long a simple token lives since its last use.
     public var authTokenTimeToLive: TimeSpan = .seconds(300)
+    /// A failover is as hard on clients as in etcd: an election begins only after its timeout, a write that the old
+    /// leader lost times out, a waiting read fails, and a call that needs a leader is refused at once without one.
+    public var failsLikeEtcd = false { didSet { raft.failsOverQuickly = !failsLikeEtcd } }
     /// How long a request may wait: 5 s + 2 election timeouts. (etcd)
     public var requestTimeout: TimeSpan { .seconds(5) + raft.electionTimeout * 2 }
     /// ceil(3/2 of the election timeout), in seconds. (etcd's minimum lease TTL)

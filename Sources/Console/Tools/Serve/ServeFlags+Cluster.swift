@@ -24,6 +24,9 @@ extension ServeFlags {
         ServeFlag("discovery-srv-resolver", .text, "", "Ask this name server, address:port, instead of the system's. (not in etcd)"),
         ServeFlag("strict-reconfig-check", to: \.options.strictReconfigurationCheck, "Refuse membership changes that could cost the quorum."),
         ServeFlag("pre-vote", to: \.options.raft.preVotes, "Ask whether an election could be won before a term is spent on it."),
+        ServeFlag(
+            "fail-like-etcd", to: \.options.failsLikeEtcd,
+            "Fail over as slowly as etcd, and with its errors, to test clients. (not in etcd)"),
         ServeFlag("auto-compaction-mode", .text, "periodic", "periodic or revision."),
         ServeFlag("auto-compaction-retention", .text, "0", "History to keep: a time such as 1h or 5m, or plain hours; in the mode revision a number of revisions; 0 for all."),
         .idle("next-cluster-version-compatible", .truth, "false", "it lets etcd 3.4 join a cluster of 3.5."),
