@@ -125,6 +125,7 @@ let engine = [
     module("ClusterCore/GatewayJSON", ["Base", "Wire"]),
     module("ClusterCore/LMDBBackend", ["Base", "CLMDB", "Platform", "Store"], settings: core),
     module("ClusterCore/Ledger", ["Base", "Wire", "DequeModule"], exclude: ["DESIGN.md"], settings: core),
+    module("ClusterCore/Faults", ["Base", "Ledger"]),
     module("ClusterCore/Log", ["Base", "Raft"], exclude: ["DESIGN.md"], settings: core),
     module("ClusterCore/PosixDisk", ["Log"]),
     module(
@@ -133,7 +134,8 @@ let engine = [
     module(
         "ClusterCore/Server",
         [
-            "Auth", "Base", "BoltFile", "CCrypt", "Crypto", "GRPC", "GatewayJSON", "LMDBBackend", "Ledger", "Log",
+            "Auth", "Base", "BoltFile", "CCrypt", "Crypto", "Faults", "GRPC", "GatewayJSON", "LMDBBackend", "Ledger",
+            "Log",
             "Platform", "PosixDisk", "Raft", "Replica", "Store", "TLS", "Wire", "Algorithms", "DequeModule", "Logging",
             "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOTLS", "NIOWebSocket",
         ], exclude: ["API/DESIGN.md", "DESIGN.md"]),
@@ -166,7 +168,7 @@ let console = [
     cModule("Console/Support/CProcesses"),
     cModule("Console/Support/CNcurses", ["CProcesses"], links: ["ncursesw", "tinfo"]),
     cModule("Console/Support/CResolver", links: ["resolv"]),
-    module("Console/Model", ["Auth", "Base", "Client", "Ledger", "Algorithms"]),
+    module("Console/Model", ["Auth", "Base", "Client", "Faults", "Ledger", "Algorithms"]),
     module("Console/Support/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
     module("Console/Support/YAML", ["CYAML"]),
     module("Console/Incidents", ["Base", "Model"]),
@@ -215,8 +217,9 @@ let console = [
     module(
         "Console/Playground",
         [
-            "Base", "CProcesses", "Connections", "GRPC", "GatewayJSON", "Ledger", "Model", "Platform", "Processes",
-            "Raft", "Replica", "Serve", "Server", "System", "Wire", "YAML", "DequeModule", "Logging",
+            "Base", "CProcesses", "Client", "Connections", "Crypto", "GRPC", "GatewayJSON", "HTTP", "Ledger", "Model",
+            "Platform", "Processes", "Raft", "Replica", "Serve", "Server", "System", "TLS", "Wire", "YAML",
+            "DequeModule", "Logging",
             "NIOConcurrencyHelpers", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix",
         ]),
     module(
@@ -232,7 +235,8 @@ let console = [
     module(
         "Console/Session",
         [
-            "Auth", "Backup", "Base", "CProcesses", "Client", "Connections", "Incidents", "Kubernetes", "Ledger",
+            "Auth", "Backup", "Base", "CProcesses", "Client", "Connections", "HTTP", "Incidents", "Kubernetes",
+            "Ledger",
             "Model", "Platform", "Playground", "Processes", "Server", "Simulation", "Store", "System", "Transfer",
             "Values", "YAML", "Algorithms", "HeapModule",
         ]),
@@ -246,7 +250,8 @@ let console = [
         "Console/App",
         [
             "Apply", "Backup", "Base", "COpenSSL", "CProcesses", "Client", "Connections", "Ctl", "Exporter", "HTTP",
-            "Incidents", "Ledger", "Model", "Platform", "Playground", "Processes", "Procfile", "Replica", "ScreenKit",
+            "Incidents", "Ledger", "Model", "Platform", "Playground", "Processes", "Procfile", "Replica",
+            "ScreenKit",
             "Serve", "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "UI", "Widgets", "YAML",
             "ArgumentParser", "CAllocator",
         ], linker: allocator),
@@ -313,6 +318,7 @@ let suites = [
             "NIOCore", "NIOHTTP1", "NIOPosix",
         ]),
     tests("ExporterTests", ["Base", "Client", "Exporter"]),
+    tests("FaultsTests", ["Base", "Faults", "Ledger"]),
     tests(
         "FuzzTests",
         [

@@ -1,4 +1,4 @@
-# refused: bad-loss.yaml:4: step 1: fault: loss: 10 is not a share like 10%
-title: Ten of what
+# refused: bad-loss.yaml:4: step 1: fault: "much" is not a share like 10%
+title: How much
 steps:
-  - fault: wire n1 -> n2 loss 10
+  - fault: wire n1 -> n2 loss much

@@ -1,4 +1,4 @@
-# refused: unknown-nodes.yaml:4: step 1: fault: "boss" names no nodes; known: leader, followers, any follower, n1 ... n7, all, rest, down, majority or minority with or without leader, or a name from pick
+# refused: unknown-nodes.yaml:4: step 1: fault: "boss" names no nodes; known: n1, n2, n3, leader, follower, followers, all, rest, down, majority, minority
 title: Nodes that there are not
 steps:
   - fault: kill boss

@@ -1,6 +1,7 @@
 import Foundation
 import QuarterdeckPlatform
 import QuarterdeckTestSupport
+import Server
 import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
@@ -103,7 +104,7 @@ private final class ProxiedPair {
         try await proxy.start()
     }
 
-    func obey(_ faults: Fault...) async { await proxy.obey(FaultBoard.plan(of: faults, nodes: [1, 2])) }
+    func obey(_ faults: Fault...) async { await proxy.obey(FaultPlan(of: faults, nodes: [1, 2])) }
 
     static let stream = "GET /raft/stream/message/1 HTTP/1.1\r\nHost: x\r\nX-Server-From: 1\r\n\r\n"
     static let post = "POST /raft HTTP/1.1\r\nHost: x\r\nX-Server-From: 1\r\nContent-Length: 4\r\n\r\nbody"

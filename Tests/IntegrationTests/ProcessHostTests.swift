@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckProcesses
 import QuarterdeckTestSupport
 import Server
 import Synchronization
@@ -14,7 +15,9 @@ extension Integration {
             let scratch = try Scratch()
             let listener = try Listener()
             let nodes = (1...8).map { HostedNode(id: MemberID(UInt64($0)), name: "n\($0)", clientEndpoint: "127.0.0.1:1", peerEndpoint: "127.0.0.1:2") }
-            let host = ProcessNodeHost(program: Sleeper(port: listener.port), nodes: nodes, dataDirectory: scratch.path, isTemporary: false, funnel: LogFunnel(deliver: { _ in }))
+            let host = ProcessNodeHost(
+                program: Sleeper(port: listener.port), site: .of(nodes, in: scratch),
+                funnel: LogFunnel(deliver: { _ in }))
             try await host.start()
             // Somebody who looks all the time stretches the moments between a process's end and the word of it.
             let isOver = Mutex(false)
@@ -40,7 +43,7 @@ extension Integration {
             let listener = try Listener()
             let node = HostedNode(id: 1, name: "n1", clientEndpoint: "127.0.0.1:1", peerEndpoint: "127.0.0.1:2")
             let host = ProcessNodeHost(
-                program: Sleeper(port: listener.port), nodes: [node], dataDirectory: scratch.path, isTemporary: false,
+                program: Sleeper(port: listener.port), site: .of([node], in: scratch),
                 funnel: LogFunnel(deliver: { _ in }))
             let wasRunning = Mutex<[Bool]>([])
             host.observe { [unowned host] event in
@@ -57,6 +60,14 @@ extension Integration {
     }
 }
 
+extension PlaygroundSite {
+    fileprivate static func of(_ nodes: [HostedNode], in scratch: Scratch) -> PlaygroundSite {
+        PlaygroundSite(
+            nodes: nodes, dataDirectory: scratch.path, isTemporary: false, credentials: PlaygroundCredentials(),
+            claims: PortClaims())
+    }
+}
+
 /// Its nodes do nothing; what listens for them is the test.
 private struct Sleeper: NodeProgram {
     let port: Int
@@ -69,6 +80,7 @@ private struct Sleeper: NodeProgram {
     func hasStarted(_ node: HostedNode, as process: pid_t) {}
     func obey(_ plan: FaultPlan) async {}
     func tearLog(of node: HostedNode) throws {}
+    func restorer() throws -> [String] { [] }
     func shutDown() async {}
 }
 

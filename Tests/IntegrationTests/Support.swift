@@ -73,6 +73,8 @@ final class ChildProcess: @unchecked Sendable {
     let pid: pid_t
     private let outputPath: String
     private let errorPath: String
+    /// It has the output.
+    private let scratch: Scratch
     private let lock = NSLock()
     private var ended: Int32?
     private static let number = Counter()
@@ -82,6 +84,7 @@ final class ChildProcess: @unchecked Sendable {
     ///   - input: what the program reads from standard input.
     init(_ command: [String], environment: [String: String?] = [:], input: String = "", directory: String? = nil, in scratch: Scratch) throws {
         let stem = scratch.file("process-\(ChildProcess.number.increment())")
+        self.scratch = scratch
         outputPath = stem + ".out"
         errorPath = stem + ".err"
         try Data(input.utf8).write(to: URL(fileURLWithPath: stem + ".in"))

@@ -88,7 +88,7 @@ private func board(_ host: ScriptedHost, in tasks: TaskTree = .started()) -> (Fa
     // MARK: Composition
 
     @Test func cutsWinAndDelaysAddUp() {
-        let plan = FaultBoard.plan(of: [
+        let plan = FaultPlan(of: [
             .wire(from: 1, to: nil, WireFault(delayMilliseconds: 40, jitterMilliseconds: 5, lossPercent: 50, bytesPerSecond: 9_000)),
             .wire(from: 1, to: 2, WireFault(delayMilliseconds: 2.5, lossPercent: 50, duplicatePercent: 10, bytesPerSecond: 1_000)),
             .cut(from: 1, to: 3),
@@ -101,7 +101,7 @@ private func board(_ host: ScriptedHost, in tasks: TaskTree = .started()) -> (Fa
     }
 
     @Test func partitionsCutBetweenGroupsAndLeaveTheRest() {
-        let plan = FaultBoard.plan(of: [.partition([[1, 2], [3]]), .isolate(5)], nodes: [1, 2, 3, 4, 5])
+        let plan = FaultPlan(of: [.partition([[1, 2], [3]]), .isolate(5)], nodes: [1, 2, 3, 4, 5])
         func isCut(_ a: MemberID, _ b: MemberID) -> Bool {
             plan[from: a.rawValue, to: b.rawValue].isCut && plan[from: b.rawValue, to: a.rawValue].isCut
         }
@@ -112,7 +112,7 @@ private func board(_ host: ScriptedHost, in tasks: TaskTree = .started()) -> (Fa
     }
 
     @Test func disksAndClocksCombine() {
-        let plan = FaultBoard.plan(of: [
+        let plan = FaultPlan(of: [
             .disk(1, .slow(milliseconds: 20)), .disk(1, .slow(milliseconds: 5)), .disk(1, .broken), .disk(1, .full), .disk(2, .stuck),
             .clock(3, .jump(milliseconds: 5_000)), .clock(3, .jump(milliseconds: -2_000)), .clock(3, .drift(partsPerMillion: 100)), .clock(3, .drift(partsPerMillion: -40)),
             .kill(4), .pause(5),

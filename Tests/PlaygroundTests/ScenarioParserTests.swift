@@ -13,7 +13,7 @@ private let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().d
         try ScenarioParser.parse("title: t\nnodes: 5\nsteps:\n" + text, file: "t.yaml").steps.map(\.action)
     }
 
-    private func fault(_ text: String) throws -> Scenario.FaultForm? {
+    private func fault(_ text: String) throws -> FaultPattern? {
         if case .fault(let form, _) = try steps("  - fault: \(text)").first { form } else { nil }
     }
 

@@ -145,8 +145,8 @@ import Testing
         let known = Set((Self.always + Self.until36 + Self.since35 + Self.since36).map(\.name) + Self.ignored)
         let own = [
             "discovery-srv-resolver", "experimental-snapshot-catch-up-entries",
-            "experimental-wait-cluster-ready-timeout", "log-writes", "max-log-retention-bytes", "memory-budget-bytes",
-            "supervised",
+            "experimental-wait-cluster-ready-timeout", "fail-like-etcd", "log-writes", "max-log-retention-bytes",
+            "memory-budget-bytes", "supervised",
         ]
         #expect(Set(ServeFlags.byName.keys).subtracting(known).sorted() == own)
     }

@@ -311,6 +311,8 @@ import Testing
         ("broken disk n5 for 500ms", [.disk(Sample.id(4), .broken)], 500), ("delay n1 n2 40ms", [.wire(from: Sample.id(0), to: Sample.id(1), WireFault(delayMilliseconds: 40))], nil),
         ("delay all n2 1s", [.wire(from: nil, to: Sample.id(1), WireFault(delayMilliseconds: 1_000))], nil), ("lose n1 all 5%", [.wire(from: Sample.id(0), to: nil, WireFault(lossPercent: 5))], nil),
         ("jump clock n1 -30s", [.clock(Sample.id(0), .jump(milliseconds: -30_000))], nil), ("drift clock n1 100ppm", [.clock(Sample.id(0), .drift(partsPerMillion: 100))], nil),
+        ("disk leader slow 20ms", [.disk(Sample.id(2), .slow(milliseconds: 20))], nil),
+        ("cut n1 -> n2 for 3s", [.cut(from: Sample.id(0), to: Sample.id(1))], 3_000),
     ] as [(String, [Fault], Int64?)])
     func phrasesOfThePaletteAreFaults(text: String, faults: [Fault], milliseconds: Int64?) {
         var session = Self.open()
@@ -322,8 +324,13 @@ import Testing
         #expect(session.model.screen == .overview)
     }
 
-    @Test(arguments: [("cut n1 n1", "a node has no link to itself"), ("delay n1 n2 soon", "1 to 60,000 ms, such as 20ms or 1s"), ("kill n1 now", "after that only an end time: for 30s"),
-                      ("partition n1 | n7", "n7 is not a node; nodes are n1 n2 n3 n4 n5"), ("drift clock n1 0", "-500,000 to 500,000 ppm, not 0; below 0 the clock is too slow")])
+    @Test(arguments: [
+        ("cut n1 n1", "a node has no link to itself"),
+        ("delay n1 n2 soon", "\"soon\" is not a time like 200ms, of at most 1h"),
+        ("kill leadr", "\"leadr\" names no nodes. Did you mean leader?"),
+        ("partition n1 | n7", "there is no \"n7\" among 5 nodes"),
+        ("drift clock n1 0", "\"0\" is not a drift like 500ppm or -500ppm"),
+    ])
     func aPhraseThatIsWrongSaysWhy(text: String, reason: String) {
         var session = Self.open()
         session.press(KeyPress(":"))
@@ -336,7 +343,8 @@ import Testing
 
     @Test func aPhraseIsCompletedWordByWord() {
         var session = Self.open()
-        #expect(session.model.paletteItems("cut ").map(\.title) == ["cut n1", "cut n2", "cut n3", "cut n4", "cut n5", "cut leader", "cut follower"])
+        let words = ["n1", "n2", "n3", "n4", "n5", "leader", "follower", "client"]
+        #expect(session.model.paletteItems("cut ").map(\.title) == words.map { "cut " + $0 })
         #expect(session.model.paletteItems("cut n2 l").map(\.title) == ["cut n2 leader"])
         #expect(session.model.paletteItems("delay n1 all ").map(\.title) == ["delay n1 all 40ms", "delay n1 all 200ms"])
         #expect(session.model.paletteItems("slow ").map(\.completion) == ["slow disk "])

@@ -67,6 +67,8 @@ public final class EmbeddedCluster: @unchecked Sendable {
     private let observer = NIOLockedValueBox<(@Sendable (Event) -> Void)?>(nil)
     /// Shared by the nodes that start from now on.
     package let clients = NIOLockedValueBox<ClientMonitor?>(nil)
+    /// The faults that `fault(_:)` has added.
+    let phrased = PhrasedFaults()
 
     /// - Parameters:
     ///   - ports: client and peer port of each node, both on 127.0.0.1. 0 for any that is free: a peer port is chosen now, a client port when the
@@ -119,6 +121,16 @@ public final class EmbeddedCluster: @unchecked Sendable {
         // Held until all are chosen, so that none is chosen twice.
         let claims = ports.map { $0 == 0 ? try? ClaimedPort(NodeURL(host: "127.0.0.1", port: 0), sharesPort: false) : nil }
         return zip(ports, claims).map { $1?.url ?? NodeURL(host: "127.0.0.1", port: $0) }
+    }
+
+    /// Changes the configuration with which a node starts from now on, and returns it.
+    @discardableResult
+    package func configure(_ id: MemberID, _ change: (inout NodeConfiguration) -> Void) -> NodeConfiguration? {
+        parts.withLockedValue { parts in
+            guard let index = parts.firstIndex(where: { $0.place.id == id }) else { return nil }
+            change(&parts[index].configuration)
+            return parts[index].configuration
+        }
     }
 
     /// Receives every node's news from then on, on the nodes' own loops; must return at once.
@@ -223,7 +235,7 @@ public final class EmbeddedCluster: @unchecked Sendable {
     }
 
     /// Files and directory lock of a life that has ended close with its last reference, which a task that is just ending may still hold.
-    private func filesClosed(_ id: MemberID) async {
+    package func filesClosed(_ id: MemberID) async {
         guard let before = latest.withLockedValue({ $0[id] }) else { return }
         let deadline = SystemClock().now() + .seconds(5)
         while !before.isOver, SystemClock().now() < deadline { try? await Task.sleep(for: .milliseconds(2)) }
@@ -279,7 +291,10 @@ public final class EmbeddedCluster: @unchecked Sendable {
     }
 
     /// A start may be waiting for a stuck disk, so the faults end first.
-    private func finishStarts() async { await starts.close { obey(FaultPlan()) } }
+    private func finishStarts() async {
+        await phrased.close()
+        await starts.close { obey(FaultPlan()) }
+    }
 }
 
 /// The last property of an object: gone only when all those before it are, unlike a weak reference to the object itself, which is nil as soon

@@ -1,8 +1,19 @@
 import QuarterdeckPlatform
+import Replica
 
 extension EmbeddedCluster {
     /// Where clients reach the nodes.
     public var endpoints: [String] { nodes.map { "http://\($0.clientURL.authority)" } }
+}
+
+extension ReplicaOptions {
+    /// For tests of clients: a failover takes as long as in etcd, and causes the same errors.
+    public static var likeEtcd: ReplicaOptions {
+        var options = ReplicaOptions()
+        options.failsLikeEtcd = true
+        options.leaseCheckpointInterval = .zero
+        return options
+    }
 }
 
 /// Runs `body` with a cluster of its own, for tests:
@@ -14,15 +25,26 @@ extension EmbeddedCluster {
 ///         }
 ///     }
 ///
-/// Afterwards, also after an error, the nodes stop and their files are deleted.
+/// `EmbeddedCluster.fault(_:)` breaks the cluster. Afterwards, also after an error, the nodes stop and their files are
+/// deleted.
 public func withCluster<Result>(
     nodes: Int = 1, isolation: isolated (any Actor)? = #isolation, _ body: (EmbeddedCluster) async throws -> Result
+) async throws -> Result {
+    try await withCluster(nodes: nodes, options: ReplicaOptions(), body)
+}
+
+/// The same with options for the nodes. `ReplicaOptions.likeEtcd` gives them etcd's timing and errors.
+public func withCluster<Result>(
+    nodes: Int = 1, options: ReplicaOptions, isolation: isolated (any Actor)? = #isolation,
+    _ body: (EmbeddedCluster) async throws -> Result
 ) async throws -> Result {
     var place = Array((temporaryFolder() + "/quarterdeck-cluster-XXXXXX").utf8CString)
     guard mkdtemp(&place) != nil else { throw NodeError.configuration("no temporary directory in \(temporaryFolder()): \(String(cString: strerror(errno)))") }
     let directory = place.withUnsafeBufferPointer { String(cString: $0.baseAddress!) }
     defer { try? FileManager.default.removeItem(atPath: directory) }
-    let cluster = EmbeddedCluster(nodes: nodes, dataDirectory: directory)
+    let ports = Array(repeating: (client: 0, peer: 0), count: nodes)
+    let cluster = EmbeddedCluster(ports: ports, dataDirectory: directory, options: options)
+    cluster.clients.withLockedValue { $0 = ClientMonitor(isPlayground: true) }
     do {
         try await cluster.start()
         let result = try await body(cluster)

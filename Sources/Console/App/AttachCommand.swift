@@ -4,6 +4,7 @@ import Client
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckPlayground
 import QuarterdeckSession
 import QuarterdeckSystem
 
@@ -120,9 +121,30 @@ struct AttachCommand: ParsableCommand {
             }
         }
         let (cluster, connection, signals, settings, saved) = try target()
-        let opened = try OpenedCluster(cluster, connection, alerts: hooks.over(settings), logs: try logs.over(saved), recording: try recording.map(RecordingFolder.init(path:)))
+        let (alerts, sources) = (hooks.over(settings), try logs.over(saved))
+        let folder = try recording.map(RecordingFolder.init(path:))
+        let guest = folder == nil ? try Self.guest(cluster, connection, alerts: alerts, logs: sources) : nil
+        let opened = try guest ?? OpenedCluster(cluster, connection, alerts: alerts, logs: sources, recording: folder)
         if let path = console.record { try opened.runner.recordFromStart(path) }
-        try ConsoleSession(flags: console, signals: signals, mailbox: opened.mailbox, runner: opened.runner, cluster: cluster).run()
+        try ConsoleSession(
+            flags: console, signals: signals, mailbox: opened.mailbox, runner: opened.runner, cluster: opened.cluster
+        ).run()
+    }
+
+    /// A session with the keys for faults. nil: the endpoints are not those of a playground of this user.
+    private static func guest(
+        _ cluster: ClusterState, _ given: ConnectionOptions, alerts: AlertSettings, logs: [LogSource]
+    ) throws -> OpenedCluster? {
+        guard let access = PlaygroundRegistry.playground(at: given.endpoints), let control = access.control,
+            let host = try? blocking({ try await GuestNodeHost(FaultClient(control)) })
+        else { return nil }
+        // The person's own login or certificate takes precedence.
+        var connection = given.usesTLS ? given : access.connection
+        connection.endpoints = access.endpoints
+        let login = given.user == nil ? access.connection : given
+        (connection.user, connection.password) = (login.user, login.password)
+        return try OpenedCluster(
+            guestOf: host, name: cluster.name, mode: cluster.mode, connection, alerts: alerts, logs: logs)
     }
 
     /// What is meant, how it is reached, the signals, which are taken before any thread exists, and what the cluster's file says of alerts and logs.

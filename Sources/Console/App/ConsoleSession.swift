@@ -67,7 +67,37 @@ struct ConsoleSession {
         try finish(end, loop.runner, loop.ending)
     }
 
-    private func finish(_ end: ConsoleEnd) throws { try finish(end, runner, EndingSessions()) }
+    // MARK: Without a screen
+
+    /// Waits for the event, or for a signal that asks to end. nil: the event has happened.
+    /// - Parameter keepsNews: the session's posts stay in the mailbox. Otherwise only a recording gets them.
+    func wait(for event: Completion, keepsNews: Bool = false) -> ProcessSignal? {
+        while !event.isComplete {
+            _ = qd_wait([signals.descriptor, event.descriptor, mailbox.descriptor], keepsNews ? 2 : 3, -1)
+            if !keepsNews { _ = mailbox.take() }
+            let arrived = signals.take()
+            if let signal = arrived.first(where: \.asksToEnd) { return signal }
+            if arrived.contains(.stop) { qd_stop_job() }
+        }
+        return nil
+    }
+
+    /// Starts a playground, and returns when it is ready. After an error or a signal it has ended.
+    func startAndWait(for start: PlaygroundStart) throws -> RunningPlayground {
+        runner.start()
+        let isReady = Completion.after { _ = try? await start.ready() }
+        if let signal = wait(for: isReady, keepsNews: true) { try finish(.signal(signal)) }
+        do {
+            return try blocking { try await start.ready() }
+        } catch {
+            try finish(.quit)
+            throw CommandFailure(description: "\(error)")
+        }
+    }
+
+    // MARK: The end
+
+    func finish(_ end: ConsoleEnd) throws { try finish(end, runner, EndingSessions()) }
 
     /// Stops the runner that the console ended with, and waits for those of clusters that it had left; a second signal, or five seconds, end the wait.
     private func finish(_ end: ConsoleEnd, _ runner: any CommandRunner, _ ending: EndingSessions) throws {

@@ -23,6 +23,8 @@ struct LearnCommand: ParsableCommand {
         name: .customLong("base-port"),
         help: ArgumentHelp("Client ports N, N+10, N+20 ..., peers one higher. (default: 2379, 22379, 32379 ..., or the next free ones)", valueName: "n"))
     var basePort: Int?
+    @Flag(name: .customLong("allow-run"), help: "Let the file's `run` steps run their commands.")
+    var mayRunCommands = false
     @OptionGroup var console: ConsoleFlags
 
     func validate() throws {
@@ -40,6 +42,7 @@ struct LearnCommand: ParsableCommand {
         do { (played, page) = try Course().lesson(lesson) } catch { throw CommandFailure(description: error.description, status: ScenarioCommand.badFile) }
         var options = played.playground(engine: .embedded)
         options.basePort = basePort
+        options.mayRunCommands = mayRunCommands
         if check { return try ScenarioCommand.play(played, options) }
         if let step, !(1...played.pages.count).contains(step) { throw CommandFailure(description: "--step \(step): the lesson has \(played.pages.count) steps", status: EX_USAGE) }
         guard isatty(STDIN_FILENO) != 0, isatty(STDOUT_FILENO) != 0 else {

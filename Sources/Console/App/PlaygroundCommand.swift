@@ -1,58 +1,104 @@
 import ArgumentParser
+import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckPlayground
+import QuarterdeckProcesses
 import QuarterdeckSession
 import QuarterdeckSystem
 
 struct PlaygroundCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "playground",
-        abstract: "Start a cluster of real nodes on this machine and open the console on it."
+        abstract: "Start a cluster of real nodes on this machine, and open the console or run a command on it.",
+        discussion: """
+            With -- COMMAND it runs the command with etcdctl's variables set, and ends with the command's status. \
+            Without a command and without a terminal, its first line is JSON that says how to reach the cluster.
+            """
     )
 
-    @Option(help: "The engine: embedded (in this process), process (quarterdeck serve, one each), or etcd (the one in PATH).")
-    var engine = PlaygroundOptions.Engine.embedded
-    @Option(help: "How many nodes: 1, 3, 5 or 7.")
-    var nodes = 3
-    @Option(name: .customLong("data-dir"), help: ArgumentHelp("Keep the data here. (default: a temporary directory, removed at exit)", valueName: "dir"), completion: .directory)
-    var dataDirectory: String?
-    @Option(name: .customLong("base-port"), help: ArgumentHelp("Client ports N, N+10, N+20 ..., peers one higher. (default: 2379, 22379, 32379 ..., or the next free ones)", valueName: "n"))
-    var basePort: Int?
-    @Option(help: ArgumentHelp("Run the services of this Procfile beside the nodes, with their addresses in ETCDCTL_ENDPOINTS. View 0 shows what they print.", valueName: "file"), completion: .file())
-    var procfile: String?
+    @OptionGroup var playground: PlaygroundFlags
     @OptionGroup var console: ConsoleFlags
+    @Argument(parsing: .postTerminator, help: "After --, the command to run.")
+    var command: [String] = []
 
     func validate() throws {
-        guard [1, 3, 5, 7].contains(nodes) else { throw ValidationError("--nodes \(nodes): give 1, 3, 5 or 7") }
-        if let basePort, !(1...65_535).contains(basePort) || basePort + (nodes - 1) * 10 + 1 > 65_535 {
-            throw ValidationError("--base-port \(basePort): the ports of \(nodes) nodes must lie between 1 and 65535")
-        }
+        guard command.isEmpty, CommandLine.arguments.last == "--" else { return }
+        throw ValidationError("give a command after --, such as: quarterdeck playground -- etcdctl get /")
     }
 
     func run() throws {
-        var options = PlaygroundOptions()
-        options.engine = engine
-        options.nodeCount = nodes
-        options.dataDirectory = dataDirectory.map(Paths.expanded)
-        options.basePort = basePort
-        try PlaygroundCommand.open(options, console: console, procfile: procfile.map(Paths.expanded))
+        let program = command.isEmpty ? [] : try ForegroundCommand.resolve(command)
+        let hasTerminal = isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1
+        let printsJSON = program.isEmpty && !hasTerminal && !console.plain
+        let setup = try playground.setup()
+        // Before anything starts a thread.
+        let signals = SignalInbox.install()
+        if program.isEmpty, !printsJSON { ConsoleSession.prepareFirstFrame() }
+        let mailbox = Mailbox()
+        // The console alone needs no leader.
+        let needsSetup = setup.seed != nil || playground.auth || printsJSON || !program.isEmpty
+        var companions: [any PlaygroundCompanion] = needsSetup ? [setup] : []
+        if printsJSON { companions.append(ReadyLine()) }
+        companions += try playground.services(mailbox) { [isPlain = console.plain] service, text, isFailure in
+            if isPlain || printsJSON {
+                PlainConsole.say("\(service) | \(text)", at: Clock.now(), outlivesReader: printsJSON)
+            } else if isFailure, !program.isEmpty {
+                Quarterdeck.complain("\(service) \(text)")
+            }
+        }
+        let start = PlaygroundStart(
+            companions: companions, snapshot: setup.seed?.snapshot, isReadOnly: console.isReadOnly)
+        let opened = try OpenedCluster(
+            playground: playground.options, isReadOnly: console.isReadOnly, start: start, mailbox: mailbox)
+        let session = try Self.session(opened, console, signals)
+        guard printsJSON || !program.isEmpty else { return try session.run() }
+        let ready = try session.startAndWait(for: start)
+        guard printsJSON else { return try ForegroundCommand(program, on: ready.access, in: session).run() }
+        var plain = PlainConsole(signals: signals, mailbox: mailbox, runner: opened.runner)
+        plain.outlivesReader = true
+        try session.finish(plain.run(hasStarted: true))
     }
 
-    /// - Parameters:
-    ///   - scenario: is played as soon as the nodes run. A lesson begins with the page of the index `firstPage`.
-    ///   - procfile: its services run beside them.
-    static func open(_ options: PlaygroundOptions, console: ConsoleFlags, scenario: Scenario? = nil, firstPage: Int = 0, procfile: String? = nil) throws {
+    /// Opens the console on a scenario, which is played as soon as the nodes run.
+    /// - Parameter firstPage: the index of the page with which a lesson begins.
+    static func open(
+        _ options: PlaygroundOptions, console: ConsoleFlags, scenario: Scenario, firstPage: Int = 0
+    ) throws {
         // Before anything starts a thread.
         let signals = SignalInbox.install()
         ConsoleSession.prepareFirstFrame()
-        let opened = try OpenedCluster(playground: options, scenario: scenario, firstPage: firstPage, isReadOnly: console.isReadOnly) { host, logs in
-            try procfile.map { try HostWithServices(host, procfile: $0, logs: logs) } ?? host
-        }
+        let opened = try OpenedCluster(
+            playground: options, scenario: scenario, firstPage: firstPage, isReadOnly: console.isReadOnly)
+        try session(opened, console, signals).run()
+    }
+
+    static func session(_ opened: OpenedCluster, _ console: ConsoleFlags, _ signals: SignalInbox) throws
+        -> ConsoleSession
+    {
         startThread { TemporaryDirectory.sweep() }
         if let path = console.record { try opened.runner.recordFromStart(path) }
-        try ConsoleSession(flags: console, signals: signals, mailbox: opened.mailbox, runner: opened.runner, cluster: opened.cluster).run()
+        return ConsoleSession(
+            flags: console, signals: signals, mailbox: opened.mailbox, runner: opened.runner, cluster: opened.cluster)
     }
 }
 
-extension PlaygroundOptions.Engine: ExpressibleByArgument {}
+/// Prints one line of JSON for the script that has started the playground. `docs/playground.md` describes it.
+private struct ReadyLine: PlaygroundCompanion {
+    private struct Line: Encodable {
+        var endpoints: [String]
+        var leader: String?
+        var pid: Int32
+        var environment: [String: String]
+    }
+
+    func begin(on playground: RunningPlayground) async throws {
+        let leader = playground.survey.views().agreedLeader?.id
+        let line = Line(
+            endpoints: playground.access.endpoints, leader: playground.host.nodes.first { $0.id == leader }?.name,
+            pid: getpid(), environment: playground.access.variables)
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        Say.out(String(decoding: try encoder.encode(line), as: UTF8.self))
+    }
+}

@@ -29,6 +29,8 @@ struct ScenarioCommand: ParsableCommand {
     var engine = PlaygroundOptions.Engine.embedded
     @Option(name: .customLong("base-port"), help: ArgumentHelp("Client ports N, N+10, N+20 ..., peers one higher. (default: 2379, 22379, 32379 ..., or the next free ones)", valueName: "n"))
     var basePort: Int?
+    @Flag(name: .customLong("allow-run"), help: "Let the file's `run` steps run their commands.")
+    var mayRunCommands = false
     @OptionGroup var console: ConsoleFlags
 
     /// Of a file that cannot be used, and of a scenario that these nodes cannot play.
@@ -51,6 +53,7 @@ struct ScenarioCommand: ParsableCommand {
         }
         var options = played.playground(engine: engine)
         options.basePort = basePort
+        options.mayRunCommands = mayRunCommands
         if screen { return try PlaygroundCommand.open(options, console: console, scenario: played) }
         try ScenarioCommand.play(played, options, json: json, record: console.record)
     }

@@ -10,7 +10,9 @@ struct Synopsis: ParsableCommand {
         return configuration
     }()
 
-    @OptionGroup var playground: PlaygroundCommand
+    // The playground's command is left out: a shell would take the name of a subcommand for its first word.
+    @OptionGroup var playground: PlaygroundFlags
+    @OptionGroup var console: ConsoleFlags
 
     /// Whether these are questions of a shell, or of whoever makes scripts or pages.
     static func isAsked(by arguments: [String]) -> Bool {

@@ -215,6 +215,8 @@ public struct ClusterState: Hashable, Codable, Sendable {
     public var backup: BackupState?
     /// The directory in which a playground keeps its data after its end. nil: they are deleted, or it is not a playground.
     public var keptDirectory: String?
+    /// true: a playground of another process, which continues after this console.
+    package var isGuest: Bool?
     /// nil: no collector runs, as in a simulation or a recording of an earlier version.
     package var checks: ClusterChecks?
     /// The TLS settings of this console, for the etcdctl lines that it shows. nil: it does not use TLS.

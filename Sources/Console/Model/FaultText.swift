@@ -1,3 +1,5 @@
+import Base
+
 /// Faults as text for people. The Chaos view, forms, the palette, events and toasts all use it.
 public enum FaultText {
     /// `n5 disk: fsync +20 ms`, `n2 → n3 cut`, `n1 n2 | n3 apart`. `name` returns the name of a member ID.

@@ -45,7 +45,10 @@ public struct LessonPage: Hashable, Sendable {
 
     /// The view that the step is about.
     public struct View: Hashable, Sendable {
-        public static let names = ["overview", "keys", "watch", "elections", "latency", "members", "leases", "access", "chaos", "log", "kubernetes"]
+        public static let names = [
+            "overview", "keys", "watch", "elections", "latency", "members", "leases", "access", "chaos", "log",
+            "kubernetes", "clients",
+        ]
 
         public var name: String
         /// The key to show in Keys, or the prefix to watch.

@@ -1,3 +1,5 @@
+import Base
+
 /// A point in the past as people write it: `48102`, `#48,102`, `-500` revisions, `20m`, `20 minutes ago`, `14:05`, `yesterday 14:05`, `2026-12-23 06:20`,
 /// `now`.
 package enum PastPhrase: Hashable, Sendable {

@@ -46,6 +46,10 @@ package protocol NodeHost: AnyObject, Sendable {
     var faultSupport: FaultSupport { get }
     /// Counts the calls of the programs that use these nodes, and carries out their faults.
     var clients: ClientMonitor? { get }
+    /// The certificates and the login that clients need.
+    var credentials: PlaygroundCredentials { get }
+    /// Replaces the data of all nodes by those of a snapshot. No node may run.
+    func restore(from snapshot: String) async throws
 
     /// Stops all nodes cleanly, and removes the data directory if it is temporary. Takes about 200 ms at most. Never throws.
     func shutDown() async
@@ -57,9 +61,15 @@ package protocol NodeHost: AnyObject, Sendable {
 extension NodeHost {
     package var engine: String? { nil }
     package var clients: ClientMonitor? { nil }
+    package var credentials: PlaygroundCredentials { PlaygroundCredentials() }
+    package func restore(from snapshot: String) async throws { throw NodeHostError("these nodes cannot be restored") }
+
+    package var access: PlaygroundAccess {
+        PlaygroundAccess(endpoints: nodes.map { credentials.url(of: $0, isBare: true) }, credentials: credentials)
+    }
 }
 
-package struct HostedNode: Hashable, Sendable {
+package struct HostedNode: Hashable, Codable, Sendable {
     /// Member ID.
     package var id: MemberID
     package var name: String
@@ -105,6 +115,17 @@ package struct PlaygroundOptions: Hashable, Sendable {
     /// Log entries kept behind a snapshot for slow followers.
     package var catchUpEntries: Int?
     package var quotaBytes: Int64?
+    /// Clients need TLS and a certificate.
+    package var usesTLS = false
+    /// Clients must log in.
+    package var usesAuth = false
+    /// Our own nodes have etcd's timing and errors.
+    package var failsLikeEtcd = false
+    /// Scenarios may have `run` steps.
+    package var mayRunCommands = false
+
+    /// The passwords are random, so the quickest hash is enough.
+    static let bcryptCost = 4
 
     package init(engine: Engine = Engine.embedded, nodeCount: Int = 3, dataDirectory: String? = nil, basePort: Int? = nil, heartbeatMilliseconds: Int = 100, electionMilliseconds: Int = 1000, snapshotCount: Int? = nil, catchUpEntries: Int? = nil) {
         self.engine = engine
@@ -121,7 +142,11 @@ package struct PlaygroundOptions: Hashable, Sendable {
     package var nodeArguments: [String] {
         (snapshotCount.map { ["--snapshot-count", "\($0)"] } ?? []) + (quotaBytes.map { ["--quota-backend-bytes", "\($0)"] } ?? [])
             + (engine == .etcd ? [] : catchUpEntries.map { ["--experimental-snapshot-catchup-entries", "\($0)"] } ?? [])
-            + retentionArguments
+            + retentionArguments + (usesAuth ? ["--bcrypt-cost", "\(Self.bcryptCost)"] : []) + failureArguments
+    }
+
+    private var failureArguments: [String] {
+        engine == .etcd || !failsLikeEtcd ? [] : ["--fail-like-etcd", "--experimental-enable-lease-checkpoint=false"]
     }
 
     /// With `catchUpEntries`, the log's files must not keep more for an absent follower.

@@ -15,10 +15,14 @@ package enum PlaygroundLauncher {
     /// Distinguishes playgrounds from other clusters. All engines use the same token and member IDs.
     package static let token = "quarterdeck-playground"
 
+    /// - Parameter tap: sees all calls of clients.
     /// - Throws: `NodeHostError` with one line (port in use, directory not writable, data of another engine, no etcd).
-    package static func make(_ options: PlaygroundOptions, logs funnel: LogFunnel = LogFunnel(deliver: { _ in })) throws -> any NodeHost {
+    package static func make(
+        _ options: PlaygroundOptions, logs funnel: LogFunnel = LogFunnel(deliver: { _ in }), tap: (any CallTap)? = nil
+    ) throws -> any NodeHost {
         let etcd = options.engine == .etcd ? try EtcdBinary.find(ProcessInfo.processInfo.environment) : nil
-        let ports = try ports(options)
+        let claims = PortClaims()
+        let ports = try ports(options, claims)
         let nodes = ports.enumerated().map { index, port in
             let peer = "127.0.0.1:\(port.peer)"
             return HostedNode(id: Identifiers.member(peerURLs: ["http://" + peer], token: token), name: "n\(index + 1)",
@@ -27,48 +31,44 @@ package enum PlaygroundLauncher {
         if let directory = options.dataDirectory { try check(directory, for: nodes) }
         let directory = try options.dataDirectory ?? TemporaryDirectory.make()
         let isTemporary = options.dataDirectory == nil
-        let program: any NodeProgram
-        let inner = options.engine == .embedded ? [:] : try innerPorts(of: nodes)
-        switch options.engine {
-        case .embedded:
-            var replica = ReplicaOptions()
-            replica.raft.heartbeatInterval = .milliseconds(Int64(options.heartbeatMilliseconds))
-            replica.raft.electionTimeout = .milliseconds(Int64(options.electionMilliseconds))
-            if let count = options.snapshotCount { replica.snapshotCount = UInt64(count) }
-            if let count = options.catchUpEntries { replica.raft.keptEntries = count }
-            if options.catchUpEntries != nil { replica.raft.maxStoredBytes = 0 }
-            if let bytes = options.quotaBytes { replica.quotaBytes = bytes }
-            let names = Dictionary(uniqueKeysWithValues: nodes.map { ($0.id, $0.name) })
-            let logger = Logger(label: "quarterdeck") { _ in FunnelLogHandler(funnel, names: names) }
-            let cluster = EmbeddedCluster(ports: ports, dataDirectory: directory, token: token, options: replica, logger: logger)
-            return EmbeddedNodeHost(cluster: cluster, dataDirectory: directory, isTemporary: isTemporary)
-        case .process:
-            program = ServeProgram(
-                executable: OwnExecutable.path, nodes: nodes, options: options, dataDirectory: directory,
-                clientPorts: inner)
-        case .etcd:
-            program = try EtcdProgram(
-                etcd!, wrapper: OwnExecutable.path, nodes: nodes, options: options, dataDirectory: directory,
-                clientPorts: inner)
+        let credentials = try PlaygroundCredentials(options, dataDirectory: directory)
+        var site = PlaygroundSite(
+            nodes: nodes, dataDirectory: directory, isTemporary: isTemporary, credentials: credentials, claims: claims)
+        if options.engine != .embedded || options.usesTLS || tap != nil {
+            site.proxy = try ClientProxy(innerPorts: site.claimInnerPorts(), tls: credentials.serverContext(), tap: tap)
         }
-        return ProcessNodeHost(
-            program: program, nodes: nodes, dataDirectory: directory, isTemporary: isTemporary, funnel: funnel,
-            proxy: ClientProxy(innerPorts: inner))
+        let program: any NodeProgram
+        switch options.engine {
+        case .embedded: return EmbeddedNodeHost(cluster: embedded(options, at: site, logs: funnel), site: site)
+        case .process: program = ServeProgram(executable: OwnExecutable.path, options: options, site: site)
+        case .etcd: program = try EtcdProgram(etcd!, wrapper: OwnExecutable.path, options: options, site: site)
+        }
+        return ProcessNodeHost(program: program, site: site, funnel: funnel)
     }
 
-    /// A free port above each node's own, on which it listens behind a proxy.
-    static func innerPorts(of nodes: [HostedNode], besides others: Set<Int> = []) throws -> [MemberID: Int] {
-        var taken = others.union(nodes.flatMap { [$0.clientPort, $0.peerPort] })
-        var ports: [MemberID: Int] = [:]
-        for node in nodes {
-            let above = node.peerPort + 1..<min(65_536, node.peerPort + 1_000)
-            guard let port = above.first(where: { !taken.contains($0) && LoopbackPort.isFree($0) }) else {
-                throw NodeHostError("no free port found above \(node.peerPort): give another --base-port")
+    private static func embedded(_ options: PlaygroundOptions, at site: PlaygroundSite, logs funnel: LogFunnel)
+        -> EmbeddedCluster
+    {
+        var replica = options.failsLikeEtcd ? ReplicaOptions.likeEtcd : ReplicaOptions()
+        replica.raft.heartbeatInterval = .milliseconds(Int64(options.heartbeatMilliseconds))
+        replica.raft.electionTimeout = .milliseconds(Int64(options.electionMilliseconds))
+        if let count = options.snapshotCount { replica.snapshotCount = UInt64(count) }
+        if let count = options.catchUpEntries { replica.raft.keptEntries = count }
+        if options.catchUpEntries != nil { replica.raft.maxStoredBytes = 0 }
+        if let bytes = options.quotaBytes { replica.quotaBytes = bytes }
+        let names = Dictionary(uniqueKeysWithValues: site.nodes.map { ($0.id, $0.name) })
+        let logger = Logger(label: "quarterdeck") { _ in FunnelLogHandler(funnel, names: names) }
+        let cluster = EmbeddedCluster(
+            ports: site.nodes.map { (client: site.listeningPort(of: $0), peer: $0.peerPort) },
+            dataDirectory: site.dataDirectory, token: token, options: replica, logger: logger)
+        for node in site.nodes {
+            cluster.configure(node.id) { configuration in
+                let scheme = options.usesTLS ? "https" : "http"
+                configuration.advertiseClientURLs = [NodeURL(scheme: scheme, host: "127.0.0.1", port: node.clientPort)]
+                if options.usesAuth { configuration.bcryptCost = PlaygroundOptions.bcryptCost }
             }
-            ports[node.id] = port
-            taken.insert(port)
         }
-        return ports
+        return cluster
     }
 
     /// - Parameter number: `errno`.
@@ -91,17 +91,20 @@ package enum PlaygroundLauncher {
         if failures.count == nodes.count, let first = failures.first { throw NodeHostError("--data-dir: \(first)") }
     }
 
-    private static func ports(_ options: PlaygroundOptions) throws -> [(client: Int, peer: Int)] {
+    private static func ports(_ options: PlaygroundOptions, _ claims: PortClaims) throws -> [(client: Int, peer: Int)] {
         var ports: [(client: Int, peer: Int)] = []
         for node in 0..<options.nodeCount {
             if let base = options.basePort {
                 let client = base + 10 * node
-                for port in [client, client + 1] { if let number = LoopbackPort.refusal(of: port) { throw refusal(of: port, number) } }
+                for port in [client, client + 1] {
+                    if let number = LoopbackPort.refusal(of: port) { throw refusal(of: port, number) }
+                    claims.claim(port)
+                }
                 ports.append((client, client + 1))
                 continue
             }
             var client = customaryPorts[node]
-            while !LoopbackPort.isFree(client) || !LoopbackPort.isFree(client + 1) || ports.contains(where: { abs($0.client - client) < 2 }) {
+            while !claims.claimFree([client, client + 1]) {
                 client += 2
                 guard client < 65_535 else { throw NodeHostError("no free port found above \(customaryPorts[node]): give --base-port") }
             }

@@ -55,6 +55,9 @@ package final class Mailbox: Sendable {
         for subscriber in subscribers.withLock({ $0 }) { subscriber(news) }
     }
 
+    /// Adds a line to the session's events.
+    package func note(_ text: String, isBad: Bool) { publish(.event(.note(text, isBad: isBad))) }
+
     /// Drops the taps and subscribers, which refer to the parts of a session.
     func disconnect() {
         taps.withLock { $0 = [] }

@@ -31,6 +31,8 @@ package struct PlainConsole {
     package let signals: SignalInbox
     package let mailbox: Mailbox
     package let runner: any CommandRunner
+    /// Whether the process continues when the reader of its output has gone.
+    package var outlivesReader = false
 
     package init(signals: SignalInbox, mailbox: Mailbox, runner: any CommandRunner) {
         self.signals = signals
@@ -38,8 +40,9 @@ package struct PlainConsole {
         self.runner = runner
     }
 
-    package func run() -> ConsoleEnd {
-        runner.start()
+    /// - Parameter hasStarted: the caller has started the runner.
+    package func run(hasStarted: Bool = false) -> ConsoleEnd {
+        if !hasStarted { runner.start() }
         runner.perform(.refresh)
         var said = Said()
         while true {
@@ -84,13 +87,18 @@ package struct PlainConsole {
         }
     }
 
-    private func say(_ line: String, at moment: Moment) {
+    private func say(_ line: String, at moment: Moment) { Self.say(line, at: moment, outlivesReader: outlivesReader) }
+
+    /// Prints a line with its time. Any thread may call it.
+    package static func say(_ line: String, at moment: Moment, outlivesReader: Bool) {
         var seconds = time_t(moment.milliseconds / 1_000)
         var parts = tm()
         localtime_r(&seconds, &parts)
         func two(_ n: Int32) -> String { n < 10 ? "0\(n)" : "\(n)" }
+        let text = "\(two(parts.tm_hour)):\(two(parts.tm_min)):\(two(parts.tm_sec)) \(line)"
         // `print` would buffer 4 KB if the output is a pipe.
-        StandardStream.output.say("\(two(parts.tm_hour)):\(two(parts.tm_min)):\(two(parts.tm_sec)) \(line)")
+        guard outlivesReader else { return StandardStream.output.say(text) }
+        _ = Descriptor.write(Array((TerminalText.visible(text) + "\n").utf8), to: STDOUT_FILENO)
     }
 
     /// A summary of everything that should cause a new line when it changes. Revisions do not, since they change all the time.

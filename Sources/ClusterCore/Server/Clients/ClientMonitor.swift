@@ -1,6 +1,7 @@
 import Base
 import NIOConcurrencyHelpers
 import NIOCore
+import QuarterdeckFaults
 import QuarterdeckLedger
 import QuarterdeckPlatform
 
@@ -73,6 +74,11 @@ package final class ClientMonitor: @unchecked Sendable {
             report.programs[index].isConsole = report.programs[index].identity.process == getpid()
         }
         return report
+    }
+
+    /// The programs that a fault can name.
+    package func programs(includingOwn: Bool) -> [FaultScene.Program] {
+        report(LedgerQuery()).programs.filter { includingOwn || !$0.isConsole }.map(FaultScene.Program.init)
     }
 
     /// Whether another process has made calls and still has a connection.

@@ -9,7 +9,7 @@ package final class ObservedConnection: GRPCCallObserver {
     let monitor: ClientMonitor
     weak var gate: ClientGate?
     /// The common name of the client's certificate.
-    var certificate: [UInt8] = []
+    package var certificate: [UInt8] = []
     /// 0: not known.
     package private(set) var process = 0
     /// nil until the search for its process has ended. No byte is read before.
@@ -36,6 +36,11 @@ package final class ObservedConnection: GRPCCallObserver {
             $0.connect(from: origin, to: member, isRunning: ProcessFinder.isRunning, at: $1)
         }
     }
+
+    /// The number of its program in the ledger.
+    package var program: Int? { monitor.withLedger { _, _ in counted?.program } }
+    /// Whether the answer to a write was lost on purpose, so that no further byte reaches the client.
+    package var isBroken: Bool { monitor.withLedger { _, _ in counted?.isBroken ?? false } }
 
     func closed(byClient: Bool) {
         guard let counted = counted.take() else { return }

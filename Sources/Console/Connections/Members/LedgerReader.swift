@@ -22,13 +22,17 @@ package struct LedgerReader: Sendable {
     }
 
     /// The `user-agent` of this process, by which it recognizes its own calls.
-    package static let userAgent = "quarterdeck-console/" + String(UInt32.random(in: 1 << 28...UInt32.max), radix: 16)
+    package static let userAgent = consolePrefix + String(UInt32.random(in: 1 << 28...UInt32.max), radix: 16)
+    private static let consolePrefix = "quarterdeck-console/"
     /// A playground's proxy answers at this path, followed by the query in hexadecimal.
     package static let proxyPath = "/quarterdeck/clients/"
 
     private let client: EtcdClient
 
     package init(_ client: EtcdClient) { self.client = client }
+
+    /// Whether this is the `user-agent` of any console.
+    package static func isConsole(_ userAgent: String) -> Bool { userAgent.hasPrefix(consolePrefix) }
 
     /// The times of the report are those of the member's clock.
     package func report(at endpoint: Endpoint, _ query: LedgerQuery) async throws(Failure) -> LedgerReport {

@@ -1,7 +1,7 @@
 import QuarterdeckModel
 
 /// The state of a node's process, as its owner reports it.
-package struct NodeStatus: Hashable, Sendable {
+package struct NodeStatus: Hashable, Codable, Sendable {
     package var id: MemberID
     package var process: NodeProcessState
     /// Wall clock, milliseconds since 1970. 0: the node does not run.
@@ -30,7 +30,7 @@ package struct NodeEvent: Sendable {
 }
 
 /// The process of a node that this program itself started.
-package enum NodeProcessState: Hashable, Sendable {
+package enum NodeProcessState: Hashable, Codable, Sendable {
     case starting
     case running
     case paused

@@ -1,7 +1,6 @@
 import NIOCore
 import QuarterdeckGRPC
 import QuarterdeckWire
-import Server
 
 /// Reads the bytes that pass between a client and its node, and reports their calls. It changes nothing.
 final class CallSniffer: ChannelDuplexHandler {
@@ -17,10 +16,10 @@ final class CallSniffer: ChannelDuplexHandler {
 
     private static let methods = MethodTable(MethodID.table)
 
-    private let connection: ObservedConnection
+    private let connection: CallObservers
     private var reader = Reader.undecided(ByteBuffer())
 
-    init(_ connection: ObservedConnection) { self.connection = connection }
+    init(_ connection: CallObservers) { self.connection = connection }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         clientSent(unwrapInboundIn(data))
@@ -39,7 +38,8 @@ final class CallSniffer: ChannelDuplexHandler {
             }
             reader =
                 isHTTP2
-                ? .grpc(GRPCSniffer(methods: Self.methods, observer: connection)) : .gateway(GatewaySniffer(connection))
+                ? .grpc(GRPCSniffer(methods: Self.methods, observer: connection.grpc))
+                : .gateway(GatewaySniffer(connection))
             clientSent(first)
         }
     }
@@ -53,5 +53,8 @@ final class CallSniffer: ChannelDuplexHandler {
         context.write(data, promise: promise)
     }
 
-    func handlerRemoved(context: ChannelHandlerContext) { if case .gateway(let sniffer) = reader { sniffer.end() } }
+    func handlerRemoved(context: ChannelHandlerContext) {
+        if case .gateway(let sniffer) = reader { sniffer.end() }
+        connection.closed()
+    }
 }

@@ -5,22 +5,27 @@ import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckProcesses
+import QuarterdeckTLS
 import Server
 
-/// Has the client ports of nodes that are processes, and passes each connection on to the port on which its node really
-/// listens. So the console counts the calls of every program and can disturb them, also on real etcd and across a
-/// kill. A port is open only while its node runs, so that clients of a dead node are refused.
+/// Has the client ports of a playground, and passes each connection on to the port on which its node really listens.
+/// So the console counts the calls of every program and can disturb them, also on real etcd and across a kill. TLS ends
+/// here. A port is open only while its node runs, so that clients of a dead node are refused.
 final class ClientProxy: @unchecked Sendable {
     // @unchecked: the variables are confined to `loop`.
     let monitor = ClientMonitor(isPlayground: true)
     /// The ports of 127.0.0.1 on which the nodes listen.
     let innerPorts: [MemberID: Int]
+    private let tls: TLSContext?
+    private let tap: (any CallTap)?
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     private let loop: any EventLoop
     private var listeners: [MemberID: any Channel] = [:]
     private var connections: [ObjectIdentifier: LinkConnection] = [:]
 
-    init(innerPorts: [MemberID: Int]) {
+    init(innerPorts: [MemberID: Int], tls: TLSContext?, tap: (any CallTap)?) {
+        self.tls = tls
+        self.tap = tap
         self.innerPorts = innerPorts
         loop = group.next()
     }
@@ -64,7 +69,10 @@ final class ClientProxy: @unchecked Sendable {
             connection.connect()
             connection.forth.put(head)
         }
-        try channel.pipeline.syncOperations.addHandlers(CallSniffer(observed), LinkHandler(connection, .asking))
+        let pipeline = channel.pipeline.syncOperations
+        if let tls { try pipeline.addHandler(TLSHandler(tls)) }
+        let sniffer = CallSniffer(CallObservers(observed, member: node, tap: tap))
+        try pipeline.addHandlers(sniffer, LinkHandler(connection, .asking))
     }
 
     /// Answers `quarterdeck clients` once its request is whole. The proxy cannot check a login, so only processes of

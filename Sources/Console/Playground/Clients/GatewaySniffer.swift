@@ -7,7 +7,6 @@ import QuarterdeckGRPC
 import QuarterdeckGatewayJSON
 import QuarterdeckPlatform
 import QuarterdeckWire
-import Server
 
 /// Reads both directions of an HTTP/1.1 connection, and reports the calls of the JSON gateway as their gRPC calls.
 /// After bytes that it cannot read, such as those of a WebSocket, it ignores the rest.
@@ -32,14 +31,14 @@ final class GatewaySniffer {
         }
     }
 
-    private let connection: ObservedConnection
+    private let connection: CallObservers
     private let requests = EmbeddedChannel(handler: ByteToMessageHandler(HTTPRequestDecoder()))
     private let responses = EmbeddedChannel(handler: ByteToMessageHandler(HTTPResponseDecoder()))
     /// The requests without a whole answer. nil: not a call of the gateway.
     private var calls = Deque<Call?>()
     private var hasFailed = false
 
-    init(_ connection: ObservedConnection) { self.connection = connection }
+    init(_ connection: CallObservers) { self.connection = connection }
 
     func end() {
         hasFailed = true

@@ -2,6 +2,8 @@
 package struct CtlLine: Hashable, Sendable {
     /// Each may have placeholders. Their values never become further words.
     package var words: [String]
+    /// The one word is a line for the shell. Such a step needs the consent of `--allow-run`.
+    package var isShell = false
     package var input: String?
     /// nil: the leader, or all nodes if there is none.
     package var nodes: Scenario.Selector?

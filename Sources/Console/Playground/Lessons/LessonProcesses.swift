@@ -4,8 +4,24 @@ import QuarterdeckProcesses
 import QuarterdeckSystem
 import Synchronization
 
-/// The commands that a scenario runs, each a process of this program, and the folder for their files. None outlives the scenario.
+/// The commands that a scenario runs, and the folder for their files. None outlives the scenario.
 final class LessonProcesses: Sendable {
+    struct Command {
+        /// For this program, or one line for the shell.
+        var arguments: [String]
+        var input: String?
+        /// Not nil: the shell runs the line, with these endpoints in its environment.
+        var shellEndpoints: String?
+
+        init(_ arguments: [String], input: String? = nil) {
+            self.arguments = arguments
+            self.input = input
+        }
+
+        /// The signal that kills it, with all that a shell has started.
+        var killSignal: Int32 { shellEndpoints == nil ? SIGKILL : qd_tree_signal() }
+    }
+
     struct Result {
         var lines: [String]
         var hasFailed: Bool
@@ -13,7 +29,7 @@ final class LessonProcesses: Sendable {
 
     private struct State {
         var folder: String?
-        var running: [String: ChildProcess] = [:]
+        var running: [String: (process: ChildProcess, killSignal: Int32)] = [:]
         var spareURL: String?
     }
 
@@ -31,23 +47,24 @@ final class LessonProcesses: Sendable {
     func folder() throws -> String {
         try state.withLock { state in
             if let folder = state.folder { return folder }
-            let folder = try TemporaryDirectory.make()
-            _ = qd_remove_at_end(folder)
+            let folder = try TemporaryDirectory.makeUntilExit()
             state.folder = folder
             return folder
         }
     }
 
     /// Runs a command to its end.
-    func run(_ arguments: [String], input: String? = nil) async throws -> Result {
+    func run(_ command: Command) async throws -> Result {
         let lines = Lines()
-        let process = try await start(arguments, input: input) { line in lines.all.withLock { if $0.count < Self.lineLimit { $0.append(line) } } }
+        let process = try await start(command) { line in
+            lines.all.withLock { if $0.count < Self.lineLimit { $0.append(line) } }
+        }
         let end = await withTaskCancellationHandler {
             await process.ended(withinMilliseconds: Self.limitMilliseconds)
         } onCancel: {
-            process.signal(SIGKILL)
+            process.signal(command.killSignal)
         }
-        process.signal(SIGKILL)
+        process.signal(command.killSignal)
         try Task.checkCancellation()
         guard let end else { throw NodeHostError("the command did not end within \(Self.limitMilliseconds / 1_000) s: give it a name with background") }
         return Result(lines: lines.all.withLock(\.self), hasFailed: end.status != 0)
@@ -55,19 +72,26 @@ final class LessonProcesses: Sendable {
 
     private final class Lines: Sendable { let all = Mutex<[String]>([]) }
 
-    func start(_ arguments: [String], as name: String, input: String? = nil, line: @escaping @Sendable (String) -> Void) async throws -> ChildProcess {
-        let process = try await start(arguments, input: input, line: line)
-        state.withLock { $0.running.updateValue(process, forKey: name) }?.signal(SIGKILL)
+    func start(_ command: Command, as name: String, line: @escaping @Sendable (String) -> Void) async throws
+        -> ChildProcess
+    {
+        let process = try await start(command, line: line)
+        let former = state.withLock { $0.running.updateValue((process, command.killSignal), forKey: name) }
+        if let former { former.process.signal(former.killSignal) }
         return process
     }
 
-    private func start(_ arguments: [String], input: String?, line: @escaping @Sendable (String) -> Void) async throws -> ChildProcess {
+    private func start(_ command: Command, line: @escaping @Sendable (String) -> Void) async throws -> ChildProcess {
         // The user's own variables may name another cluster, or a login.
-        let environment = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("ETCD") && !$0.key.hasPrefix("QUARTERDECK_") }
-        let program = OwnExecutable.path
+        var environment = ProcessInfo.processInfo.environment
+        environment = environment.filter { !$0.key.hasPrefix("ETCD") && !$0.key.hasPrefix("QUARTERDECK_") }
+        environment["ETCDCTL_ENDPOINTS"] = command.shellEndpoints
+        let own = OwnExecutable.path
+        let program = command.shellEndpoints == nil ? ["--", own] : ["--tree", "run", "--", "/bin/sh", "-c"]
         let process = try await ChildProcess.start(
-            [program, "bound", "--parent", "\(getpid())", "--", program] + arguments, environment: environment, takesInput: true, line: line, ended: { _, _ in })
-        if let input { process.send(Array(input.utf8)) }
+            [own, "bound", "--parent", "\(getpid())"] + program + command.arguments, environment: environment,
+            takesInput: true, line: line, ended: { _, _ in })
+        if let input = command.input { process.send(Array(input.utf8)) }
         process.closeInput()
         return process
     }
@@ -75,7 +99,8 @@ final class LessonProcesses: Sendable {
     /// The name of a command in the background that has failed by itself. Each is reported once.
     func takeFailed() -> String? {
         state.withLock { state in
-            guard let name = state.running.keys.sorted().first(where: { state.running[$0]?.end.map { $0.status != 0 } ?? false }) else { return nil }
+            let failed = state.running.filter { ($0.value.process.end?.status ?? 0) != 0 }
+            guard let name = failed.keys.min() else { return nil }
             state.running[name] = nil
             return name == Self.spareName ? "the spare node" : name
         }
@@ -83,8 +108,8 @@ final class LessonProcesses: Sendable {
 
     /// Kills a command, which gets no chance to clean up.
     func kill(_ name: String) async {
-        guard let process = state.withLock({ $0.running.removeValue(forKey: name) }) else { return }
-        process.signal(SIGKILL)
+        guard let (process, signal) = state.withLock({ $0.running.removeValue(forKey: name) }) else { return }
+        process.signal(signal)
         _ = await process.ended()
     }
 
@@ -99,14 +124,15 @@ final class LessonProcesses: Sendable {
         let member = ["--name", "spare", "--data-dir", data, "--initial-cluster", "spare=\(peer)", "--initial-advertise-peer-urls", peer]
         if let snapshot = spare.snapshot {
             show("etcdutl snapshot restore \(snapshot) --data-dir spare …")
-            let result = try await run(["utl", "snapshot", "restore", folder + "/" + snapshot] + member)
+            let result = try await run(Command(["utl", "snapshot", "restore", folder + "/" + snapshot] + member))
             guard !result.hasFailed else { throw NodeHostError(result.lines.last ?? "\(snapshot) was not restored") }
         }
         let tls = spare.hasTLS ? ["--auto-tls"] : []
         show((["quarterdeck serve --data-dir spare"] + tls + ["…"]).joined(separator: " "))
         let addresses = ["--listen-client-urls", url, "--advertise-client-urls", url, "--listen-peer-urls", peer, "--log-level", "error"]
         let lines = Lines()
-        let process = try await start(["serve"] + member + addresses + tls, as: Self.spareName) { line in lines.all.withLock { $0 = [line] } }
+        let serve = Command(["serve"] + member + addresses + tls)
+        let process = try await start(serve, as: Self.spareName) { line in lines.all.withLock { $0 = [line] } }
         while !LoopbackPort.isListening(port) {
             guard await process.ended(withinMilliseconds: 10) == nil else { throw NodeHostError("the spare node did not start: \(lines.all.withLock(\.last) ?? "")") }
             try Task.checkCancellation()

@@ -1,3 +1,4 @@
+import QuarterdeckModel
 import QuarterdeckPlatform
 
 /// `{{name}}` or `{{name of subject}}` in a text of a scenario. It is replaced by a fact of the running cluster.
@@ -26,7 +27,9 @@ enum Placeholder: Hashable {
     /// - Parameters:
     ///   - picked, noted: the names that earlier steps have defined.
     init?(_ name: String, picked: some Collection<String>, noted: some Collection<String>) {
-        func selector(_ text: String) -> Scenario.Selector? { ScenarioParser.plainSelector(text) ?? (picked.contains(text) ? .picked(text) : nil) }
+        func selector(_ text: String) -> Scenario.Selector? {
+            FaultGrammar.role(text) ?? (picked.contains(text) ? .picked(text) : nil)
+        }
         let parts = name.split(separator: " of ", maxSplits: 1).map(String.init)
         if let fact = ClusterFact(rawValue: name) {
             self = .cluster(fact)

@@ -17,7 +17,7 @@ extension ScenarioParser {
         var unknownPlaceholder: ScenarioFailure?
     }
 
-    static let lessonActions = ["task", "ask", "reveal", "note", "ctl", "end", "spare", "simulate"]
+    static let lessonActions = ["task", "ask", "reveal", "note", "ctl", "run", "end", "spare", "simulate"]
     /// Further entries of a step, each with the action that it belongs to.
     static let lessonDetails: KeyValuePairs = [
         "until": "task", "solution": "task", "choices": "ask", "on": "ctl", "input": "ctl", "prints": "ctl", "fails": "ctl", "background": "ctl",
@@ -47,6 +47,12 @@ extension ScenarioParser {
             }
             return .note(notes)
         case "ctl": return .ctl(try ctl(value, entries, what))
+        case "run":
+            guard let script = value.string, !script.allSatisfy(\.isWhitespace) else {
+                throw failure(value, "\(what): not a line for the shell")
+            }
+            checkPlaceholders(script, value, what)
+            return .ctl(try details(of: CtlLine(words: [script], isShell: true), entries, what))
         case "end":
             let name = try text(value, what)
             guard lesson.commands.remove(name) != nil else { throw failure(value, "\(what): no command runs as \"\(name)\"; start one with background: \(name)") }
@@ -110,7 +116,13 @@ extension ScenarioParser {
     private mutating func ctl(_ value: YAMLNode, _ entries: [String: YAMLNode], _ what: String) throws(ScenarioFailure) -> CtlLine {
         guard let words = CtlLine.words(of: try template(value, what)) else { throw failure(value, "\(what): a quote is not closed") }
         if let reason = CtlLine.obstacle(to: words, folder: "{{folder}}") { throw failure(value, "\(what): \(reason)") }
-        var line = CtlLine(words: words)
+        return try details(of: CtlLine(words: words), entries, what)
+    }
+
+    private mutating func details(of command: CtlLine, _ entries: [String: YAMLNode], _ what: String)
+        throws(ScenarioFailure) -> CtlLine
+    {
+        var line = command
         if let node = entries["on"] {
             let name = try text(node, what)
             line.isForSpare = name == "spare" && !picked.contains(name)

@@ -69,7 +69,9 @@ extension ScenarioRunner {
 
     /// A task that one command solves can be done in another terminal, too.
     private func commandLine(of task: Scenario.Task) async throws -> String? {
-        guard task.solution.count == 1, case .ctl(let line) = task.solution[0].action, line.input == nil, line.nodes == nil, !line.isForSpare else { return nil }
+        guard task.solution.count == 1, case .ctl(let line) = task.solution[0].action, !line.isShell,
+            line.input == nil, line.nodes == nil, !line.isForSpare
+        else { return nil }
         return ctlCommand + " " + ShellText.line(try await words(of: line))
     }
 
@@ -95,11 +97,11 @@ extension ScenarioRunner {
     // MARK: Commands
 
     func perform(_ line: CtlLine) async throws -> String {
-        let (arguments, input, shown) = try await command(line)
+        let (command, shown) = try await command(line)
         for text in shown { reader?.add(.command(text)) }
         let wanted = try await expanded(line.prints ?? "")
         guard let name = line.background else {
-            let result = try await processes.run(arguments, input: input), output = Self.readable(result.lines)
+            let result = try await processes.run(command), output = Self.readable(result.lines)
             for text in output { reader?.add(.output(text)) }
             state.withLock { $0.output = output.joined(separator: " ") }
             if let reason = Self.surprise(in: result, line, wanted) { throw Failure(reason + ": " + (output.last ?? "no output")) }
@@ -108,7 +110,7 @@ extension ScenarioRunner {
         // An earlier command of this name may have printed its own text.
         await processes.kill(name)
         state.withLock { _ = $0.printed.remove(name) }
-        let process = try await processes.start(arguments, as: name, input: input) { [weak self] text in
+        let process = try await processes.start(command, as: name) { [weak self] text in
             for text in Self.readable([text]) { self?.reader?.add(.output("\(name): \(text)")) }
             self?.state.withLock { if text.contains(wanted) { $0.printed.insert(name) } }
         }
@@ -120,8 +122,8 @@ extension ScenarioRunner {
     }
 
     func endsAsExpected(_ line: CtlLine) async throws -> Bool {
-        let (arguments, input, _) = try await command(line), wanted = try await expanded(line.prints ?? "")
-        return Self.surprise(in: try await processes.run(arguments, input: input), line, wanted) == nil
+        let (command, _) = try await command(line), wanted = try await expanded(line.prints ?? "")
+        return Self.surprise(in: try await processes.run(command), line, wanted) == nil
     }
 
     private static func surprise(in result: LessonProcesses.Result, _ line: CtlLine, _ wanted: String) -> String? {
@@ -138,7 +140,19 @@ extension ScenarioRunner {
         return words
     }
 
-    private func command(_ line: CtlLine) async throws -> (arguments: [String], input: String?, shown: [String]) {
+    /// A line for the shell gets all nodes, unless it names some.
+    private func shellCommand(_ line: CtlLine) async throws -> (LessonProcesses.Command, shown: [String]) {
+        let script = try await expanded(line.words[0], quote: ShellText.word)
+        let targets = try await resolve(line.nodes ?? .all)
+        let endpoints = stage.nodes.filter { targets.contains($0.id) }.map(\.clientEndpoint)
+        var command = LessonProcesses.Command([script])
+        command.shellEndpoints = line.isForSpare ? processes.spareURL : endpoints.joined(separator: ",")
+        if let input = line.input { command.input = try await expanded(input) }
+        return (command, ["$ " + script.split(whereSeparator: \.isNewline).joined(separator: "; ")])
+    }
+
+    private func command(_ line: CtlLine) async throws -> (LessonProcesses.Command, shown: [String]) {
+        if line.isShell { return try await shellCommand(line) }
         let words = try await words(of: line), folder = try processes.folder()
         // Again, since a placeholder may have brought a flag.
         if let reason = CtlLine.obstacle(to: words, folder: folder) { throw Failure(reason) }
@@ -153,6 +167,8 @@ extension ScenarioRunner {
         if let text = input { input = try await expanded(text) + (words[0] == "txn" ? "\n\n\n" : "") }
         let typed = ShellText.line(words.map { $0.replacing(folder + "/", with: "") })
         let first = (line.background.map { "\($0) " } ?? "") + "$ etcdctl \(typed)" + (place.map { " (at \($0))" } ?? "")
-        return (["ctl", "--endpoints=" + endpoints.joined(separator: ",")] + words, input, [first] + (input ?? "").split(separator: "\n").map { "> \($0)" })
+        let arguments = ["ctl", "--endpoints=" + endpoints.joined(separator: ",")] + words
+        let command = LessonProcesses.Command(arguments, input: input)
+        return (command, [first] + (input ?? "").split(separator: "\n").map { "> \($0)" })
     }
 }

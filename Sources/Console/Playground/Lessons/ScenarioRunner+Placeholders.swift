@@ -7,12 +7,13 @@ extension ScenarioRunner {
     private static let reportMilliseconds: Int64 = 5_000
 
     /// The text with the facts of this moment. Unknown placeholders stay as they are.
-    func expanded(_ text: String) async throws -> String {
+    /// - Parameter quote: is applied to each fact.
+    func expanded(_ text: String, quote: (String) -> String = { $0 }) async throws -> String {
         let (picked, notes) = state.withLock { ($0.picked, $0.notes) }
         var result = "", rest = text.startIndex
         for (range, name) in Placeholder.places(in: text) {
             guard let placeholder = Placeholder(name, picked: picked.keys, noted: notes.keys) else { continue }
-            result += text[rest..<range.lowerBound] + (try await value(of: placeholder))
+            result += text[rest..<range.lowerBound] + quote(try await value(of: placeholder))
             rest = range.upperBound
         }
         return result + text[rest...]

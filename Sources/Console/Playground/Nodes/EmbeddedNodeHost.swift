@@ -4,6 +4,7 @@ import NIOConcurrencyHelpers
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckSystem
 import Raft
 import Replica
 import Server
@@ -11,10 +12,8 @@ import Server
 /// The playground's nodes inside this process, with real sockets and files. As their owner, this can also inject faults.
 final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
     // @unchecked: the lock of `state` protects everything that changes.
-    let nodes: [HostedNode]
-    let dataDirectory: String
-    let isTemporary: Bool
-    let clients: ClientMonitor? = ClientMonitor(isPlayground: true)
+    let clients: ClientMonitor?
+    private let site: PlaygroundSite
     private let cluster: EmbeddedCluster
 
     private struct Life {
@@ -25,21 +24,26 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
     private let plan = NIOLockedValueBox(FaultPlan())
     private let handler = NIOLockedValueBox<(@Sendable (NodeEvent) -> Void)?>(nil)
 
-    init(cluster: EmbeddedCluster, dataDirectory: String, isTemporary: Bool) {
+    init(cluster: EmbeddedCluster, site: PlaygroundSite) {
         self.cluster = cluster
-        self.dataDirectory = dataDirectory
-        self.isTemporary = isTemporary
-        nodes = cluster.nodes.map {
-            HostedNode(id: $0.id, name: $0.name, clientEndpoint: $0.clientURL.authority, peerEndpoint: $0.peerURL.authority)
-        }
+        self.site = site
+        clients = site.proxy?.monitor ?? ClientMonitor(isPlayground: true)
         lives = NIOLockedValueBox(Dictionary(uniqueKeysWithValues: cluster.nodes.map { ($0.id, Life()) }))
-        cluster.clients.withLockedValue { [clients] in $0 = clients }
+        if site.proxy == nil { cluster.clients.withLockedValue { [clients] in $0 = clients } }
     }
+
+    var nodes: [HostedNode] { site.nodes }
+    var dataDirectory: String { site.dataDirectory }
+    var isTemporary: Bool { site.isTemporary }
+    var credentials: PlaygroundCredentials { site.credentials }
 
     func observe(_ handler: @escaping @Sendable (NodeEvent) -> Void) { self.handler.withLockedValue { $0 = handler } }
 
     func start() async throws {
-        do { try await cluster.start() } catch {
+        do {
+            try await cluster.start()
+            for node in nodes { try await site.proxy?.open(node) }
+        } catch {
             // If one node cannot start, all of them end.
             for node in nodes { set(node.id, .dead(reason: "\(error)")) }
             throw NodeHostError("\(error)")
@@ -76,7 +80,9 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
         guard let node = cluster.node(id) else { return }
         node.ended.whenSuccess { [weak self] error in
             // A killed node has already reported its end. This is for nodes that failed.
-            if let error { self?.set(id, .dead(reason: "\(error)")) }
+            guard let error else { return }
+            self?.site.proxy?.closeSoon(id)
+            self?.set(id, .dead(reason: "\(error)"))
         }
     }
 
@@ -98,6 +104,7 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
     func kill(_ id: MemberID) async throws {
         _ = try running(id)
         set(id, .dead(reason: "killed"))
+        await site.proxy?.close(id)
         await cluster.kill(id)
     }
 
@@ -110,6 +117,7 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
         // A paused node can neither transfer its leadership nor finish its work.
         await node.setPaused(false)
         await cluster.stop(id)
+        await site.proxy?.close(id)
     }
 
     func restart(_ id: MemberID) async throws {
@@ -120,6 +128,7 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
         set(id, .starting)
         do {
             try await cluster.start(id)
+            for node in nodes where node.id == id { try await site.proxy?.open(node) }
         } catch {
             set(id, .dead(reason: "\(error)"))
             throw NodeHostError("\(name(id)): \(error)")
@@ -140,6 +149,12 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
 
     func tearLog(_ id: MemberID) async throws {
         do { try await cluster.tearLog(id) } catch { throw NodeHostError("\(error)") }
+    }
+
+    func restore(from snapshot: String) async throws {
+        guard nodes.allSatisfy({ cluster.node($0.id) == nil }) else { throw NodeHostError("a node runs") }
+        for node in nodes { await cluster.filesClosed(node.id) }
+        try await site.restore(from: snapshot, with: [OwnExecutable.path])
     }
 
     var faultSupport: FaultSupport { FaultSupport() }
@@ -164,10 +179,9 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
             cluster.obey(FaultPlan())
             await cluster.stop()
         }
+        await site.proxy?.stop()
         abandon()
     }
 
-    func abandon() {
-        if isTemporary { try? FileManager.default.removeItem(atPath: dataDirectory) }
-    }
+    func abandon() { site.vacate() }
 }

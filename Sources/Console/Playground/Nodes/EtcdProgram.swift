@@ -12,19 +12,17 @@ struct EtcdProgram: NodeProgram {
     private let binary: String
     private let wrapper: String
     private let options: PlaygroundOptions
-    private let dataDirectory: String
-    private let nodes: [HostedNode]
+    private let site: PlaygroundSite
     /// The real ports of the members. The members advertise other ports, which belong to this process.
     private let peerPorts: [MemberID: Int]
-    private let clientPorts: [MemberID: Int]
     private let proxy: LinkProxy
     private let processes = SharedProcesses()
 
     private final class SharedProcesses: Sendable { let pids = Mutex<[MemberID: pid_t]>([:]) }
 
     /// - Throws: `NodeHostError` with one line.
-    init(_ etcd: EtcdBinary, wrapper: String, nodes: [HostedNode], options: PlaygroundOptions, dataDirectory: String,
-         clientPorts: [MemberID: Int]) throws {
+    init(_ etcd: EtcdBinary, wrapper: String, options: PlaygroundOptions, site: PlaygroundSite) throws {
+        let (nodes, dataDirectory) = (site.nodes, site.dataDirectory)
         for node in nodes {
             let member = dataDirectory + "/" + node.name + "/member"
             guard !["/log", "/store"].contains(where: { FileManager.default.fileExists(atPath: member + $0) }) else {
@@ -34,11 +32,9 @@ struct EtcdProgram: NodeProgram {
         engine = "etcd \(etcd.version)"
         binary = etcd.path
         self.wrapper = wrapper
-        self.nodes = nodes
         self.options = options
-        self.dataDirectory = dataDirectory
-        self.clientPorts = clientPorts
-        let ports = try PlaygroundLauncher.innerPorts(of: nodes, besides: Set(clientPorts.values))
+        self.site = site
+        let ports = try site.claimInnerPorts()
         peerPorts = ports
         proxy = LinkProxy(nodes.map { .init(node: $0.id, port: $0.peerPort, memberPort: ports[$0.id]!) }) { [processes] from, to in
             SocketOwner.find(from, to, among: processes.pids.withLock { $0 })
@@ -54,13 +50,21 @@ struct EtcdProgram: NodeProgram {
     }
 
     func command(for node: HostedNode) -> [String] {
-        [wrapper, "bound", "--parent", "\(getpid())", "--", binary, "--name", node.name, "--data-dir", dataDirectory + "/" + node.name,
-         "--listen-client-urls", "http://127.0.0.1:\(clientPorts[node.id] ?? node.clientPort)",
-         "--advertise-client-urls", "http://\(node.clientEndpoint)",
-         "--listen-peer-urls", "http://127.0.0.1:\(peerPorts[node.id]!)", "--initial-advertise-peer-urls", "http://\(node.peerEndpoint)",
-         "--initial-cluster", nodes.map { "\($0.name)=http://\($0.peerEndpoint)" }.joined(separator: ","), "--initial-cluster-token", PlaygroundLauncher.token,
-         "--initial-cluster-state", "new", "--heartbeat-interval", "\(options.heartbeatMilliseconds)", "--election-timeout", "\(options.electionMilliseconds)",
-         "--logger", "zap", "--log-outputs", "stderr"] + options.nodeArguments
+        let bound = [wrapper, "bound", "--parent", "\(getpid())", "--", binary]
+        return bound + site.membershipArguments(of: node) + site.clientArguments(of: node) + [
+            "--listen-peer-urls", "http://127.0.0.1:\(peerPorts[node.id]!)", "--initial-cluster-state", "new",
+            "--heartbeat-interval", "\(options.heartbeatMilliseconds)",
+            "--election-timeout", "\(options.electionMilliseconds)", "--logger", "zap", "--log-outputs", "stderr",
+        ] + options.nodeArguments
+    }
+
+    /// etcd 3.4 has no etcdutl, and the etcdctl of 3.6 cannot restore.
+    func restorer() throws -> [String] {
+        let folder = String(binary.dropLast("/etcd".count))
+        for folders in [[folder], ProgramPath.folders(ProcessInfo.processInfo.environment)] {
+            for name in ["etcdutl", "etcdctl"] { if let path = ProgramPath.find(name, in: folders) { return [path] } }
+        }
+        throw NodeHostError("a restore needs etcdutl or etcdctl, beside \(binary) or in PATH")
     }
 
     /// The peer port, since etcd opens its client port only when there is a quorum.
@@ -81,9 +85,9 @@ struct EtcdBinary: Hashable, Sendable {
     /// Looks in QUARTERDECK_ETCD_DIR, or else in PATH.
     /// - Throws: `NodeHostError` with one line, which says how to install etcd.
     static func find(_ environment: [String: String]) throws -> EtcdBinary {
-        var directories = (environment["PATH"] ?? "").split(separator: ":").map(String.init)
+        var directories = ProgramPath.folders(environment)
         if let given = environment["QUARTERDECK_ETCD_DIR"], !given.isEmpty { directories.insert(given, at: 0) }
-        guard let path = directories.lazy.map({ $0 + "/etcd" }).first(where: isProgram) else {
+        guard let path = ProgramPath.find("etcd", in: directories) else {
             throw NodeHostError("--engine etcd: there is no etcd in PATH; install it (apt install etcd-server, brew install etcd, or a release from "
                 + "github.com/etcd-io/etcd/releases) or name its directory in QUARTERDECK_ETCD_DIR")
         }
@@ -92,11 +96,6 @@ struct EtcdBinary: Hashable, Sendable {
             throw NodeHostError("--engine etcd: \(path) does not print its version: \(output.prefix(200).split(separator: "\n").first ?? "no output")")
         }
         return EtcdBinary(path: path, version: line.dropFirst("etcd Version:".count).trimmedOfBlanks)
-    }
-
-    private static func isProgram(_ path: String) -> Bool {
-        var isDirectory = false
-        return FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) && !isDirectory && access(path, X_OK) == 0
     }
 
     private static func output(of command: [String]) throws -> String {

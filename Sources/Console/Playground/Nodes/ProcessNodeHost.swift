@@ -23,19 +23,18 @@ protocol NodeProgram: Sendable {
     func obey(_ plan: FaultPlan) async
     /// Cuts the log of a dead node.
     func tearLog(of node: HostedNode) throws
+    /// The words before `snapshot restore`.
+    func restorer() throws -> [String]
     /// Called after the last node has ended.
     func shutDown() async
 }
 
 /// The playground's nodes as separate processes. Kill sends SIGKILL, pause SIGSTOP and stop SIGTERM. No node outlives this process.
 final class ProcessNodeHost: NodeHost {
-    let nodes: [HostedNode]
-    let dataDirectory: String
-    let isTemporary: Bool
+    private let site: PlaygroundSite
     private let program: any NodeProgram
     private let funnel: LogFunnel
     private let reader: NodeLogReader
-    private let proxy: ClientProxy?
 
     private struct Life {
         var state = NodeProcessState.starting
@@ -57,18 +56,20 @@ final class ProcessNodeHost: NodeHost {
     /// For all nodes together, at the end of the console.
     private static let shutDownLimitMilliseconds = 3_000
 
-    init(program: any NodeProgram, nodes: [HostedNode], dataDirectory: String, isTemporary: Bool, funnel: LogFunnel,
-         proxy: ClientProxy? = nil) {
+    init(program: any NodeProgram, site: PlaygroundSite, funnel: LogFunnel) {
+        let nodes = site.nodes
         self.program = program
-        self.proxy = proxy
-        self.nodes = nodes
-        self.dataDirectory = dataDirectory
-        self.isTemporary = isTemporary
+        self.site = site
         self.funnel = funnel
         reader = NodeLogReader(names: Dictionary(uniqueKeysWithValues: nodes.map { ($0.id, $0.name) }))
         lives = Mutex(Dictionary(uniqueKeysWithValues: nodes.map { ($0.id, Life()) }))
     }
 
+    var nodes: [HostedNode] { site.nodes }
+    var dataDirectory: String { site.dataDirectory }
+    var isTemporary: Bool { site.isTemporary }
+    var credentials: PlaygroundCredentials { site.credentials }
+    private var proxy: ClientProxy? { site.proxy }
     var engine: String? { program.engine }
     var faultSupport: FaultSupport { program.faultSupport }
     var clients: ClientMonitor? { proxy?.monitor }
@@ -265,6 +266,11 @@ final class ProcessNodeHost: NodeHost {
         try program.tearLog(of: node(id))
     }
 
+    func restore(from snapshot: String) async throws {
+        guard nodes.allSatisfy({ processID($0.id) == nil }) else { throw NodeHostError("a node runs") }
+        try await site.restore(from: snapshot, with: program.restorer())
+    }
+
     func obey(_ plan: FaultPlan) async throws {
         self.plan.withLock { $0 = plan }
         await program.obey(plan)
@@ -311,8 +317,7 @@ final class ProcessNodeHost: NodeHost {
         isOver.withLock { $0 = true }
         let live = lives.withLock { $0.values.compactMap(\.process) }
         for process in live { process.signal(SIGKILL) }
-        guard isTemporary else { return }
         // A process that was killed just now may still create files. The helper of `qd_remove_at_end` removes the rest.
-        try? FileManager.default.removeItem(atPath: dataDirectory)
+        site.vacate()
     }
 }

@@ -1,3 +1,4 @@
+import CQuarterdeckProcesses
 import QuarterdeckPlatform
 
 /// The temporary directory of a playground. Its owner holds a lock on a file in it. Another process may remove a directory whose file is not locked, since its
@@ -20,14 +21,37 @@ package enum TemporaryDirectory {
         return path
     }
 
+    /// The same, and it is removed when this process has ended, also by SIGKILL.
+    package static func makeUntilExit() throws -> String {
+        let path = try make()
+        _ = qd_remove_at_end(path)
+        return path
+    }
+
     /// Removes the directories of consoles that were killed together with their clean-up helper.
     package static func sweep(_ parent: String = temporaryFolder()) {
-        for name in (try? FileManager.default.contentsOfDirectory(atPath: parent)) ?? [] where name.hasPrefix(prefix) && name.utf8.count == prefix.utf8.count + 6 {
-            let path = parent.joined(path: name)
+        for path in all(in: parent) {
             let file = open(path + "/" + lockName, O_WRONLY | O_CLOEXEC | O_NOFOLLOW)
             guard file >= 0 else { continue }
             if flock(file, LOCK_EX | LOCK_NB) == 0 { try? FileManager.default.removeItem(atPath: path) }
             close(file)
         }
+    }
+
+    /// The directories of this user whose owners run.
+    static func inUse() -> [String] {
+        all(in: temporaryFolder()).filter { path in
+            var folder = stat()
+            guard lstat(path, &folder) == 0, folder.st_uid == geteuid() else { return false }
+            let file = open(path + "/" + lockName, O_RDONLY | O_CLOEXEC | O_NOFOLLOW)
+            guard file >= 0 else { return false }
+            defer { close(file) }
+            return flock(file, LOCK_SH | LOCK_NB) != 0
+        }
+    }
+
+    private static func all(in parent: String) -> [String] {
+        let names = (try? FileManager.default.contentsOfDirectory(atPath: parent)) ?? []
+        return names.filter { $0.hasPrefix(prefix) && $0.utf8.count == prefix.utf8.count + 6 }.map(parent.joined)
     }
 }

@@ -36,8 +36,8 @@ package struct Scenario: Hashable, Sendable {
         case pick([Pick])
         /// nil: stop the load and read back all that it wrote.
         case load(WorkloadSettings?)
-        case fault(FaultForm, milliseconds: Int64?)
-        case heal(Healing)
+        case fault(FaultPattern, milliseconds: Int64?)
+        case heal(FaultHealing)
         case restart(Selector)
         case lead(Selector)
         case put(key: String, value: String, times: Int)
@@ -67,40 +67,7 @@ package struct Scenario: Hashable, Sendable {
         package var nodes: Selector
     }
 
-    /// The nodes that a step names. They are determined when the step runs.
-    package enum Selector: Hashable, Sendable {
-        case leader
-        /// All running nodes except the leader.
-        case followers
-        case anyFollower
-        /// `n1` is 1.
-        case number(Int)
-        case all
-        /// The nodes that no other part of the same fault names.
-        case rest
-        case down
-        case majority(withLeader: Bool)
-        case minority(withLeader: Bool)
-        /// A name given by `pick`.
-        case picked(String)
-    }
-
-    package enum FaultForm: Hashable, Sendable {
-        case kill(Selector), stop(Selector), pause(Selector), tear(Selector), isolate(Selector)
-        /// Cuts each link from one side to the other.
-        case cut(from: Selector, to: Selector, isMutual: Bool)
-        case partition([Selector])
-        case wire(from: Selector, to: Selector, isMutual: Bool, WireFault)
-        case disk(Selector, DiskFault)
-        case clock(Selector, ClockFault)
-    }
-
-    package enum Healing: Hashable, Sendable {
-        case all
-        /// The faults of the latest `fault` step.
-        case last
-        case verb(String)
-    }
+    package typealias Selector = NodeSelector
 
     package enum Condition: Hashable, Sendable {
         case leader

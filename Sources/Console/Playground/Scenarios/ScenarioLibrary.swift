@@ -55,6 +55,9 @@ extension Scenario {
         for kind in Scenario.kinds(steps) {
             if let reason = host.faultSupport.reason(kind) { return reason }
         }
+        if !playground.mayRunCommands, let line = Scenario.firstRun(steps) {
+            return "line \(line) runs a command of the shell: read the file, and allow that with --allow-run"
+        }
         if self.options.catchUpEntries != nil, playground.engine == .etcd { return "needs catch-up-entries, which real etcd does not let one choose" }
         var options: [String] = []
         if let count = self.options.snapshotCount, playground.snapshotCount.map({ $0 > count }) ?? true { options.append("snapshot-count \(count)") }
@@ -63,6 +66,18 @@ extension Scenario {
         if let span = self.options.electionMilliseconds, span != playground.electionMilliseconds { options.append("election-timeout \(span)ms") }
         if let bytes = self.options.quotaBytes, bytes != playground.quotaBytes { options.append("quota-backend-bytes \(bytes)") }
         return options.isEmpty ? nil : "needs nodes with \(options.joined(separator: ", ")): quarterdeck scenario \(name) --screen"
+    }
+
+    /// The line of the first `run` step.
+    private static func firstRun(_ steps: [Step]) -> Int? {
+        steps.lazy.compactMap { step in
+            switch step.action {
+            case .repeated(_, let inner): firstRun(inner)
+            case .task(let task): firstRun(task.solution)
+            case .ctl(let line) where line.isShell: step.line
+            default: nil
+            }
+        }.first
     }
 
     /// All kinds of faults in the steps, in their order.
@@ -88,22 +103,5 @@ extension Scenario {
         if let span = options.heartbeatMilliseconds { playground.heartbeatMilliseconds = span }
         if let span = options.electionMilliseconds { playground.electionMilliseconds = span }
         return playground
-    }
-}
-
-extension Scenario.FaultForm {
-    package var kind: FaultKind {
-        switch self {
-        case .kill: .kill
-        case .stop: .stop
-        case .pause: .pause
-        case .tear: .tornTail
-        case .isolate: .isolate
-        case .cut: .cut
-        case .partition: .partition
-        case .wire: .wire
-        case .disk(_, let fault): Fault.disk(0, fault).kind
-        case .clock(_, let fault): Fault.clock(0, fault).kind
-        }
     }
 }

@@ -172,7 +172,10 @@ package struct ScenarioParser {
             return step
         }
         for (key, owner) in [("for", "fault"), ("times", "put")] + ScenarioParser.lessonDetails.map({ ($0.key, $0.value) }) {
-            if let extra = entries.first(where: { $0.key == key }), action.key != owner { throw failure(extra.name, "\(place): \"\(key)\" only goes with \(owner)") }
+            guard let extra = entries.first(where: { $0.key == key }) else { continue }
+            guard action.key == owner || action.key == "run" && owner == "ctl" else {
+                throw failure(extra.name, "\(place): \"\(key)\" only goes with \(owner)")
+            }
         }
         let what = "\(place): \(action.key)"
         let value = action.value
@@ -182,16 +185,8 @@ package struct ScenarioParser {
         case "fault":
             var milliseconds: Int64?
             if let span = entries.first(where: { $0.key == "for" }) { milliseconds = try duration(span.value, "\(place): for") }
-            step.action = .fault(try fault(value, what), milliseconds: milliseconds)
-        case "heal":
-            switch try text(value, what) {
-            case "all": step.action = .heal(.all)
-            case "last": step.action = .heal(.last)
-            case let verb where ScenarioParser.verbs.contains(verb): step.action = .heal(.verb(verb))
-            case let other: throw failure(value, "\(what): \"\(other)\" is not all, last, or a kind of fault: \(ScenarioParser.list(ScenarioParser.verbs))")
-            }
-        case "restart": step.action = .restart(try selector(text(value, what), value, what))
-        case "lead": step.action = .lead(try selector(text(value, what), value, what))
+            step.action = try order(text(value, what), value, what, lifetime: milliseconds)
+        case "heal", "restart", "lead": step.action = try order("\(action.key) \(text(value, what))", value, what)
         case "put":
             let words = try text(value, what).split(separator: " ", maxSplits: 1).map(String.init)
             var times = 1
@@ -221,7 +216,9 @@ package struct ScenarioParser {
         var picks: [Scenario.Pick] = []
         for (name, key, value) in try entries(node, what, nil) {
             guard name.first?.isLetter == true, name.allSatisfy({ $0.isLetter || $0.isNumber || $0 == "-" }) else { throw failure(key, "\(what): \"\(name)\" is not a name: letters, digits and -") }
-            guard ScenarioParser.plainSelector(name) == nil, !["to", "on", "by"].contains(name) else { throw failure(key, "\(what): \"\(name)\" has a meaning of its own") }
+            guard FaultGrammar.role(name) == nil, !["to", "on", "by"].contains(name) else {
+                throw failure(key, "\(what): \"\(name)\" has a meaning of its own")
+            }
             picks.append(Scenario.Pick(name: name, nodes: try selector(text(value, what), value, what)))
             picked.insert(name)
         }
@@ -258,149 +255,37 @@ package struct ScenarioParser {
         return settings
     }
 
-    // MARK: Nodes
-
-    private static let selectors = "leader, followers, any follower, n1 ... n7, all, rest, down, majority or minority with or without leader, or a name from pick"
-
-    static func plainSelector(_ text: String) -> Scenario.Selector? {
-        switch text {
-        case "leader": .leader
-        case "followers": .followers
-        case "any follower": .anyFollower
-        case "all": .all
-        case "rest": .rest
-        case "down": .down
-        case "majority with leader": .majority(withLeader: true)
-        case "majority without leader", "majority": .majority(withLeader: false)
-        case "minority with leader": .minority(withLeader: true)
-        case "minority without leader", "minority": .minority(withLeader: false)
-        default:
-            if text.hasPrefix("n"), text.count == 2, let number = Int(text.dropFirst()) { .number(number) } else { nil }
-        }
-    }
+    // MARK: Nodes and faults
 
     func selector(_ text: String, _ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.Selector {
-        if let found = ScenarioParser.plainSelector(text) {
-            if case .number(let number) = found, !(1...nodes).contains(number) { throw failure(node, "\(what): there is no \(text); the scenario has \(nodes) nodes") }
-            return found
-        }
-        if picked.contains(text) { return .picked(text) }
-        throw failure(node, "\(what): \"\(text)\" names no nodes; known: \(ScenarioParser.selectors)")
-    }
-
-    // MARK: Faults
-
-    package static let verbs = ["kill", "stop", "pause", "tear", "isolate", "cut", "partition", "wire", "disk", "clock"]
-
-    /// `kill leader`, `cut all -> n1`, `partition minority with leader | rest`, `wire n1 <-> n2 delay 200ms loss 10%`, `disk leader slow 200ms`.
-    private func fault(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.FaultForm {
-        let all = try text(node, what)
-        let words = all.split(separator: " ").map(String.init)
-        let verb = words[0], rest = words.dropFirst().joined(separator: " ")
-        guard ScenarioParser.verbs.contains(verb) else { throw failure(node, "\(what): unknown fault \"\(verb)\"; known: \(ScenarioParser.list(ScenarioParser.verbs))") }
-        guard !rest.isEmpty else { throw failure(node, "\(what): \(verb) needs nodes") }
-        switch verb {
-        case "kill": return .kill(try selector(rest, node, what))
-        case "stop": return .stop(try selector(rest, node, what))
-        case "pause": return .pause(try selector(rest, node, what))
-        case "tear": return .tear(try selector(rest, node, what))
-        case "isolate": return .isolate(try selector(rest, node, what))
-        case "partition":
-            var groups: [Scenario.Selector] = []
-            for part in rest.split(separator: "|", omittingEmptySubsequences: false) {
-                groups.append(try selector(part.trimmedOfBlanks, node, what))
-            }
-            guard groups.count > 1 else { throw failure(node, "\(what): a partition needs groups, like minority with leader | rest") }
-            return .partition(groups)
-        case "cut":
-            let (from, to, isMutual, tail) = try link(words.dropFirst(), node, what)
-            guard tail.isEmpty else { throw failure(node, "\(what): \"\(tail[0])\" after the nodes; a cut has no more words") }
-            return .cut(from: from, to: to, isMutual: isMutual)
-        case "wire":
-            let (from, to, isMutual, tail) = try link(words.dropFirst(), node, what)
-            return .wire(from: from, to: to, isMutual: isMutual, try wire(tail, node, what))
-        case "disk": return try disk(words.dropFirst(), node, what)
-        default: return try clock(words.dropFirst(), node, what)
+        do {
+            return try FaultGrammar.nodes(text, nodeCount: nodes, names: picked)
+        } catch {
+            throw failure(node, "\(what): \(error)")
         }
     }
 
-    /// Reads `a -> b ...` or `a <-> b ...`. The words of `wire` may follow the nodes.
-    private func link(_ words: ArraySlice<String>, _ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> (Scenario.Selector, Scenario.Selector, Bool, [String]) {
-        guard let arrow = words.firstIndex(where: { $0 == "->" || $0 == "<->" }), arrow > words.startIndex else {
-            throw failure(node, "\(what): a link is FROM -> TO, or A <-> B for both ways")
+    /// - Parameter lifetime: the step's `for`.
+    private func order(_ phrase: String, _ node: YAMLNode, _ what: String, lifetime: Int64? = nil)
+        throws(ScenarioFailure) -> Scenario.Action
+    {
+        let order: FaultOrder
+        do {
+            order = try FaultGrammar.order(phrase, nodeCount: nodes, names: picked)
+        } catch {
+            throw failure(node, "\(what): \(error)")
         }
-        let end = words[(arrow + 1)...].firstIndex { ScenarioParser.wireWords.contains($0) } ?? words.endIndex
-        let from = try selector(words[..<arrow].joined(separator: " "), node, what)
-        let to = try selector(words[(arrow + 1)..<end].joined(separator: " "), node, what)
-        return (from, to, words[arrow] == "<->", Array(words[end...]))
-    }
-
-    private static let wireWords = ["delay", "jitter", "loss", "duplicate", "rate"]
-
-    private func wire(_ words: [String], _ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> WireFault {
-        var wire = WireFault()
-        guard !words.isEmpty else { throw failure(node, "\(what): makes no link worse; say delay 200ms, jitter 50ms, loss 10%, duplicate 1%, rate 64KB") }
-        var index = 0
-        while index < words.count {
-            let word = words[index]
-            guard ScenarioParser.wireWords.contains(word) else { throw failure(node, "\(what): unknown word \"\(word)\"; known: \(ScenarioParser.list(ScenarioParser.wireWords))") }
-            guard index + 1 < words.count else { throw failure(node, "\(what): \(word) of what?") }
-            let value = words[index + 1]
-            switch word {
-            case "delay", "jitter":
-                guard let span = ScenarioParser.span(value) else { throw failure(node, "\(what): \(word): \(value) is not a time like 200ms") }
-                let milliseconds = Double(span.nanoseconds) / 1e6
-                if word == "delay" { wire.delayMilliseconds = milliseconds } else { wire.jitterMilliseconds = milliseconds }
-            case "loss", "duplicate":
-                guard value.hasSuffix("%"), let percent = Double(value.dropLast()), (0...100).contains(percent) else { throw failure(node, "\(what): \(word): \(value) is not a share like 10%") }
-                if word == "loss" { wire.lossPercent = percent } else { wire.duplicatePercent = percent }
-            default:
-                let units = [("MB", 1 << 20), ("KB", 1 << 10), ("B", 1)]
-                guard let unit = units.first(where: { value.hasSuffix($0.0) }), let number = Int(value.dropLast(unit.0.count)), (1...1_000_000).contains(number) else {
-                    throw failure(node, "\(what): rate: \(value) is not bytes a second like 64KB")
-                }
-                wire.bytesPerSecond = number * unit.1
-            }
-            index += 2
+        switch order {
+        case .add(let pattern, let own) where own == nil || lifetime == nil:
+            return .fault(pattern, milliseconds: own ?? lifetime)
+        case .add: throw failure(node, "\(what): \"for\" is given twice")
+        case _ where lifetime != nil: throw failure(node, "\(what): \"for\" only goes with a fault")
+        case .heal(.number(let number)):
+            throw failure(node, "\(what): \"\(number)\" is a number, which a fault has only when it runs: heal last")
+        case .heal(let healing): return .heal(healing)
+        case .restart(let selector): return .restart(selector)
+        case .lead(let selector): return .lead(selector)
         }
-        return wire
-    }
-
-    private func disk(_ words: ArraySlice<String>, _ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.FaultForm {
-        guard let index = words.lastIndex(where: { ["slow", "stuck", "full", "broken"].contains($0) }), index > words.startIndex else {
-            throw failure(node, "\(what): a disk is slow 200ms, stuck, full or broken")
-        }
-        let nodes = try selector(words[..<index].joined(separator: " "), node, what)
-        let tail = Array(words[(index + 1)...])
-        let fault: DiskFault
-        switch words[index] {
-        case "slow":
-            guard let value = tail.first, let milliseconds = ScenarioParser.milliseconds(value), (1...600_000).contains(milliseconds) else {
-                throw failure(node, "\(what): slow by how much? slow 200ms")
-            }
-            fault = .slow(milliseconds: Int(milliseconds))
-        case "stuck": fault = .stuck
-        case "full": fault = .full
-        default: fault = .broken
-        }
-        let expected = words[index] == "slow" ? 1 : 0
-        guard tail.count == expected else { throw failure(node, "\(what): \"\(tail[expected])\" is one word too many") }
-        return .disk(nodes, fault)
-    }
-
-    private func clock(_ words: ArraySlice<String>, _ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.FaultForm {
-        guard let index = words.lastIndex(where: { ["jump", "drift"].contains($0) }), index > words.startIndex, words.count == index - words.startIndex + 2 else {
-            throw failure(node, "\(what): a clock does a jump +5s (or -5s) or a drift 500ppm")
-        }
-        let nodes = try selector(words[..<index].joined(separator: " "), node, what)
-        let isBack = words[index + 1].hasPrefix("-")
-        let value = words[index + 1].drop { $0 == "+" || $0 == "-" }
-        if words[index] == "jump" {
-            guard let milliseconds = ScenarioParser.milliseconds(String(value)), milliseconds > 0 else { throw failure(node, "\(what): \(words[index + 1]) is not a time like +5s or -5s") }
-            return .clock(nodes, .jump(milliseconds: Int(isBack ? -milliseconds : milliseconds)))
-        }
-        guard value.hasSuffix("ppm"), let parts = Int(value.dropLast(3)), parts > 0 else { throw failure(node, "\(what): \(words[index + 1]) is not a drift like 500ppm or -500ppm") }
-        return .clock(nodes, .drift(partsPerMillion: isBack ? -parts : parts))
     }
 
     // MARK: Conditions
@@ -436,7 +321,9 @@ package struct ScenarioParser {
         let words = text.split(separator: " ")
         if words.count == 2, words[1] == "writes", let count = Int(words[0].filter { $0 != "_" }), count > 0 { return .writes(count) }
         if words.count == 3, words[1...] == ["nodes", "down"], let count = Int(words[0]), (1...nodes).contains(count) { return .nodesDown(count) }
-        if words.count == 2, words[0] == "fault", ScenarioParser.verbs.contains(String(words[1])) { return .fault(String(words[1])) }
+        if words.count == 2, words[0] == "fault", FaultGrammar.verbs.contains(String(words[1])) {
+            return .fault(String(words[1]))
+        }
         if text.hasPrefix("/") {
             let key = String(words[0]), rest = words.dropFirst()
             if rest == ["exists"] || rest == ["is", "gone"] { return .key(key, version: rest.count == 1 ? 1 : 0) }

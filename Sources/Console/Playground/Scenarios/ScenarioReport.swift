@@ -120,25 +120,10 @@ package enum ScenarioText {
         case .ask: "ask"
         case .reveal: "reveal"
         case .note: "note"
-        case .ctl: "ctl"
+        case .ctl(let line): line.isShell ? "run" : "ctl"
         case .end: "end"
         case .spare: "spare"
         case .simulate: "simulate"
-        }
-    }
-
-    package static func text(_ selector: Scenario.Selector) -> String {
-        switch selector {
-        case .leader: "the leader"
-        case .followers: "the followers"
-        case .anyFollower: "a follower"
-        case .number(let number): "n\(number)"
-        case .all: "all"
-        case .rest: "the rest"
-        case .down: "those that are down"
-        case .majority(let withLeader): "a majority \(withLeader ? "with" : "without") the leader"
-        case .minority(let withLeader): "a minority \(withLeader ? "with" : "without") the leader"
-        case .picked(let name): name
         }
     }
 

@@ -270,85 +270,27 @@ package final class ScenarioRunner: Sendable {
 
     // MARK: Nodes
 
-    func resolve(_ selector: Scenario.Selector, without taken: Set<MemberID> = []) async throws -> [MemberID] {
-        let ids = stage.nodes.map(\.id)
-        func leader() async throws -> MemberID {
-            var found: MemberID?
-            try await until("until there is a leader to be named", 5_000) {
-                found = self.stage.views().agreedLeader?.id
-                return found != nil
-            }
-            return found!
-        }
-        let running = Set(stage.views().filter { $0.process == .running }.map(\.id))
-        let found: [MemberID]
-        switch selector {
-        case .leader: found = [try await leader()]
-        case .followers:
-            let leader = try await leader()
-            found = ids.filter { $0 != leader && running.contains($0) }
-        case .anyFollower:
-            let leader = try await leader()
-            found = Array(ids.filter { $0 != leader && running.contains($0) }.prefix(1))
-        case .number(let number): found = number <= ids.count ? [ids[number - 1]] : []
-        case .all: found = ids.filter { !taken.contains($0) }
-        case .rest: found = ids.filter { !taken.contains($0) }
-        case .down: found = stage.views().filter { $0.process == .down }.map(\.id)
-        case .majority(let withLeader):
-            let leader = try await leader()
-            let others = ids.filter { $0 != leader }
-            found = Array(((withLeader ? [leader] : []) + others).prefix(ids.count / 2 + 1))
-        case .minority(let withLeader):
-            let leader = try await leader()
-            let others = ids.filter { $0 != leader }
-            found = Array(((withLeader ? [leader] : []) + others).prefix((ids.count - 1) / 2))
-        case .picked(let name): found = state.withLock { $0.picked[name] } ?? []
-        }
-        guard !found.isEmpty else { throw Failure("there is no node that could be \(ScenarioText.text(selector))") }
-        return found
+    func resolve(_ selector: Scenario.Selector) async throws -> [MemberID] {
+        try await inScene { try $0.nodes(selector) }
     }
 
-    private func faults(_ form: Scenario.FaultForm) async throws -> [Fault] {
-        func pairs(_ from: Scenario.Selector, _ to: Scenario.Selector, _ isMutual: Bool) async throws -> [(MemberID, MemberID)] {
-            // "all" and "rest" exclude the nodes of the other side.
-            let senders: [MemberID], receivers: [MemberID]
-            if from == .all || from == .rest {
-                receivers = try await resolve(to)
-                senders = try await resolve(from, without: Set(receivers))
-            } else {
-                senders = try await resolve(from)
-                receivers = try await resolve(to, without: Set(senders))
-            }
-            var pairs: [(MemberID, MemberID)] = []
-            for from in senders {
-                for to in receivers where from != to {
-                    pairs.append((from, to))
-                    if isMutual { pairs.append((to, from)) }
-                }
-            }
-            return pairs
+    /// Waits for a leader if `find` needs one.
+    private func inScene<Value>(_ find: (FaultScene) throws -> Value) async throws -> Value {
+        var found: Value?
+        try await until("until there is a leader to be named", 5_000) {
+            var scene = FaultScene(self.stage.views())
+            scene.picked = self.state.withLock(\.picked)
+            do { found = try find(scene) } catch let mistake as FaultMistake where mistake.needsLeader {}
+            return found != nil
         }
-        switch form {
-        case .kill(let nodes): return try await resolve(nodes).map(Fault.kill)
-        case .stop(let nodes): return try await resolve(nodes).map(Fault.stop)
-        case .pause(let nodes): return try await resolve(nodes).map(Fault.pause)
-        case .tear(let nodes): return try await resolve(nodes).map(Fault.tornTail)
-        case .isolate(let nodes): return try await resolve(nodes).map(Fault.isolate)
-        case .cut(let from, let to, let isMutual): return try await pairs(from, to, isMutual).map { .cut(from: $0.0, to: $0.1) }
-        case .wire(.all, .all, _, let wire): return [.wire(from: nil, to: nil, wire)]
-        case .wire(let from, let to, let isMutual, let wire): return try await pairs(from, to, isMutual).map { .wire(from: $0.0, to: $0.1, wire) }
-        case .partition(let parts):
-            var groups = [[MemberID]](repeating: [], count: parts.count)
-            var taken: Set<MemberID> = []
-            // The rest depends on all other parts, so it comes last.
-            for (index, part) in parts.enumerated() where part != .rest {
-                groups[index] = try await resolve(part).filter { !taken.contains($0) }
-                taken.formUnion(groups[index])
-            }
-            for (index, part) in parts.enumerated() where part == .rest { groups[index] = try await resolve(part, without: taken) }
-            return [.partition(groups)]
-        case .disk(let nodes, let fault): return try await resolve(nodes).map { .disk($0, fault) }
-        case .clock(let nodes, let fault): return try await resolve(nodes).map { .clock($0, fault) }
+        return found!
+    }
+
+    private func faults(_ pattern: FaultPattern) async throws -> [Fault] {
+        try await inScene { scene in
+            var scene = scene
+            if pattern.kind == .client { scene.programs = stage.programs }
+            return try scene.faults(pattern)
         }
     }
 
@@ -446,16 +388,9 @@ package final class ScenarioRunner: Sendable {
         return "\(ScenarioText.count(verdict.acknowledgedWrites)) acknowledged writes, \(ScenarioText.count(verdict.confirmedWrites)) confirmed, \(verdict.violations.isEmpty ? "consistent" : verdict.violations[0])"
     }
 
-    private func heal(_ healing: Scenario.Healing) async throws -> String {
-        let active = await stage.faults()
-        let chosen: [Fault]
-        switch healing {
-        case .all: chosen = active
-        case .last:
-            let last = state.withLock { $0.lastFaults }
-            chosen = active.filter(last.contains)
-        case .verb(let verb): chosen = active.filter { $0.verb == verb }
-        }
+    private func heal(_ healing: FaultHealing) async throws -> String {
+        let last = state.withLock { $0.lastFaults }
+        let chosen = await stage.faults().filter { healing.includes($0, number: nil, last: last) }
         mark()
         for fault in chosen { try await stage.heal(fault) }
         // Nodes may have ended by themselves because of a disk fault.
@@ -470,7 +405,7 @@ package final class ScenarioRunner: Sendable {
     private func text(_ condition: Scenario.Condition) async -> String {
         let picked = state.withLock { $0.picked }
         return ScenarioText.text(condition) { selector in
-            if case .picked(let name) = selector, let nodes = picked[name] { self.names(nodes) } else { ScenarioText.text(selector) }
+            if case .picked(let name) = selector, let nodes = picked[name] { self.names(nodes) } else { selector.text }
         }
     }
 
@@ -653,24 +588,5 @@ package final class ScenarioRunner: Sendable {
             load: .init(acknowledgedWrites: facts.acknowledgedWrites, confirmedWrites: verdicts.reduce(0) { $0 + $1.confirmedWrites }, unknownWrites: verdicts.reduce(0) { $0 + $1.unknownWrites },
                         checkedReads: verdicts.reduce(0) { $0 + $1.checkedReads }, failedOperations: facts.failedOperations),
             violations: facts.violations)
-    }
-}
-
-extension Fault {
-    /// The word for the fault in scenario files.
-    package var verb: String {
-        switch kind {
-        case .kill: "kill"
-        case .stop: "stop"
-        case .pause: "pause"
-        case .tornTail: "tear"
-        case .cut: "cut"
-        case .isolate: "isolate"
-        case .partition: "partition"
-        case .wire: "wire"
-        case .diskSlow, .diskStuck, .diskFull, .diskBroken: "disk"
-        case .clockJump, .clockDrift: "clock"
-        case .client: "client"
-        }
     }
 }

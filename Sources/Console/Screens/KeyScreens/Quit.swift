@@ -13,7 +13,7 @@ package struct Quit: Question {
             ? "The recording stays as it is."
             : model.cluster.file != nil
                 ? "The file stays as it is."
-                : model.cluster.kind == .playground
+                : model.cluster.kind == .playground && model.cluster.isGuest != true
                     ? Quit.playgroundEnd(model.cluster, with: "The \(nodes) of this playground stop with it.")
                     : "The cluster continues. This console forgets the history that it has seen."
         var lines = [[Span(effect, .text)]]

@@ -82,7 +82,8 @@ extension Model {
     }
 
     var contexts: [Context] {
-        let own = shownScreen.activeContexts(in: self), offersCourse = cluster.kind == .playground && replay == nil && own != [.editor]
+        let own = shownScreen.activeContexts(in: self)
+        let offersCourse = cluster.kind == .playground && cluster.isGuest != true && replay == nil && own != [.editor]
         return (replay != nil ? [.replay] : recorded != nil ? [.recorded] : []) + own + (world.lesson != nil ? [.lesson] : offersCourse ? [.course] : [])
     }
 

@@ -18,6 +18,10 @@ package final class ClusterSession: CommandRunner {
     let monitor: ClusterMonitor
     /// The faults of nodes that this console started.
     let faults: FaultBoard?
+    /// The playground of another process, if this console is attached to one.
+    private let guest: GuestNodeHost?
+    /// nil: only the nodes start.
+    private let playgroundStart: PlaygroundStart?
     let canary: Canary
     private let outages: OutageMeter
     private let clients: ClientFeed
@@ -61,8 +65,8 @@ package final class ClusterSession: CommandRunner {
     package init(
         cluster: ClusterState, connection: ConnectionOptions, host: (any NodeHost)?,
         playground: PlaygroundOptions = PlaygroundOptions(),
-        scenario: Scenario? = nil, firstPage: Int = 0, mailbox: Mailbox, logs: LogFunnel? = nil,
-        alerts settings: AlertSettings = AlertSettings(),
+        scenario: Scenario? = nil, firstPage: Int = 0, start: PlaygroundStart? = nil, mailbox: Mailbox,
+        logs: LogFunnel? = nil, alerts settings: AlertSettings = AlertSettings(),
         logSources: [LogSource] = [], recording: RecordingFolder? = nil
     ) throws {
         let configuration: ClientConfiguration
@@ -76,13 +80,16 @@ package final class ClusterSession: CommandRunner {
         bookmarks = Bookmarks(cluster: cluster.name)
         self.mailbox = mailbox
         self.host = host
+        guest = host as? GuestNodeHost
+        playgroundStart = start
+        let ownHost = guest == nil ? host : nil
         past = RecorderLink(recording, mailbox: mailbox)
         journal = Journal(logs ?? LogFunnel(mailbox)) { [past] in past.note(change: $0) }
         let monitor = ClusterMonitor(
             client: client, cluster: cluster, host: host, mailbox: mailbox,
             metricsEndpoints: connection.metricsEndpoints)
         self.monitor = monitor
-        faults = host.map { [tasks] host in
+        faults = ownHost.map { [tasks] host in
             FaultBoard(host: host, in: tasks) { news in
                 switch news {
                 case .faults(let active): mailbox.post(.faults(active))
@@ -109,7 +116,7 @@ package final class ClusterSession: CommandRunner {
             monitor.memberNames()
         }
         self.logSources = logSources
-        scenarios = host.map {
+        scenarios = ownHost.map {
             ScenarioController(host: $0, playground: playground, first: scenario, firstPage: firstPage)
         }
     }
@@ -128,14 +135,7 @@ package final class ClusterSession: CommandRunner {
                 faults?.receive(event)
                 mailbox.publish(.node(event))
             }
-            tasks.add { [mailbox] in
-                do {
-                    try await host.start()
-                    self.scenarios?.begin(in: self)
-                } catch {
-                    mailbox.post(.notice("nodes did not start: \(error)", isBad: true))
-                }
-            }
+            tasks.add { await self.start(host) }
         }
         for source in logSources {
             if let problem = logs.follow(source) {
@@ -150,6 +150,20 @@ package final class ClusterSession: CommandRunner {
         }
         tasks.add { [alerts] in await alerts.run() }
         tasks.add { [clients] in await clients.run() }
+    }
+
+    private func start(_ host: any NodeHost) async {
+        if let guest { return await guest.follow { mailbox.post(.faults($0)) } }
+        do {
+            if let playgroundStart, let faults {
+                try await playgroundStart.run(host, faults, client, in: tasks)
+            } else {
+                try await host.start()
+            }
+            scenarios?.begin(in: self)
+        } catch {
+            mailbox.post(.notice(playgroundStart == nil ? "nodes did not start: \(error)" : "\(error)", isBad: true))
+        }
     }
 
     package func perform(_ command: ClusterCommand) {
@@ -206,7 +220,7 @@ package final class ClusterSession: CommandRunner {
 
         case .restartNode(let id, let member): control(id) { try await $0.restart(member) }
         case .addFault(let id, let fault, let milliseconds):
-            control(id) { try await $0.add(fault, milliseconds: milliseconds) }
+            control(id) { try await $0.add(fault, milliseconds: milliseconds, by: "you") }
         case .healFault(let id, let fault): control(id) { try await $0.heal(fault) }
         case .healAllFaults(let id): control(id) { try await $0.healAll() }
         case .runScenario(let id, let name): runScenario(id, name)
@@ -249,6 +263,7 @@ package final class ClusterSession: CommandRunner {
     /// lessons quote the canary's figures.
     private func needsCanary(for command: ClusterCommand) -> Bool {
         if case .runScenario = command { return true }
+        if guest != nil { return false }
         return host?.clients?.hasCaller != true || scenarios?.isRunning == true
     }
 
@@ -272,12 +287,13 @@ package final class ClusterSession: CommandRunner {
         tasks.cancel()
         // These remove their incomplete files and end their commands, before the client and the nodes go.
         for task in slots.withLock({ [$0[.snapshot], $0[.transfer]] }) + [lesson] { await task?.ended() }
-        if host == nil {
+        if faults == nil {
             // In an attached cluster, try to delete the canary's key in the short time that is left.
             let limit = CallOptions(timeout: .milliseconds(150))
             let ranges = [workload.map { KeyRange.prefix(Key($0.keyPrefix)) }, canaryKey.map { .single(Key($0)) }]
             for case let range? in ranges { _ = try? await client.delete(DeleteCommand(range), options: limit) }
         }
+        await playgroundStart?.end()
         await client.close()
         // An operation on a node with a stuck disk ends only with the node.
         await host?.shutDown()
@@ -288,6 +304,7 @@ package final class ClusterSession: CommandRunner {
 
     package func abandon() {
         recorder.end()
+        playgroundStart?.abandon()
         host?.abandon()
     }
 
@@ -417,11 +434,11 @@ package final class ClusterSession: CommandRunner {
 
     // MARK: Nodes
 
-    private func control(_ id: RequestID, _ work: @escaping @Sendable (FaultBoard) async throws -> String) {
+    private func control(_ id: RequestID, _ work: @escaping @Sendable (any FaultControl) async throws -> String) {
         tasks.add {
             let start = Clock.monotonicNanoseconds()
             let outcome: CommandResult.Outcome
-            if let faults = self.faults {
+            if let faults: any FaultControl = self.faults ?? self.guest?.control {
                 do {
                     outcome = .done(revision: nil, detail: try await work(faults))
                 } catch {

@@ -11,7 +11,11 @@ package struct Course: Sendable {
 
     package init() {}
 
-    package func names() -> [String] { library.names() }
+    /// `10-failover` follows `9-kubernetes`. Names without a number come last.
+    package func names() -> [String] {
+        func number(_ name: String) -> Int { Int(name.prefix(while: \.isNumber)) ?? .max }
+        return library.names().sorted { (number($0), $0) < (number($1), $1) }
+    }
 
     func name(after name: String) -> String? { names().drop { $0 != name }.dropFirst().first }
 

@@ -150,6 +150,7 @@ package final class ScenarioController: Sendable {
                 await session.stop()
                 var options = lesson.playground(engine: first?.isLesson == true ? playground.engine : .embedded)
                 options.basePort = playground.basePort
+                options.mayRunCommands = playground.mayRunCommands && lesson == first
                 let successor = try OpenedCluster(playground: options, scenario: lesson, firstPage: page)
                 state.withLock { $0.successor = successor }
                 session.mailbox.post(.notice("starting \(lesson.title)", isBad: false))

@@ -13,7 +13,7 @@ package final class SessionStage: ScenarioStage {
     private let session: ClusterSession
     private let board: FaultBoard
     private let host: any NodeHost
-    private let endpoints: [MemberID: Endpoint]
+    private let survey: NodeSurvey
     private let name: String
     /// The nodes are deleted afterwards, so that those that are down need not start again.
     private let isOwner: Bool
@@ -22,7 +22,6 @@ package final class SessionStage: ScenarioStage {
     private let state = Mutex(State())
 
     private struct State {
-        var answers: [MemberID: Answer] = [:]
         var tasks: [ChildTask<Void>] = []
         var isLoading = false
         var hasWritten = false
@@ -30,17 +29,9 @@ package final class SessionStage: ScenarioStage {
         var isAbandoned = false
     }
 
-    private struct Answer {
-        var status: MemberStatus
-        var at: Int64
-    }
-
     private static let lookMilliseconds: Int64 = 20
     /// A lesson stays open for minutes, and measures no times itself.
     private static let lessonLookMilliseconds: Int64 = 100
-    private static let askTimeoutMilliseconds: Int64 = 500
-    /// Older answers say nothing about the current state.
-    private static let staleNanoseconds: Int64 = 800_000_000
     /// The load reads everything back for ten seconds at most, after up to five seconds for its last operations.
     private static let loadEndMilliseconds: Int64 = 20_000
 
@@ -53,8 +44,10 @@ package final class SessionStage: ScenarioStage {
         name = scenario
         self.isOwner = isOwner
         self.isLesson = isLesson
-        endpoints = Dictionary(uniqueKeysWithValues: try host.nodes.map { ($0.id, try Endpoint($0.clientEndpoint)) })
+        survey = try NodeSurvey(host, client: session.client)
     }
+
+    private var endpoints: [MemberID: Endpoint] { survey.endpoints }
 
     // MARK: Reports
 
@@ -73,7 +66,7 @@ package final class SessionStage: ScenarioStage {
         var tasks = nodes.map { node in
             session.tasks.start { [self] in
                 while !Task.isCancelled {
-                    await self.ask(node.id)
+                    await self.survey.ask(node.id)
                     try? await Task.sleep(for: pause)
                 }
             }
@@ -92,38 +85,9 @@ package final class SessionStage: ScenarioStage {
         state.withLock { $0.tasks = tasks }
     }
 
-    private func ask(_ node: MemberID) async {
-        let options = CallOptions(timeout: .milliseconds(SessionStage.askTimeoutMilliseconds))
-        let began = Clock.monotonicNanoseconds()
-        let status = try? await session.client.status(of: endpoints[node]!, options: options)
-        // Use the time of the request, since the answer may have been given at any time after it.
-        state.withLock { $0.answers[node] = status.map { Answer(status: $0, at: began) } }
-    }
-
-    package func views() -> [NodeView] {
-        let answers = state.withLock { $0.answers }
-        let now = Clock.monotonicNanoseconds()
-        return host.statuses().map { status in
-            let process: NodeView.Process = switch status.process {
-            case .starting: .starting
-            case .running, .isolated: .running
-            case .paused: .paused
-            case .dead: .down
-            }
-            guard let last = answers[status.id], now - last.at < SessionStage.staleNanoseconds, last.status.header.memberID == status.id else {
-                return NodeView(id: status.id, process: process, isAnswering: false)
-            }
-            return NodeView(id: status.id, process: process, isAnswering: true, leader: last.status.leader, term: last.status.raftTerm, commit: last.status.raftIndex.rawValue,
-                            applied: last.status.raftAppliedIndex.rawValue, revision: last.status.header.revision)
-        }
-    }
-
-    package func freshViews() async -> [NodeView] {
-        await withDiscardingTaskGroup { group in
-            for view in views() where view.process == .running { group.addTask { await self.ask(view.id) } }
-        }
-        return views()
-    }
+    package func views() -> [NodeView] { survey.views() }
+    package func freshViews() async -> [NodeView] { await survey.freshViews() }
+    package var programs: [FaultScene.Program] { host.programs }
 
     // MARK: Actions
 
@@ -142,11 +106,7 @@ package final class SessionStage: ScenarioStage {
         try await board.restart(node)
     }
 
-    package func transferLeadership(to node: MemberID) async throws {
-        guard let leader = views().agreedLeader, let endpoint = endpoints[leader.id] else { throw NodeHostError("no leader is known to ask") }
-        guard leader.id != node else { return }
-        try await session.client.moveLeader(to: node, options: CallOptions(timeout: .seconds(10), endpoint: endpoint))
-    }
+    package func transferLeadership(to node: MemberID) async throws { try await survey.transferLeadership(to: node) }
 
     package func setLoad(_ settings: WorkloadSettings?) async throws {
         if let settings {

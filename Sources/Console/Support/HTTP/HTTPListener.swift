@@ -14,6 +14,7 @@ package struct HTTPQuestion: Sendable {
     /// Of the query, then of a form in the body.
     package var fields: [String: String]
     package var headers: [String: String]
+    package var body = ""
 
     package init(method: String = "GET", path: String, fields: [String: String] = [:], headers: [String: String] = [:]) {
         self.method = method
@@ -41,6 +42,8 @@ package final class HTTPListener: Sendable {
     package struct Address: Hashable, Sendable {
         package var host: String
         package var port: Int
+
+        package static let anyLoopbackPort = Address("127.0.0.1:0")!
 
         package init?(_ text: String) {
             guard let colon = text.lastIndex(of: ":"), let port = Int(text[text.index(after: colon)...]), (0...65_535).contains(port) else { return nil }
@@ -129,6 +132,8 @@ package final class HTTPListener: Sendable {
         return (host.contains(":") ? "[\(host)]" : host) + ":\(port)"
     }
 
+    package var port: Int { channel.localAddress?.port ?? 0 }
+
     package var isLoopback: Bool {
         guard let host = channel.localAddress?.ipAddress else { return false }
         return host.hasPrefix("127.") || host == "::1"
@@ -139,9 +144,11 @@ package final class HTTPListener: Sendable {
         await withTaskCancellationHandler {
             try? await channel.closeFuture.get()
         } onCancel: {
-            channel.close(promise: nil)
+            close()
         }
     }
+
+    package func close() { channel.close(promise: nil) }
 
     /// Takes one question, answers it, and closes.
     private final class Exchange: ChannelInboundHandler {
@@ -213,7 +220,9 @@ package final class HTTPListener: Sendable {
             fields.merge(form(Substring(String(buffer: body)))) { first, _ in first }
         }
         let headers = Dictionary(head.headers.map { ($0.name.lowercased(), $0.value) }) { first, _ in first }
-        return HTTPQuestion(method: head.method.rawValue, path: plain(parts[0]), fields: fields, headers: headers)
+        var question = HTTPQuestion(method: head.method.rawValue, path: plain(parts[0]), fields: fields)
+        (question.headers, question.body) = (headers, String(buffer: body))
+        return question
     }
 
     private static func form(_ text: Substring) -> [String: String] {

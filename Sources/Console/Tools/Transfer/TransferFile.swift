@@ -19,7 +19,10 @@ package final class TransferFile: Sendable {
     ///   - format: nil: what the content says.
     ///   - base: what the keys in a tree of files begin with; nil: as the tree says.
     ///   - encoding: nil: as the form defines it.
-    package init(_ path: String, format: TransferFormat?, base: [UInt8]?, encoding: TextEncoding? = nil) throws(CommandFailure) {
+    ///   - prefersMap: read a file that is not a dump as names with values. Only for an empty cluster.
+    package init(
+        _ path: String, format: TransferFormat?, base: [UInt8]?, encoding: TextEncoding? = nil, prefersMap: Bool = false
+    ) throws(CommandFailure) {
         self.path = path
         self.base = base
         self.encoding = encoding
@@ -42,12 +45,28 @@ package final class TransferFile: Sendable {
         let file = kind == S_IFREG ? opened : try TransferFile.kept(opened)
         do throws(RecordFault) {
             let head = try FileGuess.head(of: file)
-            if let format { self.format = format } else { self.format = try FileGuess.format(of: head) }
+            if format == nil, prefersMap, FileGuess.isMap(head) {
+                self.format = .map
+            } else if let format {
+                self.format = format
+            } else {
+                self.format = try FileGuess.format(of: head)
+            }
         } catch {
             close(file)
             throw CommandFailure(description: error.described(in: name))
         }
         descriptor = file
+    }
+
+    package static func isSnapshot(_ path: String) -> Bool {
+        var found = stat()
+        // A pipe must keep its first bytes.
+        guard stat(path, &found) == 0, found.st_mode & S_IFMT == S_IFREG else { return false }
+        let file = open(path, O_RDONLY | O_CLOEXEC)
+        defer { close(file) }
+        var head = [UInt8](repeating: 0, count: 64)
+        return read(file, &head, head.count) == head.count && FileGuess.isSnapshot(head)
     }
 
     deinit { if descriptor >= 0 { close(descriptor) } }
@@ -208,12 +227,27 @@ enum FileGuess {
             "none of the forms that are known. If it is the output of etcdctl get --prefix, say --format pairs; if it has lines such as name: value, each a key, say --format map")
     }
 
+    /// The first page of etcd's database has its mark behind the page's own head.
+    static func isSnapshot(_ head: [UInt8]) -> Bool {
+        head.count > 20 && head[16..<20].elementsEqual([0xed, 0xda, 0x0c, 0xed])
+    }
+
+    /// Whether the text begins with a name and a colon, and that name is not one of a dump or of etcdctl's JSON.
+    static func isMap(_ head: [UInt8]) -> Bool {
+        let lines = String(decoding: head, as: UTF8.self).split(whereSeparator: \.isNewline)
+        let text = lines.map(\.trimmedOfBlanks).filter { !$0.hasPrefix("#") && $0 != "---" && !$0.isEmpty }
+        guard let first = text.first, !first.hasPrefix("["), !first.hasPrefix("- ") else { return false }
+        let start = first.hasPrefix("{") ? text.joined().dropFirst().trimmedOfBlanks : first
+        guard let colon = start.firstIndex(of: ":") else { return false }
+        let known = ["quarterdeck_dump", "keys", "key", "key_base64", "value", "header", "kvs", "count"]
+        return !known.contains(start[..<colon].filter { $0 != "\"" && $0 != " " })
+    }
+
     private static func binary(_ head: [UInt8]) -> String? {
         if head.starts(with: [0x1f, 0x8b]) { return "this is compressed: gunzip it first, such as gunzip -c FILE | quarterdeck load -" }
         if head.starts(with: [0x28, 0xb5, 0x2f, 0xfd]) { return "this is compressed: unzstd it first" }
         if head.starts(with: Array("PK".utf8) + [3, 4]) { return "this is a ZIP archive, as spreadsheets are, too" }
-        // The first page of etcd's database: its mark stands behind the page's own head.
-        if head.count > 20, head[16..<20].elementsEqual([0xed, 0xda, 0x0c, 0xed]) { return "this is a snapshot: quarterdeck snapshot restore makes a member of it" }
+        if isSnapshot(head) { return "this is a snapshot: quarterdeck snapshot restore makes a member of it" }
         return nil
     }
 }

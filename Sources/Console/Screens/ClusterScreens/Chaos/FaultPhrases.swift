@@ -2,15 +2,15 @@ import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// Phrases of the palette that break and heal: `kill leader`, `cut n1 n2`, `slow disk n2 20ms for 30s`, `partition n1 n2 | n3`.
-/// A phrase is a head and places. The palette offers the missing places, so that Tab and Enter lead through it.
+/// A form of `FaultGrammar` that the palette completes word by word, so that Tab and Enter lead through it.
 struct FaultPhrase: Sendable {
     enum Place: Sendable {
         case node
         /// A node, or `all`.
         case nodeOrAll
+        case program
         case word(String)
-        /// A figure, read by the phrase; the texts offered show its form.
+        /// The texts that are offered show the form of the figure.
         case figure([String])
         /// The rest of the line.
         case groups
@@ -19,140 +19,150 @@ struct FaultPhrase: Sendable {
     var head: String
     var places: [Place]
     var detail: String
-    /// Member ids in order of the places (nil: all), and the figures typed. A text is what is wrong.
-    var make: @Sendable ([MemberID?], [String], [MemberState]) -> Result<[Fault], Refusal>
 
-    private static func fault(_ text: String, _ figure: Figure, _ make: (Double) -> Fault) -> Result<[Fault], Refusal> {
-        figure.read(text).map { .success([make($0)]) } ?? .failure(Refusal(figure.accepted))
+    init(_ head: String, _ places: [Place], _ detail: String) {
+        self.head = head
+        self.places = places
+        self.detail = detail
     }
 
+    private static let delays = Place.figure(["40ms", "200ms"])
+    private static let disk = Place.word("disk")
+    private static let clock = Place.word("clock")
+    private static let client = Place.word("client")
+
     static let all: [FaultPhrase] = [
-        FaultPhrase(head: "kill", places: [.node], detail: "as SIGKILL: nothing flushed") { ids, _, _ in .success([.kill(ids[0]!)]) },
-        FaultPhrase(head: "stop", places: [.node], detail: "gently: leadership is handed over first") { ids, _, _ in .success([.stop(ids[0]!)]) },
-        FaultPhrase(head: "pause", places: [.node], detail: "stands still, connections open") { ids, _, _ in .success([.pause(ids[0]!)]) },
-        FaultPhrase(head: "tear", places: [.node], detail: "power failure: last log record torn") { ids, _, _ in .success([.tornTail(ids[0]!)]) },
-        FaultPhrase(head: "isolate", places: [.node], detail: "cut off from all its peers") { ids, _, _ in .success([.isolate(ids[0]!)]) },
-        FaultPhrase(head: "cut", places: [.node, .node], detail: "the link from the one to the other, one way") { ids, _, _ in .success([.cut(from: ids[0]!, to: ids[1]!)]) },
-        FaultPhrase(head: "partition", places: [.groups], detail: "groups without links between them, split by |") { _, figures, members in
-            do throws(Refusal) { return .success([.partition(try FaultForm.groups(figures[0], members))]) } catch { return .failure(error) }
-        },
-        FaultPhrase(head: "delay", places: [.nodeOrAll, .nodeOrAll, .figure(["40ms", "200ms"])], detail: "messages from the one to the other come late") { ids, figures, _ in
-            fault(figures[0], .milliseconds(1...60_000)) { .wire(from: ids[0], to: ids[1], WireFault(delayMilliseconds: $0)) }
-        },
-        FaultPhrase(head: "lose", places: [.nodeOrAll, .nodeOrAll, .figure(["5%", "50%"])], detail: "a share of messages vanishes") { ids, figures, _ in
-            fault(figures[0], .percent(from: 0.1)) { .wire(from: ids[0], to: ids[1], WireFault(lossPercent: $0)) }
-        },
-        FaultPhrase(head: "slow", places: [.word("disk"), .node, .figure(["20ms", "200ms"])], detail: "every fsync takes this much longer") { ids, figures, _ in
-            fault(figures[0], .milliseconds(1...60_000)) { .disk(ids[0]!, .slow(milliseconds: Int($0))) }
-        },
-        FaultPhrase(head: "stuck", places: [.word("disk"), .node], detail: "fsync does not return") { ids, _, _ in .success([.disk(ids[0]!, .stuck)]) },
-        FaultPhrase(head: "full", places: [.word("disk"), .node], detail: "writes fail with ENOSPC") { ids, _, _ in .success([.disk(ids[0]!, .full)]) },
-        FaultPhrase(head: "broken", places: [.word("disk"), .node], detail: "writes and fsyncs fail with EIO") { ids, _, _ in .success([.disk(ids[0]!, .broken)]) },
-        FaultPhrase(head: "jump", places: [.word("clock"), .node, .figure(["+5s", "-30s"])], detail: "the clock leaps, once") { ids, figures, _ in
-            fault(figures[0], .jump) { .clock(ids[0]!, .jump(milliseconds: Int($0))) }
-        },
-        FaultPhrase(head: "drift", places: [.word("clock"), .node, .figure(["100ppm", "-500ppm"])], detail: "the clock runs too fast or slow") { ids, figures, _ in
-            fault(figures[0], .drift) { .clock(ids[0]!, .drift(partsPerMillion: Int($0))) }
-        },
+        FaultPhrase("kill", [.node], "as SIGKILL: nothing flushed"),
+        FaultPhrase("stop", [.node], "gently: leadership is handed over first"),
+        FaultPhrase("pause", [.node], "stands still, connections open"),
+        FaultPhrase("tear", [.node], "power failure: last log record torn"),
+        FaultPhrase("isolate", [.node], "cut off from all its peers"),
+        FaultPhrase("cut", [.node, .node], "the link from the one to the other, one way"),
+        FaultPhrase("partition", [.groups], "groups without links between them, split by |"),
+        FaultPhrase("delay", [.nodeOrAll, .nodeOrAll, delays], "messages from the one to the other come late"),
+        FaultPhrase("lose", [.nodeOrAll, .nodeOrAll, .figure(["5%", "50%"])], "a share of messages vanishes"),
+        FaultPhrase("slow", [disk, .node, .figure(["20ms", "200ms"])], "every fsync takes this much longer"),
+        FaultPhrase("stuck", [disk, .node], "fsync does not return"),
+        FaultPhrase("full", [disk, .node], "writes fail with ENOSPC"),
+        FaultPhrase("broken", [disk, .node], "writes and fsyncs fail with EIO"),
+        FaultPhrase("jump", [clock, .node, .figure(["+5s", "-30s"])], "the clock leaps, once"),
+        FaultPhrase("drift", [clock, .node, .figure(["100ppm", "-500ppm"])], "the clock runs too fast or slow"),
+        FaultPhrase("cut", [client, .program], "a program reaches no node"),
+        FaultPhrase("delay", [client, .program, delays], "a program's calls take longer"),
+        FaultPhrase("reset", [client, .program], "a program's connections are reset"),
+        FaultPhrase("lose", [.word("answer"), .program], "a program's next write gets no answer"),
     ]
 }
 
 extension Model {
-    /// Names a node can be called by in a phrase.
-    private func member(called word: String) -> MemberID? {
-        switch word {
-        case "leader": cluster.leader?.id
-        case "follower": cluster.members.first { $0.role == .follower && $0.isUp }?.id
-        default: cluster.members.first { $0.name == word }?.id
+    private var faultPrograms: [FaultScene.Program] {
+        clients.programs.filter { !$0.report.isConsole }.map { FaultScene.Program($0.report) }
+    }
+
+    private var faultScene: FaultScene {
+        let members = cluster.members
+        var scene = FaultScene(
+            nodes: members.map(\.id), running: Set(members.filter(\.isUp).map(\.id)),
+            down: Set(members.filter { condition(of: $0) == .down }.map(\.id)), leader: cluster.leader?.id)
+        scene.picked = Dictionary(members.map { ($0.name, [$0.id]) }) { first, _ in first }
+        scene.programs = faultPrograms
+        return scene
+    }
+
+    private func choices(for place: FaultPhrase.Place) -> [String] {
+        let nodes = cluster.members.map(\.name) + ["leader", "follower"]
+        return switch place {
+        case .node: nodes
+        case .nodeOrAll: nodes + ["all"]
+        case .program: Set(faultPrograms.map(\.name)).sorted() + ["all"]
+        case .word(let word): [word]
+        case .figure(let examples): examples
+        case .groups: []
         }
     }
 
-    private func nodeWords(_ place: FaultPhrase.Place) -> [String] {
-        let all = if case .nodeOrAll = place { ["all"] } else { [String]() }
-        return cluster.members.map(\.name) + ["leader", "follower"] + all
-    }
-
-    /// Items for a phrase that is being typed: the phrase if it is complete, or else every continuation. Empty if `text` is not a phrase.
+    /// Items for a phrase that is being typed: the phrase if it is complete, or else its continuations, or else its
+    /// mistake. Empty if `text` is not a phrase.
     package func phraseItems(_ text: String) -> [PaletteItem] {
-        guard cluster.kind == .playground, text.contains(" ") else { return [] }
-        var words = text.split(separator: " ", omittingEmptySubsequences: true).map(String.init)
-        guard let head = words.first else { return [] }
-        if head == "heal" { return healItems(words.count > 1 ? words[1] : "") }
-        if head == "scenario" { return scenarioItems(words.count > 1 ? words[1...].joined(separator: " ") : "") }
-        guard let phrase = FaultPhrase.all.first(where: { $0.head == head }) else { return [] }
-        // The last word is still being typed unless a blank follows it.
-        let isOpen = text.last != " "
-        words.removeFirst()
-        var ids: [MemberID?] = [], figures: [String] = [], done = head
-        func offers(_ list: [String], _ typed: String, more: Bool) -> [PaletteItem] {
-            list.filter { typed.isEmpty || $0.hasPrefix(typed) }.map { word in
-                let line = "\(done) \(word)"
-                return PaletteItem(title: line, detail: phrase.detail, completion: more ? line + " " : line, obstacle: more ? "Tab leads on to the rest" : nil)
-            }
+        let words = text.split(separator: " ").map(String.init)
+        guard cluster.kind == .playground, text.contains(" "), let head = words.first else { return [] }
+        if head == "scenario" { return scenarioItems(words.dropFirst().joined(separator: " ")) }
+        guard FaultGrammar.heads.contains(head), words.count < 2 || !"scenario".hasPrefix(words[1]) || head != "stop"
+        else { return [] }
+        let offers =
+            head == "heal"
+            ? healItems(words.dropFirst().joined(separator: " "))
+            : FaultPhrase.all.filter { $0.head == head }.flatMap { continuations(of: $0, text) }
+        do {
+            let names = Set(cluster.members.map(\.name))
+            let order = try FaultGrammar.order(text, nodeCount: cluster.members.count, names: names)
+            return head == "heal" && !offers.isEmpty ? offers : try items(for: order, text.trimmed)
+        } catch {
+            // An offer that only repeats the text would hide its mistake.
+            let others = offers.filter { $0.completion != text }
+            // The palette has items of its own for each node, and for other things that begin with these words.
+            guard others.isEmpty, words.count > 1, !["restart", "lead", "reset"].contains(head) else { return offers }
+            return [PaletteItem(title: text.trimmed, detail: "", completion: text.trimmed, obstacle: "\(error)")]
         }
-        for (index, place) in phrase.places.enumerated() {
-            let more = index + 1 < phrase.places.count
-            if case .groups = place {
-                let typed = words.joined(separator: " ")
-                if typed.isEmpty {
-                    let names = cluster.members.map(\.name)
-                    return names.indices.map { first in
-                        let line = "\(head) \(names[first]) | \(names.indices.filter { $0 != first }.map { names[$0] }.joined(separator: " "))"
-                        return PaletteItem(title: line, detail: phrase.detail, key: "B", completion: line)
-                    }
-                }
-                var rest = words
-                var ending: [String] = []
-                if let at = rest.lastIndex(of: "for") { ending = Array(rest[at...]); rest.removeSubrange(at...) }
-                figures.append(rest.joined(separator: " "))
-                words = ending
-                break
-            }
-            let word = words.first ?? ""
-            let isLast = words.count == 1 && isOpen
-            switch place {
-            case .node, .nodeOrAll:
-                let isAll = word == "all" && { if case .nodeOrAll = place { true } else { false } }()
-                guard let id = isAll ? .some(nil) : member(called: word).map(Optional.some), !(isLast && more) else { return offers(nodeWords(place), word, more: more) }
-                ids.append(id)
-            case .word(let wanted):
-                guard word == wanted, !isLast else { return offers([wanted], word, more: more) }
-            case .figure(let examples):
-                guard !word.isEmpty else { return offers(examples, word, more: more) }
-                figures.append(word)
-            case .groups: break
-            }
-            words.removeFirst()
-            done += " \(word)"
-        }
-        return [finished(phrase, ids, figures, words, text)]
     }
 
-    /// A complete phrase, with its effect or its mistake.
-    private func finished(_ phrase: FaultPhrase, _ ids: [MemberID?], _ figures: [String], _ rest: [String], _ text: String) -> PaletteItem {
-        var item = PaletteItem(title: text.trimmed, detail: phrase.detail, completion: text.trimmed)
-        var milliseconds: Int64?
-        if let first = rest.first {
-            milliseconds = rest.count > 1 ? FaultText.milliseconds(of: rest[1...].joined()) : nil
-            if first != "for" || milliseconds == nil {
-                item.obstacle = "after that only an end time: for 30s"
-                return item
+    /// The words that can follow in this form, or that complete the last word.
+    private func continuations(of phrase: FaultPhrase, _ text: String) -> [PaletteItem] {
+        var words = text.split(separator: " ").map(String.init)
+        let typed = text.last == " " || words.count == 1 ? "" : words.removeLast()
+        let index = words.count - 1
+        guard index < phrase.places.count,
+            zip(phrase.places, words.dropFirst()).allSatisfy({ choices(for: $0).contains($1) })
+        else { return [] }
+        if case .groups = phrase.places[index], typed.isEmpty {
+            let names = cluster.members.map(\.name)
+            return names.map { first in
+                let line = "\(phrase.head) \(first) | \(names.filter { $0 != first }.joined(separator: " "))"
+                return PaletteItem(title: line, detail: phrase.detail, key: "B", completion: line)
             }
         }
-        if ids.count == 2, ids[0] == ids[1], ids[0] != nil {
-            item.obstacle = "a node has no link to itself"
-            return item
+        let hasMore = index + 1 < phrase.places.count
+        return choices(for: phrase.places[index]).filter { $0.hasPrefix(typed) }.map { word in
+            let line = (words + [word]).joined(separator: " ")
+            return PaletteItem(
+                title: line, detail: phrase.detail, completion: hasMore ? line + " " : line,
+                obstacle: hasMore ? "Tab leads on to the rest" : nil)
         }
-        switch phrase.make(ids, figures, cluster.members) {
-        case .failure(let wrong): item.obstacle = wrong.reason
-        case .success(let list):
-            item.detail = list.map(faultLine).joined(separator: ", ") + (milliseconds.map { " for \(Format.period(milliseconds: $0))" } ?? "")
+    }
+
+    /// A complete phrase with its effect. Empty: the palette's items of the nodes have it.
+    private func items(for order: FaultOrder, _ text: String) throws(FaultMistake) -> [PaletteItem] {
+        var item = PaletteItem(title: text, detail: "", completion: text)
+        item.changes = true
+        switch order {
+        case .add(let pattern, let milliseconds):
+            let list = try faultScene.faults(pattern)
+            let lifetime = milliseconds.map { " for \(Format.period(milliseconds: $0))" } ?? ""
+            item.detail = list.map(faultLine).joined(separator: ", ") + lifetime
             item.obstacle = obstacle(to: list)
-            item.changes = true
-            item.run = { [milliseconds] in $0.add(list, milliseconds: milliseconds) }
-            item.key = FaultAct.allCases.first { $0.kinds.contains(list[0].kind) }.map { String($0.key) } ?? ""
+            item.run = { $0.add(list, milliseconds: milliseconds) }
+            item.key = FaultAct.allCases.first { $0.kinds.contains(pattern.kind) }.map { String($0.key) } ?? ""
+        case .heal(let healing):
+            let last = faults.suffix(1).map(\.fault)
+            let list = faults.filter { healing.includes($0.fault, number: $0.id, last: last) }.map(\.fault)
+            item.detail = list.map(faultLine).joined(separator: ", ")
+            item.obstacle = list.isEmpty ? "no such fault is on" : readOnlyReason
+            item.run = { model in for fault in list { model.heal(fault) } }
+        case .restart(.picked), .lead(.picked): return []
+        case .restart(let selector), .lead(let selector):
+            let verb: Verb = order == .restart(selector) ? .restart : .lead
+            let nodes = try faultScene.nodes(selector)
+            guard nodes.count == 1, let index = cluster.members.firstIndex(where: { $0.id == nodes[0] }) else {
+                throw FaultMistake("the palette takes one node here")
+            }
+            item.detail = cluster.members[index].name
+            item.obstacle = readOnlyReason ?? nodeObstacle(to: verb, cluster.members[index])
+            item.run = { model in
+                model.console.member = index
+                if model.enter(.overview) { model.performOnNode(verb) }
+            }
         }
-        return item
+        return [item]
     }
 
     private func healItems(_ typed: String) -> [PaletteItem] {
@@ -189,6 +199,7 @@ extension Model {
                 switch place {
                 case .node: "NODE"
                 case .nodeOrAll: "NODE"
+                case .program: "PROGRAM"
                 case .word(let word): word
                 case .figure(let examples): examples[0]
                 case .groups: "A | B"

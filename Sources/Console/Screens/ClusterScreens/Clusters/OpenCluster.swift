@@ -60,7 +60,8 @@ extension Model {
     package mutating func leave(for request: OpenCluster) {
         // The first line says whether the cluster continues to run. Only nodes of a playground end with their console.
         let lines = Quit().text(self).lines
-        let losses = cluster.kind == .playground && replay == nil ? lines : Array(lines.dropFirst())
+        let hasNodes = cluster.kind == .playground && cluster.isGuest != true && replay == nil
+        let losses = hasNodes ? lines : Array(lines.dropFirst())
         if losses.isEmpty { send(request) } else { overlay = Confirmation(LeaveCluster(request: request, losses: losses)) }
     }
 

@@ -45,7 +45,7 @@ extension Model {
 
     func obstacle(to verb: LessonVerb) -> String? {
         guard verb != .learn else {
-            if cluster.kind != .playground || replay != nil { return Self.courseElsewhere }
+            if cluster.kind != .playground || cluster.isGuest == true || replay != nil { return Self.courseElsewhere }
             return world.lesson != nil ? "a lesson or scenario is open" : readOnlyReason
         }
         guard let page = world.lesson else { return "no lesson or scenario is open" }
@@ -69,7 +69,8 @@ extension Model {
             ask(.lesson(verb == .back ? .back : .again))
         case .text: showMoreOfLesson()
         case .learn:
-            let lines = [[Span("Nine lessons of five to ten minutes, each on a new cluster.", .text)], [Span(Quit.playgroundEnd(cluster, with: "This playground ends."), .text)]]
+            let size = Span("Ten lessons of five to ten minutes, each on a new cluster.", .text)
+            let lines = [[size], [Span(Quit.playgroundEnd(cluster, with: "This playground ends."), .text)]]
             overlay = Confirmation("Start the course?", lines) { $0.ask(.lesson(.open(nil))) }
         }
     }

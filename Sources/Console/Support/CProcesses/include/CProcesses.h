@@ -23,6 +23,8 @@ pid_t qd_start_filter(char *const arguments[], char *const environment[], int *i
 /// The same for a program that may ask the person something: it stays in our session and job, so it has the terminal, and ^C, ^\ and a closed
 /// window spare it. It should end when its standard input does.
 pid_t qd_start_asking(char *const arguments[], int *input, int *output, int *errors);
+/// Starts a program in our job, with our standard streams and the default signals. Returns its pid or -errno.
+pid_t qd_start_foreground(char *const arguments[], char *const environment[]);
 /// Called by such a program: from now on it is killed when the thread that started it ends (where the system can do that), also while it is
 /// stopped. False when the parent is not `parent` any more: too late, and the caller should end.
 bool qd_end_with_parent(pid_t parent);

@@ -31,21 +31,27 @@ package enum Written {
             rest = rest.dropFirst(digits.count)
             let word = rest.prefix { $0.isLetter }
             rest = rest.dropFirst(word.count)
-            guard let number = number(digits), let unit = spans.first(where: { $0.names.contains(String(word)) }) else { return nil }
+            guard let number = number(digits), let unit = spans.first(where: { $0.names.contains(String(word)) }) else {
+                return nil
+            }
             sum += number * unit.nanoseconds
         }
         return whole(sum)
     }
 
     package static func milliseconds(_ text: some StringProtocol, unit plain: Int64? = nil) -> Int64? {
-        nanoseconds(text, unit: plain.map { $0 * 1_000_000 }).map { $0 / 1_000_000 + ($0 % 1_000_000 >= 500_000 ? 1 : 0) }
+        nanoseconds(text, unit: plain.map { $0 * 1_000_000 }).map {
+            $0 / 1_000_000 + ($0 % 1_000_000 >= 500_000 ? 1 : 0)
+        }
     }
 
     package static let spanExamples = "300ms, 90s or 1h30m"
 
     private static let spans: [(names: Set<String>, nanoseconds: Double)] = [
-        (["ns"], 1), (["us", "µs", "μs"], 1e3), (["ms", "msec", "msecs"], 1e6), (["s", "sec", "secs", "second", "seconds"], 1e9),
-        (["m", "min", "mins", "minute", "minutes"], 6e10), (["h", "hr", "hrs", "hour", "hours"], 3.6e12), (["d", "day", "days"], 8.64e13), (["w", "week", "weeks"], 6.048e14),
+        (["ns"], 1), (["us", "µs", "μs"], 1e3), (["ms", "msec", "msecs"], 1e6),
+        (["s", "sec", "secs", "second", "seconds"], 1e9),
+        (["m", "min", "mins", "minute", "minutes"], 6e10), (["h", "hr", "hrs", "hour", "hours"], 3.6e12),
+        (["d", "day", "days"], 8.64e13), (["w", "week", "weeks"], 6.048e14),
     ]
 
     // MARK: Sizes
@@ -72,7 +78,9 @@ package enum Written {
             unit.removeLast(ending.count)
             break
         }
-        guard let power = ["", "k", "m", "g", "t"].firstIndex(of: unit), let bytes = whole(number * Double(1 << (10 * power))) else { return nil }
+        guard let power = ["", "k", "m", "g", "t"].firstIndex(of: unit),
+            let bytes = whole(number * Double(1 << (10 * power)))
+        else { return nil }
         return Size(bytes: bytes, hasUnit: hasUnit)
     }
 
@@ -80,9 +88,13 @@ package enum Written {
 
     /// Digits with a point or an exponent, and nothing else that `Double` takes, such as `nan` or `0x1`.
     private static func number(_ text: Substring) -> Double? {
-        guard let first = text.first, first.isNumber || first == ".", text.allSatisfy({ $0.isASCII && ($0.isNumber || ".e+-".contains($0)) }) else { return nil }
+        guard let first = text.first, first.isNumber || first == ".",
+            text.allSatisfy({ $0.isASCII && ($0.isNumber || ".e+-".contains($0)) })
+        else { return nil }
         return Double(text.hasPrefix(".") ? "0" + text : text.hasSuffix(".") ? String(text.dropLast()) : String(text))
     }
 
-    private static func whole(_ number: Double) -> Int64? { number.isFinite && abs(number) < 9e18 ? Int64(number.rounded()) : nil }
+    private static func whole(_ number: Double) -> Int64? {
+        number.isFinite && abs(number) < 9e18 ? Int64(number.rounded()) : nil
+    }
 }

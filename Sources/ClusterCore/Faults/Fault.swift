@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckLedger
 
 /// A fault that a person enables on nodes that this console started. Nodes are named by member ID.
@@ -32,7 +33,9 @@ public enum Fault: Hashable, Codable, Sendable {
     /// The affected nodes, for marking them.
     public var nodes: [MemberID] {
         switch self {
-        case .kill(let node), .stop(let node), .pause(let node), .tornTail(let node), .isolate(let node), .disk(let node, _), .clock(let node, _): [node]
+        case .kill(let node), .stop(let node), .pause(let node), .tornTail(let node), .isolate(let node),
+            .disk(let node, _), .clock(let node, _):
+            [node]
         case .cut(let from, let to): [from, to]
         case .partition(let groups): groups.flatMap { $0 }
         case .wire(let from, let to, _): [from, to].compactMap { $0 }
@@ -51,7 +54,10 @@ public struct WireFault: Hashable, Codable, Sendable {
     /// nil: no limit.
     public var bytesPerSecond: Int?
 
-    public init(delayMilliseconds: Double = 0, jitterMilliseconds: Double = 0, lossPercent: Double = 0, duplicatePercent: Double = 0, bytesPerSecond: Int? = nil) {
+    public init(
+        delayMilliseconds: Double = 0, jitterMilliseconds: Double = 0, lossPercent: Double = 0,
+        duplicatePercent: Double = 0, bytesPerSecond: Int? = nil
+    ) {
         self.delayMilliseconds = delayMilliseconds
         self.jitterMilliseconds = jitterMilliseconds
         self.lossPercent = lossPercent
@@ -78,29 +84,10 @@ public enum ClockFault: Hashable, Codable, Sendable {
     case drift(partsPerMillion: Int)
 }
 
-/// An enabled fault.
-public struct ActiveFault: Hashable, Codable, Sendable, Identifiable {
-    /// Increases from 1 in a session.
-    public var id: Int
-    public var fault: Fault
-    public var since: Moment
-    /// When the fault ends by itself. nil: it lasts until a person heals it or the console ends.
-    public var ends: Moment?
-    /// "you", or the name of the scenario that enabled it.
-    public var by: String
-
-    public init(id: Int, fault: Fault, since: Moment, ends: Moment? = nil, by: String = "you") {
-        self.id = id
-        self.fault = fault
-        self.since = since
-        self.ends = ends
-        self.by = by
-    }
-}
-
 /// The kinds of faults that a person can choose.
 public enum FaultKind: String, CaseIterable, Hashable, Codable, Sendable {
-    case kill, stop, pause, tornTail, cut, isolate, partition, wire, diskSlow, diskStuck, diskFull, diskBroken, clockJump, clockDrift
+    case kill, stop, pause, tornTail, cut, isolate, partition, wire, diskSlow, diskStuck, diskFull, diskBroken,
+        clockJump, clockDrift
     case client
 }
 

@@ -11,7 +11,7 @@ import Synchronization
 /// and reports to one callback.
 ///
 /// Because the list is state, enabling a fault twice is the same as once, and everything can be undone. The faults end with the process.
-package actor FaultBoard {
+package actor FaultBoard: FaultControl {
     package enum News: Sendable {
         /// All active faults, oldest first.
         case faults([ActiveFault])
@@ -93,10 +93,21 @@ package actor FaultBoard {
         return FaultText.line(fault, name) + until
     }
 
+    /// Refuses a group of faults before the first of them begins, if one of them cannot.
+    package func checkAll(_ faults: [Fault]) throws {
+        for fault in faults where !active.contains(where: { $0.fault == fault }) {
+            if let reason = host.faultSupport.reason(fault.kind) { throw NodeHostError(reason) }
+            try check(fault)
+            if let node = fault.mustRun, isDead(node) { throw NodeHostError("\(name(node)) does not run") }
+        }
+    }
+
     /// - Throws: `NodeHostError` if the fault is not active, or if its node does not start.
     @discardableResult
     package func heal(_ fault: Fault) async throws -> String {
-        guard let found = active.first(where: { $0.fault == fault }) else { throw NodeHostError("\(line(fault)): not on") }
+        guard let found = active.first(where: { $0.fault == fault }) else {
+            throw NodeHostError("\(line(fault)): not on")
+        }
         try await heal(found)
         return FaultText.healed(fault, name)
     }
@@ -119,7 +130,11 @@ package actor FaultBoard {
             for node in host.nodes.map(\.id) where paused.contains(node) || down.contains(node) {
                 group.addTask {
                     do {
-                        if down.contains(node) { try await self.restart(node) } else { try await self.heal(.pause(node)) }
+                        if down.contains(node) {
+                            try await self.restart(node)
+                        } else {
+                            try await self.heal(.pause(node))
+                        }
                         return nil
                     } catch { return "\(error)" }
                 }
@@ -128,7 +143,8 @@ package actor FaultBoard {
         }
         guard failures.isEmpty else { throw NodeHostError(failures.sorted().joined(separator: "; ")) }
         let started = down.isEmpty ? "" : ", \(down.map(name).sorted().joined(separator: " ")) started"
-        return healed.isEmpty && down.isEmpty ? "nothing was on" : "\(healed.count) \(healed.count == 1 ? "fault" : "faults") healed\(started)"
+        return healed.isEmpty && down.isEmpty
+            ? "nothing was on" : "\(healed.count) \(healed.count == 1 ? "fault" : "faults") healed\(started)"
     }
 
     /// Starts a dead node, or stops a live one cleanly and starts it. Its `.kill`, `.stop`, `.tornTail` and `.pause` end.
@@ -231,9 +247,7 @@ package actor FaultBoard {
         }
     }
 
-    private var clientFaults: [ClientFault] {
-        active.compactMap { if case .client(let fault) = $0.fault { fault } else { nil } }
-    }
+    private var clientFaults: [ClientFault] { active.compactMap(\.fault.clientFault) }
 
     /// This fault ends when it has happened once.
     private func answerLost(_ program: Int) async {
@@ -244,7 +258,7 @@ package actor FaultBoard {
         try? await applyPlan()
     }
 
-    private var plan: FaultPlan { FaultBoard.plan(of: active.map(\.fault), nodes: host.nodes.map(\.id)) }
+    private var plan: FaultPlan { FaultPlan(of: active.map(\.fault), nodes: host.nodes.map(\.id)) }
 
     private func inOrder(_ key: Work, _ work: @escaping @Sendable () async throws -> Void) async throws {
         let done = Latch()
@@ -260,111 +274,10 @@ package actor FaultBoard {
     private func line(_ fault: Fault) -> String { FaultText.line(fault, name) }
 
     private func check(_ fault: Fault) throws {
-        for node in fault.nodes where !host.nodes.contains(where: { $0.id == node }) { throw NodeHostError("no such node: \(Format.hex(node))") }
-        switch fault {
-        case .cut(let from, let to) where from == to: throw NodeHostError("a node has no link to itself")
-        case .partition(let groups):
-            guard groups.filter({ !$0.isEmpty }).count > 1 else { throw NodeHostError("a partition needs two groups") }
-            guard Set(fault.nodes).count == fault.nodes.count else { throw NodeHostError("a node can be in one group only") }
-        case .wire(let from, let to, let wire):
-            guard from == nil || from != to else { throw NodeHostError("a node has no link to itself") }
-            guard wire != WireFault() else { throw NodeHostError("this makes no link worse: give a delay, loss, duplication or rate") }
-            guard wire.delayMilliseconds >= 0, wire.jitterMilliseconds >= 0, wire.delayMilliseconds + wire.jitterMilliseconds <= 3_600_000 else {
-                throw NodeHostError("delay and jitter must lie between 0 and an hour")
-            }
-            guard (0...100).contains(wire.lossPercent), (0...100).contains(wire.duplicatePercent) else { throw NodeHostError("loss and duplication must lie between 0 and 100 %") }
-            guard wire.bytesPerSecond ?? 1 > 0 else { throw NodeHostError("the rate must be above 0; cut the link to let nothing through") }
-        case .client(let fault):
-            guard host.clients != nil else { throw NodeHostError("these nodes do not know their clients") }
-            if case .delay(let milliseconds) = fault.effect, !(1...60_000).contains(milliseconds) {
-                throw NodeHostError("the delay must lie between 1 ms and a minute")
-            }
-        case .disk(_, .slow(let milliseconds)):
-            guard (1...3_600_000).contains(milliseconds) else { throw NodeHostError("the delay must lie between 1 ms and an hour") }
-        case .clock(_, .jump(let milliseconds)):
-            guard milliseconds != 0, abs(milliseconds) <= 100 * 366 * 86_400_000 else { throw NodeHostError("the clock must jump by something, and by a century at most") }
-        case .clock(_, .drift(let partsPerMillion)):
-            guard partsPerMillion != 0, (-990_000...1_000_000).contains(partsPerMillion) else { throw NodeHostError("the drift must lie between -990000 and 1000000 ppm") }
-        default: break
+        for node in fault.nodes where !host.nodes.contains(where: { $0.id == node }) {
+            throw NodeHostError("no such node: \(Format.hex(node))")
         }
-    }
-
-    // MARK: Several faults together
-
-    /// Combines faults into one plan. A cut takes precedence on its link. Delays, jitters, clock jumps and drifts add up, losses combine, and the lowest rate
-    /// applies. fsync delays add up, too, and EIO takes precedence over ENOSPC.
-    static func plan(of faults: [Fault], nodes: [MemberID]) -> FaultPlan {
-        var plan = FaultPlan()
-        func cut(_ from: MemberID, _ to: MemberID) { if from != to { plan[from: from.rawValue, to: to.rawValue].isCut = true } }
-        for fault in faults {
-            switch fault {
-            case .kill, .stop, .pause, .tornTail, .client: break
-            case .cut(let from, let to): cut(from, to)
-            case .isolate(let node):
-                for other in nodes {
-                    cut(node, other)
-                    cut(other, node)
-                }
-            case .partition(let groups):
-                for (number, group) in groups.enumerated() {
-                    for (other, rest) in groups.enumerated() where other != number {
-                        for from in group { for to in rest { cut(from, to) } }
-                    }
-                }
-            case .wire(let from, let to, let wire):
-                for a in from.map({ [$0] }) ?? nodes {
-                    for b in to.map({ [$0] }) ?? nodes where a != b { plan[from: a.rawValue, to: b.rawValue].add(wire) }
-                }
-            case .disk(let node, let disk):
-                switch disk {
-                case .slow(let milliseconds): plan[disk: node.rawValue].syncDelayMicroseconds += Int64(milliseconds) * 1_000
-                case .stuck: plan[disk: node.rawValue].isStuck = true
-                case .full: if plan[disk: node.rawValue].failure == nil { plan[disk: node.rawValue].failure = .full }
-                case .broken: plan[disk: node.rawValue].failure = .broken
-                }
-            case .clock(let node, .jump(let milliseconds)):
-                plan[clock: node.rawValue].offsetMilliseconds += Int64(milliseconds)
-                plan[clock: node.rawValue].leapMilliseconds += Int64(max(0, milliseconds))
-            case .clock(let node, .drift(let partsPerMillion)):
-                plan[clock: node.rawValue].driftPartsPerMillion += Int64(partsPerMillion)
-            }
-        }
-        return plan
-    }
-}
-
-extension LinkTreatment {
-    fileprivate mutating func add(_ wire: WireFault) {
-        delayMicroseconds += Int64(wire.delayMilliseconds * 1_000)
-        jitterMicroseconds += Int64(wire.jitterMilliseconds * 1_000)
-        lossShare = 1 - (1 - lossShare) * (1 - wire.lossPercent / 100)
-        duplicateShare = 1 - (1 - duplicateShare) * (1 - wire.duplicatePercent / 100)
-        if let rate = wire.bytesPerSecond { bytesPerSecond = min(rate, bytesPerSecond ?? rate) }
-    }
-}
-
-extension Fault {
-    /// Whether the fault is a part of the plan that the host applies.
-    fileprivate var isPlanned: Bool {
-        switch self {
-        case .kill, .stop, .pause, .tornTail: false
-        case .cut, .isolate, .partition, .wire, .disk, .clock, .client: true
-        }
-    }
-
-    /// Whether starting the node heals the fault.
-    fileprivate var isDeath: Bool {
-        switch self {
-        case .kill, .stop, .tornTail: true
-        default: false
-        }
-    }
-
-    /// The node that must run for this fault.
-    fileprivate var mustRun: MemberID? {
-        switch self {
-        case .kill(let node), .stop(let node), .pause(let node): node
-        default: nil
-        }
+        if let flaw = fault.flaw { throw NodeHostError(flaw) }
+        if fault.kind == .client, host.clients == nil { throw NodeHostError("these nodes do not know their clients") }
     }
 }

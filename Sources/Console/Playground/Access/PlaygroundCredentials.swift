@@ -1,0 +1,106 @@
+import Base
+import QuarterdeckCrypto
+import QuarterdeckPlatform
+import QuarterdeckSystem
+import QuarterdeckTLS
+
+/// The certificates and the password of a playground. Their files are in its data directory, and a later start on the
+/// same directory uses them again.
+package struct PlaygroundCredentials: Hashable, Codable, Sendable {
+    /// May do everything. Clients get this login.
+    package static let administrator = "root"
+    /// May read and write all keys, and nothing else. It has the same password.
+    package static let plainUser = "app"
+
+    private static let validitySeconds: Int64 = 10 * 365 * 86_400
+
+    /// The folder of the PEM files. nil: no TLS.
+    package private(set) var folder: String?
+    /// nil: no login.
+    package private(set) var password: String?
+
+    package init() {}
+
+    /// - Throws: `NodeHostError` with one line.
+    init(_ options: PlaygroundOptions, dataDirectory: String) throws {
+        guard options.usesTLS || options.usesAuth else { return }
+        let place = URL(fileURLWithPath: dataDirectory).standardizedFileURL.path + "/credentials"
+        do {
+            try Paths.makePrivateDirectory(place)
+            if options.usesAuth { password = try Self.password(at: place + "/password") }
+            guard options.usesTLS else { return }
+            folder = place
+            // This file is written last.
+            if access(place + "/client.key", F_OK) != 0 { try Self.makeCertificates(in: place) }
+        } catch {
+            throw NodeHostError("the playground's credentials: \(error)")
+        }
+    }
+
+    package var authorityFile: String? { folder.map { $0 + "/ca.crt" } }
+    package var certificateFile: String? { folder.map { $0 + "/client.crt" } }
+    package var keyFile: String? { folder.map { $0 + "/client.key" } }
+
+    /// - Parameter isBare: leave out `http://`.
+    package func url(of node: HostedNode, isBare: Bool = false) -> String {
+        (folder != nil ? "https://" : isBare ? "" : "http://") + node.clientEndpoint
+    }
+
+    /// 128 random bits in hexadecimal.
+    package static func secret() -> String { Hexadecimal.text((0..<16).map { _ in UInt8.random(in: 0...255) }) }
+
+    private static func password(at path: String) throws -> String {
+        if let kept = try TextFile.read(path)?.split(whereSeparator: \.isNewline).first { return String(kept) }
+        let password = secret()
+        try write(password + "\n", to: path)
+        return password
+    }
+
+    private static func write(_ text: String, to path: String) throws {
+        unlink(path)
+        try PrivateFile.create(path, Array(text.utf8))
+    }
+
+    private static func makeCertificates(in folder: String) throws {
+        let now = Int64(Date().timeIntervalSince1970)
+        func draft(_ name: String, isAuthority: Bool = false) -> CertificateDraft {
+            var draft = CertificateDraft(
+                subject: .init(commonName: name), notBefore: now - 3_600, notAfter: now + validitySeconds,
+                isAuthority: isAuthority)
+            draft.keyUsages = isAuthority ? ["keyCertSign", "cRLSign"] : ["digitalSignature"]
+            return draft
+        }
+        let authority = draft("quarterdeck playground", isAuthority: true)
+        let signer = try AsymmetricKey.make(.p256)
+        try write(authority.signed(for: signer, by: authority.subject, signer, .sha256).pem(), to: folder + "/ca.crt")
+        var server = draft("localhost")
+        server.extendedKeyUsages = ["serverAuth"]
+        server.alternativeNames = [.dns("localhost"), .address([127, 0, 0, 1])]
+        var client = draft("client")
+        client.extendedKeyUsages = ["clientAuth"]
+        for (name, draft) in [("server", server), ("client", client)] {
+            let key = try AsymmetricKey.make(.p256)
+            try write(draft.signed(for: key, by: authority.subject, signer, .sha256).pem(), to: "\(folder)/\(name).crt")
+            try write(key.privatePEM(), to: "\(folder)/\(name).key")
+        }
+    }
+
+    /// For the playground's proxy. nil: no TLS.
+    /// - Throws: `NodeHostError` with one line.
+    func serverContext() throws -> TLSContext? {
+        guard let folder else { return nil }
+        func file(_ name: String) throws -> PEMFile {
+            try PEMFile(Data(contentsOf: URL(fileURLWithPath: folder + "/" + name)))
+        }
+        do {
+            var settings = TLSSettings(check: .authority)
+            settings.identity = try .init(chain: file("server.crt").certificates(), key: file("server.key").key())
+            settings.trust = .certificates(try file("ca.crt").certificates())
+            // Behind the proxy, HTTP/2 is for gRPC only. Clients of gRPC offer nothing else.
+            settings.protocols = ["http/1.1", "h2"]
+            return try TLSContext(.server, settings)
+        } catch {
+            throw NodeHostError("\(folder): \(error). Remove this folder to get new certificates")
+        }
+    }
+}

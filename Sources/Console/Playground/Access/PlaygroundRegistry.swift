@@ -1,0 +1,37 @@
+import QuarterdeckPlatform
+import QuarterdeckSystem
+
+/// The running playgrounds of this user. Each has a file in a temporary directory that only the user can read, and
+/// that ends with its process.
+package enum PlaygroundRegistry {
+    private static let fileName = "playground.json"
+
+    /// - Parameter folder: a `TemporaryDirectory` of this process. nil: a new one.
+    /// - Returns: the path to remove at the playground's end.
+    package static func register(_ access: PlaygroundAccess, in folder: String?) throws -> String {
+        let place = try folder ?? TemporaryDirectory.makeUntilExit()
+        let path = place.joined(path: fileName)
+        // A reader must not see half of it.
+        try PrivateFile.create(path + ".new", [UInt8](JSONEncoder().encode(access)))
+        rename(path + ".new", path)
+        return folder == nil ? place : path
+    }
+
+    package static func running() -> [PlaygroundAccess] {
+        TemporaryDirectory.inUse().compactMap { folder in
+            let data = try? Data(contentsOf: URL(fileURLWithPath: folder.joined(path: fileName)))
+            return data.flatMap { try? JSONDecoder().decode(PlaygroundAccess.self, from: $0) }
+        }.sorted { $0.endpoints.lexicographicallyPrecedes($1.endpoints) }
+    }
+
+    /// The playground that has all of these endpoints.
+    package static func playground(at endpoints: [String]) -> PlaygroundAccess? {
+        func place(_ endpoint: String) -> Substring {
+            let address = endpoint.split(separator: "://").last ?? ""
+            return address.replacing("localhost:", with: "127.0.0.1:").prefix { $0 != "/" }
+        }
+        let wanted = Set(endpoints.map(place))
+        guard !wanted.isEmpty, wanted.allSatisfy({ $0.hasPrefix("127.0.0.1:") }) else { return nil }
+        return running().first { wanted.isSubset(of: $0.endpoints.map(place)) }
+    }
+}

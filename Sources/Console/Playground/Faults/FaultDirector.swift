@@ -1,0 +1,81 @@
+import QuarterdeckConnections
+import QuarterdeckLedger
+import QuarterdeckModel
+import Server
+
+/// Carries out the phrases of `quarterdeck fault` and of the HTTP interface.
+package actor FaultDirector {
+    /// The longest wait for a leader that a phrase names.
+    private static let leaderPatience = Duration.seconds(10)
+
+    private let host: any NodeHost
+    private let board: FaultBoard
+    private let survey: NodeSurvey
+    /// The faults of the latest phrase that added some.
+    private var last: [Fault] = []
+
+    package init(host: any NodeHost, board: FaultBoard, survey: NodeSurvey) {
+        self.host = host
+        self.board = board
+        self.survey = survey
+    }
+
+    /// Returns when the order is in effect, with a short text for the person.
+    package func perform(_ order: FaultOrder) async throws -> String {
+        var results: [String] = []
+        switch order {
+        case .add(let pattern, let milliseconds):
+            let faults = try await resolve { try $0.faults(pattern) }
+            try await board.checkAll(faults)
+            last = faults
+            for fault in faults { results.append(try await board.add(fault, milliseconds: milliseconds, by: "script")) }
+        case .heal(.all): results.append(try await board.healAll())
+        case .heal(let healing):
+            for fault in try await faults(healing) { results.append(try await board.heal(fault)) }
+        case .restart(let selector):
+            for node in try await resolve({ try $0.nodes(selector) }) { results.append(try await board.restart(node)) }
+        case .lead(let selector): results.append(try await lead(selector))
+        }
+        return results.joined(separator: "; ")
+    }
+
+    private func faults(_ healing: FaultHealing) async throws -> [Fault] {
+        let chosen = await board.active.filter { healing.includes($0.fault, number: $0.id, last: last) }
+        guard !chosen.isEmpty else { throw FaultMistake("no such fault is on") }
+        return chosen.map(\.fault)
+    }
+
+    private func lead(_ selector: NodeSelector) async throws -> String {
+        let chosen = try await resolve { try $0.nodes(selector) }
+        guard chosen.count == 1, let node = host.nodes.first(where: { $0.id == chosen[0] }) else {
+            throw FaultMistake("only one node can lead")
+        }
+        _ = try await resolve { try $0.nodes(.leader) }
+        try await survey.transferLeadership(to: node.id)
+        try await resolve { scene in
+            guard scene.leader == node.id else { throw FaultMistake("\(node.name) does not lead", needsLeader: true) }
+        }
+        return "\(node.name) leads"
+    }
+
+    private func resolve<Value>(_ find: (FaultScene) throws -> Value) async throws -> Value {
+        let deadline = ContinuousClock.now + Self.leaderPatience
+        while true {
+            var scene = FaultScene(await survey.freshViews())
+            scene.programs = host.programs
+            do {
+                return try find(scene)
+            } catch let mistake as FaultMistake where mistake.needsLeader && .now < deadline {
+                try await Task.sleep(for: .milliseconds(20))
+            }
+        }
+    }
+}
+
+extension NodeHost {
+    /// The programs that a fault can name. Consoles are not among them.
+    package var programs: [FaultScene.Program] {
+        let all = clients?.report(LedgerQuery()).programs ?? []
+        return all.filter { !$0.isConsole && !LedgerReader.isConsole($0.identity.library) }.map(FaultScene.Program.init)
+    }
+}

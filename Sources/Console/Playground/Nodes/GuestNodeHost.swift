@@ -1,0 +1,72 @@
+import QuarterdeckConnections
+import QuarterdeckModel
+import Server
+import Synchronization
+
+/// The nodes of a playground in another process, as an attached console sees them. Their faults go through `control`.
+package final class GuestNodeHost: NodeHost {
+    private static let pollPeriod = Duration.milliseconds(100)
+
+    package let control: FaultClient
+    package let nodes: [HostedNode]
+    package let engine: String?
+    package let faultSupport: FaultSupport
+    package let dataDirectory = ""
+    package let isTemporary = false
+    private let latest: Mutex<[NodeStatus]>
+    private let handler = Mutex<(@Sendable (NodeEvent) -> Void)?>(nil)
+
+    package init(_ control: FaultClient) async throws {
+        let view = try await control.guestView()
+        self.control = control
+        nodes = view.nodes
+        engine = view.engine
+        faultSupport = view.support
+        latest = Mutex(view.statuses)
+    }
+
+    package func observe(_ handler: @escaping @Sendable (NodeEvent) -> Void) { self.handler.withLock { $0 = handler } }
+    package func statuses() -> [NodeStatus] { latest.withLock(\.self) }
+
+    /// Polls the playground until it ends, or until the task is cancelled.
+    /// - Parameter report: gets the active faults after each change.
+    package func follow(_ report: ([ActiveFault]) -> Void) async {
+        var faults: [ActiveFault] = []
+        repeat {
+            do {
+                let view = try await control.guestView()
+                take(view.statuses)
+                if exchange(&faults, with: view.faults) != faults { report(faults) }
+            } catch FaultClient.Failure.ended {
+                let ended = NodeProcessState.dead(reason: "the playground has ended")
+                take(nodes.map { NodeStatus(id: $0.id, process: ended, startedAtMilliseconds: 0) })
+                return report([])
+            } catch {
+                // The owner may be stopped. The monitor then shows that its nodes do not answer.
+            }
+        } while (try? await Task.sleep(for: Self.pollPeriod)) != nil
+    }
+
+    private func take(_ statuses: [NodeStatus]) {
+        let before = latest.withLock { exchange(&$0, with: statuses) }
+        for (old, new) in zip(before, statuses) where old.process != new.process {
+            let event = NodeEvent(node: new.id, atMilliseconds: Clock.now().milliseconds, process: new.process)
+            handler.withLock { $0 }?(event)
+        }
+    }
+
+    // MARK: The owner's part
+
+    private static let ownerOnly = NodeHostError("only the playground's own process can do this")
+
+    package func start() async throws {}
+    package func kill(_ id: MemberID) async throws { throw Self.ownerOnly }
+    package func stop(_ id: MemberID) async throws { throw Self.ownerOnly }
+    package func restart(_ id: MemberID) async throws { throw Self.ownerOnly }
+    package func pause(_ id: MemberID) async throws { throw Self.ownerOnly }
+    package func resume(_ id: MemberID) async throws { throw Self.ownerOnly }
+    package func tearLog(_ id: MemberID) async throws { throw Self.ownerOnly }
+    package func obey(_ plan: FaultPlan) async throws { throw Self.ownerOnly }
+    package func shutDown() async {}
+    package func abandon() {}
+}

@@ -1,0 +1,48 @@
+import QuarterdeckPlatform
+import Synchronization
+
+/// Reserves ports of 127.0.0.1 among playgrounds. A port is free from its choice until its node listens, and again
+/// while that node is dead.
+///
+/// A claim is a socket in Linux's abstract namespace. It has no file, is seen by all users, and ends with its process.
+package final class PortClaims: Sendable {
+    private let sockets = Mutex<[Int: Int32]>([:])
+
+    package init() {}
+
+    deinit { release() }
+
+    /// Returns false if the port is claimed already, here or by another process.
+    @discardableResult
+    package func claim(_ port: Int) -> Bool {
+        let descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
+        guard descriptor >= 0 else { return true }
+        let name = Array("\0quarterdeck-port-\(port)".utf8)
+        var address = sockaddr_un()
+        address.sun_family = sa_family_t(AF_UNIX)
+        withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: name) }
+        let size = socklen_t(MemoryLayout<sa_family_t>.size + name.count)
+        let result = withUnsafePointer(to: &address) {
+            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { bind(descriptor, $0, size) }
+        }
+        guard result == 0 else {
+            let isTaken = errno == EADDRINUSE
+            close(descriptor)
+            return !isTaken
+        }
+        sockets.withLock { $0[port] = descriptor }
+        return true
+    }
+
+    /// Claims all of the ports if they are free, or else none.
+    package func claimFree(_ ports: [Int]) -> Bool {
+        let claimed = ports.prefix(while: claim)
+        if claimed.count == ports.count, ports.allSatisfy(LoopbackPort.isFree) { return true }
+        for port in claimed { _ = sockets.withLock { $0.removeValue(forKey: port) }.map(close) }
+        return false
+    }
+
+    package func release() {
+        for descriptor in sockets.withLock({ exchange(&$0, with: [:]) }).values { close(descriptor) }
+    }
+}
