@@ -223,6 +223,12 @@ let console = [
             "NIOConcurrencyHelpers", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix",
         ]),
     module(
+        "Console/Tools/ProgramTest",
+        [
+            "Base", "Client", "Connections", "GRPC", "Ledger", "Model", "Platform", "Playground", "Processes", "Server",
+            "System", "Wire",
+        ]),
+    module(
         "Console/Screens/UI",
         ["Base", "ClusterScreens", "FailoverScreens", "KeyScreens", "Model", "ScreenKit", "Widgets"]),
     module(
@@ -250,7 +256,7 @@ let console = [
         "Console/App",
         [
             "Apply", "Backup", "Base", "COpenSSL", "CProcesses", "Client", "Connections", "Ctl", "Exporter", "HTTP",
-            "Incidents", "Ledger", "Model", "Platform", "Playground", "Processes", "Procfile", "Replica",
+            "Incidents", "Ledger", "Model", "Platform", "Playground", "Processes", "Procfile", "ProgramTest", "Replica",
             "ScreenKit",
             "Serve", "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "UI", "Widgets", "YAML",
             "ArgumentParser", "CAllocator",
@@ -348,6 +354,7 @@ let suites = [
             "TestSupport", "UI", "Logging",
         ]),
     tests("ProcfileTests", ["Base", "Procfile", "System", "TestSupport"]),
+    tests("ProgramTestTests", ["Base", "ProgramTest", "Wire"]),
     tests("RaftTests", ["Base", "Raft"]),
     tests("ReplicaTests", ["Auth", "Base", "Log", "Raft", "Replica", "Store"]),
     tests("ServeTests", ["Base", "Serve", "Server", "System"]),

@@ -58,6 +58,9 @@ enum Manual {
         ("quarterdeck", "Three nodes on this machine, and the console on them:"),
         ("quarterdeck attach --endpoints host1:2379,host2:2379 --user root", "The console on a running cluster:"),
         ("quarterdeck learn", "A course on etcd and Raft, on a live cluster:"),
+        ("quarterdeck test -- ./program", "Your program, with the faults that break clients of etcd:"),
+        ("quarterdeck playground --from keys.yaml -- make check", "A command on a cluster of its own:"),
+        ("quarterdeck fault isolate leader for 10s", "A fault for the playground that runs:"),
         ("quarterdeck scenario leader-killed-five-times --json", "A scripted experiment, for scripts:"),
         ("quarterdeck run Procfile.dev --base-port 6000", "The services of a Procfile, side by side:"),
         ("quarterdeck exporter --endpoints host1:2379 --count /registry/", "Metrics of a cluster that Prometheus cannot reach:"),
@@ -76,8 +79,12 @@ enum Manual {
 
     private static let statuses = [
         ("0", "Done; of scenario: every expectation held; of check: the files are sound."),
-        ("1", "It failed; of scenario: an expectation did not hold; of check: the files are damaged."),
-        ("2", "The file of a scenario cannot be used; check could not look."),
+        (
+            "1",
+            "It failed; of scenario: an expectation did not hold; of test: a step failed; "
+                + "of check: the files are damaged."
+        ),
+        ("2", "The file of a scenario cannot be used; test could not test; check could not look."),
         ("64", "The command line is wrong. (ctl and utl have the statuses of etcdctl and etcdutl.)"),
         ("128+n", "Signal n ended it."),
     ]
@@ -87,6 +94,9 @@ enum Manual {
         ("ETCD_NAME, ETCD_DATA_DIR ...", "Flags of serve, as for etcd: --data-dir is ETCD_DATA_DIR. Flags take precedence."),
         ("XDG_CONFIG_HOME", "Where the folder quarterdeck with your themes and scenarios is, instead of ~/.config."),
         ("QUARTERDECK_ETCD_DIR", "Where etcd is for --engine etcd, if not in the PATH."),
+        ("QUARTERDECK_FAULT_URL, QUARTERDECK_FAULT_TOKEN", "The playground of fault. It sets them for its commands."),
+        ("QUARTERDECK_STEP", "The step that test has played before its --check."),
+        ("QUARTERDECK_NOT_TESTED", "Tells test that the calls of a process are not those of the tested program."),
         ("VISUAL, EDITOR", "The editor for values."),
         ("TERM, COLORTERM, NO_COLOR", "Which colours the console uses."),
     ]

@@ -17,7 +17,7 @@ struct Quarterdeck: ParsableCommand {
             Without a subcommand it starts a playground: real nodes on this machine, in a temporary directory, that etcdctl reaches too.
             """,
         version: Version.text,
-        subcommands: [PlaygroundCommand.self, FaultCommand.self, LearnCommand.self,
+        subcommands: [PlaygroundCommand.self, TestCommand.self, FaultCommand.self, LearnCommand.self,
                       AttachCommand.self, ClientsCommand.self,
                       ClustersCommand.self, OpenCommand.self, DumpCommand.self, LoadCommand.self, CopyCommand.self,
                       RecordCommand.self, ReplayCommand.self, ReportCommand.self, ScenarioCommand.self, RunCommand.self, ServeCommand.self, ApplyCommand.self, DiscoveryCommand.self, ExporterCommand.self,

@@ -1,0 +1,204 @@
+import ArgumentParser
+import Base
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckPlayground
+import QuarterdeckProgramTest
+import QuarterdeckSession
+import QuarterdeckSystem
+
+struct TestCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "test",
+        abstract: "Run your program on a playground, and play the faults that break clients of etcd.",
+        discussion: """
+            The program finds the cluster in ETCDCTL_ENDPOINTS, and must keep running. The test learns its watches, \
+            leases, locks and calls, and plays the steps that apply: \(TestStep.names). Ends with status 0, with 1 if \
+            a step failed, or with 2 if it could not test.
+            """
+    )
+
+    /// Also of a program that cannot be started, and of a cluster that does not start.
+    private static let cannotTest: Int32 = 2
+    private static let recordingName = "quarterdeck-test"
+
+    @Option(
+        help: ArgumentHelp("Play only these steps, separated by commas.", valueName: "steps"),
+        completion: .list(TestStep.allCases.map(\.rawValue)))
+    var only: [String] = []
+    @Option(help: ArgumentHelp("A line for the shell that must succeed after each step.", valueName: "command"))
+    var check: String?
+    @Option(
+        help: ArgumentHelp(
+            "Change this key twice a second during each step; {n} in the value counts. Several are possible. "
+                + "(default: nothing is written where the program watches)", valueName: "key=value"))
+    var put: [String] = []
+    @Option(help: ArgumentHelp("The value with which the test holds the program's lock.", valueName: "value"))
+    var rival = "quarterdeck-test"
+    @Option(help: ArgumentHelp("The time that the program has to recover. (default: 20s)", valueName: "time"))
+    var patience: GoDuration?
+    @Option(help: ArgumentHelp("Learn what the program uses for at least this long. (default: 3s)", valueName: "time"))
+    var learn: GoDuration?
+    @Option(help: ArgumentHelp("Repeat the choices of an earlier run. (default: a random one)", valueName: "n"))
+    var seed: UInt64?
+    @Flag(help: "Print one JSON document in place of the lines.")
+    var json = false
+    @Option(
+        help: ArgumentHelp("Also write the result to this file, as JUnit XML.", valueName: "file"), completion: .file())
+    var junit: String?
+    @Flag(help: "Watch the test in the console.")
+    var screen = false
+    @OptionGroup var playground: PlaygroundFlags
+    @OptionGroup var console: ConsoleFlags
+    @Argument(parsing: .postTerminator, help: "After --, the program with its arguments.")
+    var command: [String] = []
+
+    func validate() throws {
+        guard !command.isEmpty else {
+            throw ValidationError("give the program after --: quarterdeck test -- ./program")
+        }
+        guard !console.isReadOnly else {
+            throw ValidationError("--read-only: a test changes its own cluster, and no other")
+        }
+        if let junit, junit.contains("/"),
+            access(URL(fileURLWithPath: Paths.expanded(junit)).deletingLastPathComponent().path, W_OK) != 0
+        {
+            throw ValidationError("--junit \(junit): its folder does not exist, or cannot be written")
+        }
+        guard !(screen && console.plain) else { throw ValidationError("--screen and --plain exclude each other") }
+        for (flag, time) in [("--patience", patience), ("--learn", learn)] {
+            guard let time, !(1_000_000_000...3_600_000_000_000).contains(time.nanoseconds) else { continue }
+            throw ValidationError("\(flag): give a time from 1s to 1h")
+        }
+        _ = try steps()
+        _ = try puts()
+    }
+
+    private func steps() throws -> [TestStep] {
+        let words = only.flatMap { $0.split(separator: ",", omittingEmptySubsequences: false).map(\.trimmedOfBlanks) }
+        for word in words where TestStep(rawValue: word) == nil {
+            let near = Spelling.nearest(to: word, in: TestStep.allCases.map(\.rawValue))
+            let hint = near.map { "Did you mean \($0)?" } ?? "The steps are \(TestStep.names)"
+            throw ValidationError("--only: \"\(word)\" is not a step. \(hint)")
+        }
+        return TestStep.allCases.filter { words.isEmpty || words.contains($0.rawValue) }
+    }
+
+    private func puts() throws -> [TestPlan.Put] {
+        try put.map { text in
+            guard let sign = text.firstIndex(of: "="), sign > text.startIndex else {
+                throw ValidationError("--put \(text): write KEY=VALUE, such as /config/limit={n}")
+            }
+            return TestPlan.Put(key: Key(String(text[..<sign])), value: String(text[sign...].dropFirst()))
+        }
+    }
+
+    private func plan() throws -> TestPlan {
+        var plan = TestPlan(
+            command: try ForegroundCommand.resolve(command), environment: ProcessInfo.processInfo.environment,
+            seed: seed ?? .random(in: 1..<100_000))
+        (plan.steps, plan.puts, plan.check, plan.rival) = (try steps(), try puts(), check, rival)
+        if let patience { plan.patienceMilliseconds = patience.nanoseconds / 1_000_000 }
+        if let learn { plan.learnMilliseconds = learn.nanoseconds / 1_000_000 }
+        return plan
+    }
+
+    func run() throws {
+        var report: TestReport
+        do {
+            report = try test()
+        } catch let failure as CommandFailure {
+            report = TestReport(seed: seed ?? 0)
+            (report.program, report.obstacle) = (name, failure.description)
+        }
+        if json { try Say.json(report) }
+        if let obstacle = report.obstacle {
+            Quarterdeck.complain("\(name) could not be tested\(report.steps.isEmpty ? "" : " to the end"): \(obstacle)")
+            for line in report.output.suffix(10) { Say.error("  | " + line) }
+        }
+        if let junit { try write(report.junit, to: junit) }
+        throw ExitCode(report.status)
+    }
+
+    private var name: String { command[0].fileName }
+
+    private func test() throws -> TestReport {
+        let plan = try plan()
+        try playground.refuseKeptData(to: "a test would change")
+        let setup = try playground.setup()
+        let signals = SignalInbox.install()
+        let mailbox = Mailbox()
+        let printer = TestPrinter(program: name, isASCII: console.ascii, isQuiet: json)
+        let tester = Tester(plan, program: name, mailbox: mailbox, printer: screen ? nil : printer)
+        let services = try playground.services(extra: [TraceRecorder.exemptionVariable: "1"], mailbox) { _, _, _ in }
+        let start = PlaygroundStart(companions: [setup] + services + [tester], snapshot: setup.seed?.snapshot)
+        var options = playground.options
+        options.failsLikeEtcd = true
+        var console = console
+        let folder = try console.record == nil ? temporaryPlace() : nil
+        console.record = console.record ?? folder?.joined(path: "recording")
+        let opened = try OpenedCluster(playground: options, start: start, tap: tester.recorder, mailbox: mailbox)
+        let session = try PlaygroundCommand.session(opened, console, signals)
+        if screen {
+            try session.run()
+        } else {
+            _ = try session.startAndWait(for: start)
+            try session.finish(session.wait(for: tester.isOver).map { .signal($0) } ?? .quit)
+        }
+        guard var report = tester.report else { throw CommandFailure(description: "it was stopped") }
+        if report.program.isEmpty { report.program = name }
+        report.engine = opened.cluster.engine ?? "embedded"
+        report.recording = folder == nil ? console.record : console.record.flatMap { keep($0, of: report) }
+        if screen { printer.repeatAll(of: report) }
+        printer.conclude(report, again: again(report))
+        return report
+    }
+
+    // MARK: Files
+
+    private func temporaryPlace() throws -> String {
+        do { return try TemporaryDirectory.makeUntilExit() } catch { throw CommandFailure(description: "\(error)") }
+    }
+
+    /// Copies the recording into the working directory if there is something to see. It replaces no file.
+    private func keep(_ path: String, of report: TestReport) -> String? {
+        guard report.count(.failed) + report.count(.toLookAt) > 0 else { return nil }
+        let names = (1...).lazy.map { Self.recordingName + ($0 == 1 ? "" : "-\($0)") + ".rec" }
+        for name in names.prefix(1_000) where access(name, F_OK) != 0 {
+            if (try? FileManager.default.copyItem(atPath: path, toPath: name)) != nil { return name }
+            // Another test may have taken the name just now.
+            if access(name, F_OK) != 0 { break }
+        }
+        Quarterdeck.complain("the recording cannot be kept in this directory: name a file with --record")
+        return nil
+    }
+
+    private func write(_ text: String, to path: String) throws {
+        let file = open(Paths.expanded(path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o666)
+        let number = file < 0 ? errno : Descriptor.write(Array(text.utf8), to: file)
+        close(file)
+        guard number != 0 else { return }
+        throw CommandFailure(description: "--junit \(FileFailure(path: path, number: number))", status: Self.cannotTest)
+    }
+
+    /// The command line that plays the steps to look into again.
+    private func again(_ report: TestReport) -> String? {
+        let outcome: StepResult.Outcome = report.count(.failed) > 0 ? .failed : .toLookAt
+        let steps = report.steps.filter { $0.outcome == outcome }.map(\.step.rawValue)
+        guard !steps.isEmpty else { return nil }
+        // The files of these flags exist now.
+        let replaced = ["--only", "--seed", "--record", "--junit", "--data-dir"]
+        var kept: [String] = []
+        var rest = CommandLine.arguments.dropFirst(2).dropLast(command.count + 1)
+        while let word = rest.popFirst() {
+            if replaced.contains(word) { rest = rest.dropFirst() }
+            if !replaced.contains(String(word.prefix { $0 != "=" })) { kept.append(word) }
+        }
+        let own = ["--only", steps.joined(separator: ","), "--seed", "\(report.seed)", "--"]
+        return "\(OwnExecutable.calledAs) test " + ShellText.line(kept + own + command)
+    }
+}
+
+extension TestStep {
+    fileprivate static let names = Format.list(allCases.map(\.rawValue))
+}

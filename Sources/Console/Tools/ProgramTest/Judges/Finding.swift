@@ -1,0 +1,66 @@
+import Base
+import QuarterdeckModel
+
+/// A judge's observation, and the usual fix.
+struct Finding: Equatable {
+    /// false: the evidence does not decide whether this is a bug.
+    var isFailure: Bool
+    var seen: String
+    var advice: String?
+    /// It is worth waiting for as a failure is, but is only a doubt if it lasts.
+    var isWeak = false
+
+    static func failure(_ seen: String, _ advice: String) -> Finding {
+        Finding(isFailure: true, seen: seen, advice: advice)
+    }
+    static func doubt(_ seen: String, _ advice: String?) -> Finding {
+        Finding(isFailure: false, seen: seen, advice: advice)
+    }
+}
+
+/// The facts about a fault that the judges need.
+struct Situation {
+    enum Trouble { case hung, cutOff }
+
+    /// A change of `--put`.
+    struct Change {
+        var key: Key
+        var revision: Revision
+    }
+
+    var since: Milliseconds
+    var now: Milliseconds
+    var names: [MemberID: String]
+    /// The member that the program must leave, since it stays in trouble.
+    var bad: (member: MemberID, trouble: Trouble)?
+    /// The cluster has gone back to an earlier revision.
+    var isRestored = false
+    var hasLostAnswer = false
+    /// nil: the cluster did not answer.
+    var liveLeases: Set<LeaseID>?
+    var changes: [Change] = []
+
+    func name(_ member: MemberID) -> String { names[member] ?? Format.hex(member) }
+    var elapsed: String { Format.span(seconds: (now - since) / 1_000) }
+}
+
+/// The ways in which programs usually fix each kind of failure.
+enum Advice {
+    static let keepAlive =
+        "Give the client all endpoints, and pings that end sooner than --patience (Go: DialKeepAliveTime)."
+    static let requireLeader =
+        "Ask for a leader when you watch (Go: clientv3.WithRequireLeader), and watch again when it ends."
+    static let relist = "Read the prefix again, then watch from the revision of that answer plus 1."
+    static let resume = "When a watch ends, watch again from the last revision that you saw plus 1."
+    static let restore =
+        "Compare the revision of each answer with the last one that you saw. If it is lower, read and watch again."
+    static let logIn = "Log in again after \"invalid auth token\", then repeat the call and open the watches again."
+    static let register = "When the renewals of a lease end, grant a new one, put its keys again, and renew it."
+    static let deadline = "Give each call a deadline, and try the next endpoint when it passes."
+    static let carryOn = "Expect errors of etcd: wait a moment, and try again."
+    static let connect = "Try the first connection and the first calls again, until they succeed."
+    static let fence =
+        "Write in a transaction that checks the lock's key (Go: If(mutex.IsOwner())), and stop when it fails."
+    static let idempotent =
+        "Read the key before you repeat a write, or write in a transaction that compares the key's revision."
+}

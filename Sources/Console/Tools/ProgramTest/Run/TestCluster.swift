@@ -1,0 +1,152 @@
+import Base
+import Client
+import QuarterdeckConnections
+import QuarterdeckLedger
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckPlayground
+import QuarterdeckSystem
+import Server
+import Synchronization
+
+/// The playground of a test, and the things that the steps do to it.
+package final class TestCluster: Sendable {
+    private static let author = "test"
+    private static let changePeriod = Duration.milliseconds(500)
+
+    let host: any NodeHost
+    let board: FaultBoard
+    let survey: NodeSurvey
+    let client: EtcdClient
+    let access: PlaygroundAccess
+    private let changeLog = Mutex<[Situation.Change]>([])
+    private let lastChange = Mutex(0)
+
+    /// - Parameter client: is root if there is a login.
+    package init(
+        host: any NodeHost, board: FaultBoard, survey: NodeSurvey, client: EtcdClient, access: PlaygroundAccess
+    ) {
+        self.host = host
+        self.board = board
+        self.survey = survey
+        self.client = client
+        self.access = access
+    }
+
+    var names: [MemberID: String] { Dictionary(uniqueKeysWithValues: host.nodes.map { ($0.id, $0.name) }) }
+
+    // MARK: Faults
+
+    func add(_ fault: Fault, milliseconds: Int64? = nil) async throws {
+        try await board.add(fault, milliseconds: milliseconds, by: Self.author)
+    }
+
+    /// Adds this fault for each of these rows of the ledger.
+    func add(_ effect: ClientFault.Effect, to programs: Set<Int>) async throws {
+        for program in host.programs where programs.contains(program.number) {
+            if effect == .reset {
+                // A program without a connection needs no reset, and the board would refuse it.
+                _ = await host.clients?.reset(program: program.number)
+            } else {
+                try await add(.client(ClientFault(program: program.number, name: program.name, effect)))
+            }
+        }
+    }
+
+    func killAll() async throws { for node in host.nodes { try await add(.kill(node.id)) } }
+
+    /// No node may run.
+    func restore(from snapshot: String) async throws {
+        try await host.restore(from: snapshot)
+        // etcd lets a call wait until its log has reached the index in the call's token, and the new log is short.
+        guard let password = access.credentials.password else { return }
+        client.logIn(as: PlaygroundCredentials.administrator, password: password)
+    }
+
+    /// Returns when all nodes follow a leader.
+    func heal() async throws {
+        try await board.healAll()
+        try await survey.awaitAllFollowing()
+    }
+
+    func lead(_ member: MemberID) async throws {
+        guard try await survey.awaitAllFollowing() != member else { return }
+        try await survey.transferLeadership(to: member)
+        try await survey.awaitAllFollowing()
+    }
+
+    // MARK: Calls
+
+    /// Names a member that works, the leader if there is one.
+    func options(avoiding bad: MemberID? = nil, timeout: TimeSpan = .seconds(10)) -> CallOptions {
+        let running = host.statuses().filter { $0.process == .running && $0.id != bad }.map(\.id)
+        let leader = survey.views().agreedLeader?.id
+        let member = running.first { $0 == leader } ?? running.first
+        return CallOptions(timeout: timeout, endpoint: member.flatMap { survey.endpoints[$0] })
+    }
+
+    /// nil: no answer.
+    func leases(avoiding bad: MemberID?) async -> Set<LeaseID>? {
+        (try? await client.leases(options: options(avoiding: bad, timeout: .milliseconds(300)))).map(Set.init)
+    }
+
+    func revoke(_ lease: LeaseID) async throws {
+        do {
+            _ = try await client.revokeLease(lease, options: options())
+        } catch let error as EtcdError where error.isService(.leaseNotFound) {
+            // It has expired.
+        }
+    }
+
+    /// Raises the revision with a key that is deleted again, and returns when every member has the new revision.
+    func advanceRevision(by count: Int, on key: Key) async throws -> Revision {
+        let writers = min(count, 32)
+        try await withThrowingDiscardingTaskGroup { group in
+            for _ in 0..<writers {
+                group.addTask {
+                    for _ in 0..<count / writers {
+                        _ = try await self.client.put(key.bytes, [], options: self.options())
+                    }
+                }
+            }
+        }
+        let revision = try await client.delete(DeleteCommand(.single(key)), options: options()).header.revision
+        try await awaitApplied()
+        return revision
+    }
+
+    /// Returns when every member has applied all that is committed.
+    func awaitApplied() async throws {
+        for endpoint in survey.endpoints.values {
+            _ = try await client.get([0], options: CallOptions(timeout: .seconds(10), endpoint: endpoint))
+        }
+    }
+
+    // MARK: The user's keys
+
+    var changes: [Situation.Change] { changeLog.withLock(\.self) }
+
+    /// Writes each key once. A write that fails is not counted, since a fault may be the reason.
+    func change(_ puts: [TestPlan.Put], avoiding bad: MemberID? = nil) async {
+        let number = lastChange.withLock { last in
+            last += 1
+            return last
+        }
+        for put in puts {
+            let value = Array(put.value.replacing(TestPlan.Put.counter, with: "\(number)").utf8)
+            let limit = options(avoiding: bad, timeout: .seconds(1))
+            guard let result = try? await client.put(put.key.bytes, value, options: limit) else { continue }
+            changeLog.withLock { $0.append(.init(key: put.key, revision: result.header.revision)) }
+        }
+    }
+
+    /// Until the task is cancelled.
+    func keepChanging(_ puts: [TestPlan.Put], avoiding bad: MemberID?) async {
+        while !puts.isEmpty, !Task.isCancelled {
+            await ignoringCancellation { await self.change(puts, avoiding: bad) }
+            try? await Task.sleep(for: Self.changePeriod)
+        }
+    }
+
+    func forgetChanges() { changeLog.withLock { $0 = [] } }
+}

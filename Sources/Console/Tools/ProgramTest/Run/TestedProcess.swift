@@ -1,0 +1,79 @@
+import QuarterdeckPlatform
+import QuarterdeckProcesses
+import QuarterdeckSystem
+import Synchronization
+
+/// One life of the tested program or of a check, with all processes that it starts. None outlives this process.
+final class TestedProcess: Sendable {
+    private static let keptLines = 40
+
+    private final class Output: Sendable { let lines = Mutex<[String]>([]) }
+
+    /// The process that keeps the tree.
+    private let keeper: ChildProcess
+    private let output: Output
+
+    /// - Parameter line: gets each line of the output, on another thread.
+    init(_ command: [String], environment: [String: String], line: @escaping @Sendable (String) -> Void) async throws {
+        let output = Output()
+        self.output = output
+        let bound = [OwnExecutable.path, "bound", "--parent", "\(getpid())", "--tree", "test", "--"]
+        keeper = try await ChildProcess.start(
+            bound + command, environment: environment, takesInput: false,
+            line: { text in
+                output.lines.withLock { $0 = $0.suffix(Self.keptLines - 1) + [String(text.prefix(500))] }
+                line(text)
+            }, ended: { _, _ in })
+    }
+
+    var end: ChildProcess.End? { keeper.end }
+
+    /// The last lines since the call before.
+    func takeOutput() -> [String] { output.lines.withLock { exchange(&$0, with: []) } }
+
+    func ended(within milliseconds: Int) async -> ChildProcess.End? {
+        await keeper.ended(withinMilliseconds: milliseconds, isCancellable: true)
+    }
+
+    /// Sends SIGTERM, and kills what is left after this time. A cancelled task does not wait for that.
+    func stop(patience milliseconds: Int) async {
+        keeper.signal(SIGTERM)
+        if await ended(within: milliseconds) == nil { kill() }
+        _ = await keeper.ended(withinMilliseconds: 3_000)
+    }
+
+    func kill() { keeper.killTree() }
+
+    /// Stops or continues all of its processes.
+    func setPaused(_ isPaused: Bool) {
+        var signalled: Set<pid_t> = []
+        // A process may start another one before the signal reaches it.
+        while case let new = descendants().subtracting(signalled), !new.isEmpty {
+            for process in new { Glibc.kill(process, isPaused ? SIGSTOP : SIGCONT) }
+            signalled.formUnion(new)
+            if !isPaused { return }
+        }
+    }
+
+    func descendants() -> Set<pid_t> {
+        guard end == nil else { return [] }
+        var children: [pid_t: [pid_t]] = [:]
+        let entries = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
+        for process in entries.compactMap({ pid_t($0) }) {
+            // The state and the parent follow the name, which may contain any character.
+            let fields = ProcFile.text("/proc/\(process)/stat")?.split(separator: ")").last?.split(separator: " ") ?? []
+            if fields.count > 1, let parent = pid_t(fields[1]) { children[parent, default: []].append(process) }
+        }
+        var found: Set<pid_t> = []
+        var next = children[keeper.pid] ?? []
+        while let process = next.popLast() {
+            if found.insert(process).inserted { next += children[process] ?? [] }
+        }
+        return found
+    }
+}
+
+extension ChildProcess.End {
+    /// `with status 1`, `by signal 9`.
+    var phrase: String { signal.map { "by signal \($0)" } ?? "with status \(code)" }
+}

@@ -1,0 +1,112 @@
+import QuarterdeckModel
+import QuarterdeckPlatform
+
+/// The result of `quarterdeck test`. `--json` prints it, and `docs/test.md` describes its fields.
+package struct TestReport: Codable, Sendable {
+    package var program = ""
+    package var engine = ""
+    package var seed: UInt64
+    /// The habits of the program. nil: it showed none.
+    package var uses: String?
+    package var steps: [StepResult] = []
+    /// The reason why the test could not continue. nil: it ran to its end.
+    package var obstacle: String?
+    /// The last lines of the program, with an obstacle.
+    package var output: [String] = []
+    package var seconds = 0.0
+    /// The path of the recording.
+    package var recording: String?
+
+    package init(seed: UInt64) { self.seed = seed }
+
+    package func count(_ outcome: StepResult.Outcome) -> Int { steps.count { $0.outcome == outcome } }
+
+    /// 0: nothing failed. 1: a step failed. 2: the test could not run to its end.
+    package var status: Int32 { count(.failed) > 0 ? 1 : obstacle != nil ? 2 : 0 }
+
+    /// `2 failed, 3 passed, 1 to look at, 1 not tried, in 94 s.`
+    package var summary: String {
+        let counts = StepResult.Outcome.allCases.filter { count($0) > 0 }.map { "\(count($0)) \($0.words)" }
+        return (counts + ["in \(Int(seconds.rounded())) s."]).joined(separator: ", ")
+    }
+
+    /// A step to look at is skipped, since JUnit's only other choices are to pass and to fail.
+    package var junit: String {
+        var cases = steps.map { result in
+            let message = result.outcome == .failed ? result.seen : "\(result.outcome.words): \(result.seen)"
+            let element = result.outcome == .failed ? "failure" : "skipped"
+            let verdict = result.outcome == .passed ? "" : Self.element(element, message: message, result.advice ?? "")
+            let name = "\(result.step.rawValue): \(result.step.title)"
+            return testCase(name, seconds: result.seconds, verdict, output: [result.seen] + result.output)
+        }
+        if let obstacle {
+            let error = Self.element("error", message: obstacle, "")
+            cases.append(testCase("the test runs to its end", seconds: 0, error, output: output))
+        }
+        return """
+            <?xml version="1.0" encoding="UTF-8"?>
+            <testsuites>
+              <testsuite name="quarterdeck test: \(Self.escaped(program))" tests="\(cases.count)" \
+            failures="\(count(.failed))" errors="\(obstacle == nil ? 0 : 1)" \
+            skipped="\(count(.toLookAt) + count(.notTried))" time="\(seconds)">
+                <properties>
+                  <property name="seed" value="\(seed)"/>
+                  <property name="engine" value="\(Self.escaped(engine))"/>
+                </properties>
+            \(cases.joined())  </testsuite>
+            </testsuites>
+
+            """
+    }
+
+    private func testCase(_ name: String, seconds: Double, _ verdict: String, output: [String]) -> String {
+        """
+            <testcase classname="\(Self.escaped(program))" name="\(Self.escaped(name))" time="\(seconds)">
+        \(verdict)      <system-out>\(output.map(Self.escaped).joined(separator: "\n"))</system-out>
+            </testcase>
+
+        """
+    }
+
+    private static func element(_ name: String, message: String, _ text: String) -> String {
+        "      <\(name) message=\"\(escaped(message))\">\(escaped(text))</\(name)>\n"
+    }
+
+    /// XML 1.0 cannot hold most control characters, even as references.
+    private static func escaped(_ text: String) -> String {
+        text.unicodeScalars.map { scalar in
+            switch scalar.value {
+            case 0x09, 0x0a, 0x0d, 0x22, 0x26, 0x3c, 0x3e: "&#\(scalar.value);"
+            case ..<0x20, 0xfffe, 0xffff: "\\u{\(String(scalar.value, radix: 16))}"
+            default: String(scalar)
+            }
+        }.joined()
+    }
+}
+
+extension StepResult.Outcome {
+    package var words: String { rawValue.replacing("-", with: " ") }
+}
+
+extension StepResult {
+    /// The column of the titles.
+    private static let titleWidth = 40
+
+    /// The step for a person: a line with the verdict, then the usual fix.
+    /// - Parameter isASCII: use no other characters for the sign.
+    package func lines(isASCII: Bool) -> [String] {
+        let signs: (unicode: String, ascii: String) =
+            switch outcome {
+            case .passed: ("✓", "+")
+            case .failed: ("✕", "x")
+            case .toLookAt: ("?", "?")
+            case .notTried: ("–", "-")
+            }
+        let text = outcome == .notTried ? "not tried: \(seen)" : seen
+        let first = "  \(isASCII ? signs.ascii : signs.unicode) \(step.title.padded(Self.titleWidth))\(text)"
+        // Its own last words usually say why it has ended.
+        let lastWords =
+            seen.hasPrefix("it ended") ? output.filter { !$0.isEmpty }.suffix(3).map { "      | " + $0 } : []
+        return [first] + lastWords + (advice.map { ["      " + $0] } ?? [])
+    }
+}

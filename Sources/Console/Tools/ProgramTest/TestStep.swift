@@ -1,0 +1,90 @@
+/// The faults of `quarterdeck test`, in the order in which they are played. The raw values are those of `--only`.
+package enum TestStep: String, CaseIterable, Codable, Sendable {
+    case leader
+    case hang
+    case cutOff = "cut-off"
+    case compaction
+    case lease
+    case lock
+    case token
+    case lostAnswer = "lost-answer"
+    case restore
+    case quota
+    case start
+
+    package var title: String {
+        switch self {
+        case .leader: "the leader is killed"
+        case .hang: "its member hangs"
+        case .cutOff: "its member is cut off from the others"
+        case .compaction: "history is compacted while it is away"
+        case .lease: "its lease expires"
+        case .lock: "its lock is lost while it is paused"
+        case .token: "its token expires"
+        case .lostAnswer: "the answer to a write is lost"
+        case .restore: "a restore takes the revision back"
+        case .quota: "the quota is full"
+        case .start: "the cluster is down at its start"
+        }
+    }
+
+    /// Whether it is a common design to end here, and to leave the rest to a supervisor.
+    var allowsEnd: Bool { [.lease, .lock, .restore].contains(self) }
+
+    /// For a program that ends in this step.
+    var advice: String {
+        switch self {
+        case .hang: Advice.keepAlive
+        case .compaction: Advice.relist
+        case .token: Advice.logIn
+        case .start: Advice.connect
+        case .lease, .lock, .restore: "That is right if a supervisor starts it again."
+        case .leader, .cutOff, .lostAnswer, .quota: Advice.carryOn
+        }
+    }
+
+    /// The reason why this step cannot show anything about the program. nil: it applies.
+    func obstacle(for habits: Habits, nodeCount: Int, usesAuth: Bool) -> String? {
+        switch self {
+        case .hang, .cutOff: nodeCount < 3 ? "it needs three nodes or more" : nil
+        case .compaction: habits.watches.isEmpty ? "it has no watch" : nil
+        case .lease: habits.registrations.isEmpty ? "it renews no lease" : nil
+        case .lock: habits.lock == nil ? "it holds no lock" : nil
+        case .token: habits.logsIn && usesAuth ? nil : "it does not log in" + (usesAuth ? "" : " (use --auth)")
+        case .lostAnswer, .quota: habits.writePeriod == nil ? "it does not write regularly" : nil
+        case .restore: habits.watches.isEmpty && habits.registrations.isEmpty ? "it has no watch and no lease" : nil
+        case .leader, .start: nil
+        }
+    }
+}
+
+package struct StepResult: Codable, Sendable {
+    package enum Outcome: String, Codable, CaseIterable, Sendable {
+        case failed
+        case passed
+        /// The evidence does not decide.
+        case toLookAt = "to-look-at"
+        case notTried = "not-tried"
+    }
+
+    package var step: TestStep
+    package var outcome: Outcome
+    package var seen: String
+    /// The usual fix.
+    package var advice: String?
+    package var seconds = 0.0
+    /// The last lines of the program and of the check during a step that did not pass.
+    package var output: [String] = []
+
+    init(_ step: TestStep, _ outcome: Outcome, _ seen: String, advice: String? = nil) {
+        self.step = step
+        self.outcome = outcome
+        self.seen = seen
+        self.advice = advice
+    }
+
+    init(_ step: TestStep, _ finding: Finding) {
+        self.init(
+            step, finding.isFailure && !finding.isWeak ? .failed : .toLookAt, finding.seen, advice: finding.advice)
+    }
+}
