@@ -32,7 +32,7 @@ extension Integration.LessonTests {
         #expect(try terminal.waitForExit() == 0)
     }
 
-    @Test(arguments: 1...9) func eachLessonPlaysFromStartToEnd(_ number: Int) async throws {
+    @Test(arguments: 1...10) func eachLessonPlaysFromStartToEnd(_ number: Int) async throws {
         let (status, text) = try await run(["learn", "\(number)", "--check", "--base-port", "\(Ports.base(5))"], in: Scratch())
         #expect(status == 0 && text.contains("\npassed: ") && !text.contains("{{"), "\(text)")
     }

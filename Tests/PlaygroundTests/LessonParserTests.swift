@@ -49,9 +49,9 @@ import Testing
         #expect(!scenario.isLesson && scenario.steps[0].say == "The value is {{x}}")
     }
 
-    @Test func theCourseHasNineLessonsThatAskAndLetTheLearnerAct() throws {
+    @Test func theCourseHasTenLessonsThatAskAndLetTheLearnerAct() throws {
         let library = ScenarioLibrary(of: "lesson", executable: "/nowhere/quarterdeck")
-        #expect(library.names().count == 9)
+        #expect(library.names().count == 10)
         for name in library.names() {
             let lesson = try library.scenario(name), kinds = lesson.steps.map { ScenarioText.name($0.action) }
             #expect(kinds.contains("task") && kinds.contains("ask") && (8...16).contains(lesson.pages.count), "\(name)")

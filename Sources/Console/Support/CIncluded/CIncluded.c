@@ -34,6 +34,9 @@ static const qd_included_file files[] = {
     {"lessons/9-kubernetes.yaml", (const unsigned char[]){
 #embed "../../../../lessons/9-kubernetes.yaml"
     , 0}},
+    {"lessons/10-failover.yaml", (const unsigned char[]){
+#embed "../../../../lessons/10-failover.yaml"
+    , 0}},
     {"scenarios/clock-jump.yaml", (const unsigned char[]){
 #embed "../../../../scenarios/clock-jump.yaml"
     , 0}},

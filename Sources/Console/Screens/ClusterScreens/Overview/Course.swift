@@ -157,7 +157,7 @@ extension OverviewScreen {
         guard !rect.isEmpty else { return }
         let inside = canvas.panel(rect, title: [Span("Begin here", .title, .bold)])
         let lines = [
-            ("^n", "take the course", "nine short lessons on etcd and Raft, on a live cluster"),
+            ("^n", "take the course", "ten short lessons on etcd and Raft, on a live cluster"),
             ("W", "start a workload", "puts and gets; their rate and latency are drawn here"), ("2", "see the keys", "A adds one; what etcdctl writes appears at once"),
             ("4", "see elections", "K kills the leader; every step is drawn"), ("9", "inject faults", "cut links, slow disks, wrong clocks; H ends them all"),
             ("?", "all keys", "and what the words on the screen mean"),
