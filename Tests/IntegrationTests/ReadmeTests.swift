@@ -28,6 +28,8 @@ extension Integration.ReadmeTests {
         "./run": .opens("LEADER"),
         "./run playground --nodes 5 --data-dir demo": .opens("n5"),
         "./run learn": .opens("Keys and revisions"),
+        "./run test --only leader -- etcdctl watch /app/ --prefix": .prints("1 passed"),
+        "./run playground -- etcdctl put a b": .prints("OK"),
         "./run --help": .prints("USAGE: quarterdeck"),
         "swift build": .isNotTried("a build of its own"),
         "swift run quarterdeck": .isNotTried("a build of its own"),

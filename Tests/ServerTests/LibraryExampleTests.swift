@@ -64,6 +64,9 @@ private func inATest() async throws {
         try await client.put("greeting", "hello")
         await client.close()
     }
+    try await withCluster(nodes: 3, options: .likeEtcd) { cluster in
+        try await cluster.fault("isolate leader for 5s")
+    }
 }
 
 // MARK: QuarterdeckClient.docc
