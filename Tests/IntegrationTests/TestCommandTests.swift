@@ -45,7 +45,7 @@ extension Integration.TestCommandTests {
         let program = ["--", "sh", "-c", "exec etcdctl watch --prefix /config/ >seen"]
         #expect(try await test(["--only", "leader"] + program, in: scratch).status == 0)
         #expect(try String(contentsOfFile: scratch.file("seen"), encoding: .utf8) == "")
-        // The check sees the last change, and is not taken for the program.
+        // The check sees the last change, and its calls do not count as the program's.
         let check = "echo $QUARTERDECK_STEP >>steps; [ $(tail -1 seen) = $(etcdctl get /config/a --print-value-only) ]"
         let flags = ["--only", "leader", "--put", "/config/a=v{n}", "--check", check]
         let (status, process) = try await test(flags + program, in: scratch)

@@ -270,7 +270,7 @@ package struct FaultGrammar {
         return parts.count == 1 ? parts[0] : .several(parts)
     }
 
-    /// - Parameter alternatives: other words that could stand here.
+    /// - Parameter alternatives: other words that are valid here.
     private mutating func node(after head: String, alternatives: [String] = []) throws(FaultMistake) -> NodeSelector {
         guard let word = words.first else { throw FaultMistake("\(head) needs nodes") }
         for count in (1...min(3, words.count)).reversed() {

@@ -146,7 +146,7 @@ extension TestRun {
         switch recorder.read({ WriteJudge.reactionToLostAnswer(in: $0, since: since) }) {
         case .safe(let seen): return result.outcome == .passed ? StepResult(.lostAnswer, .passed, seen) : result
         case .unclear(let finding): return StepResult(.lostAnswer, finding)
-        case nil: return StepResult(.lostAnswer, .toLookAt, "the test cannot tell which key the write changed")
+        case nil: return StepResult(.lostAnswer, .toLookAt, "the key of the lost write is not known")
         }
     }
 
