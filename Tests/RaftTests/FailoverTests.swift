@@ -34,6 +34,16 @@ import Testing
         #expect(notes[cause...].contains(.preVoteAsked(term: heir.core.term)))
     }
 
+    @Test func withoutQuickFailoverAFounderWaitsAWholeTimeoutForItsFirstLeader() {
+        var options = benchOptions()
+        options.failsOverQuickly = false
+        for seed in UInt64(1)...50 {
+            let single = Single(options: options, seed: seed)
+            single.receive(.append(previous: .zero, entries: [], commit: .zero), from: 2, term: 1)
+            #expect(single.core.nextDeadline >= .zero + T, "seed \(seed)")
+        }
+    }
+
     @Test func voterThatHasNotNoticedRefusesAndIsAskedAgainSoon() {
         let (bench, leader, others) = elected()
         bench.kill(leader.core.id.rawValue, noticing: [others[0]])

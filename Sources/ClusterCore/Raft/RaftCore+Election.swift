@@ -242,6 +242,8 @@ extension RaftCore {
             changeLeader(to: sender, &effects)
         }
         lastLeaderContact = now
+        // A founder starts with a short timeout. etcd's followers always wait for a whole one.
+        if !options.failsOverQuickly, electionSpan < options.electionTimeout { redrawElectionSpan() }
         electionDeadline = now + electionSpan
         wasRearmedAfterPause = false
         quick = nil
