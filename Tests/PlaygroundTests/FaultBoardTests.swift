@@ -16,6 +16,8 @@ private final class ScriptedHost: NodeHost {
         var refusals: [String: String] = [:]
         /// `obey` waits while this is true.
         var isHeld = false
+        /// `restart` waits while this is true.
+        var startsSlowly = false
         var handler: (@Sendable (NodeEvent) -> Void)?
     }
     let state = Mutex(State())
@@ -52,6 +54,7 @@ private final class ScriptedHost: NodeHost {
     }
     func restart(_ id: MemberID) async throws {
         try call("restart \(id)")
+        while state.withLock({ $0.startsSlowly }) { await Task.yield() }
         say(id, .running)
     }
     func pause(_ id: MemberID) async throws { try call("pause \(id)") }
@@ -206,6 +209,19 @@ private func board(_ host: ScriptedHost, in tasks: TaskTree = .started()) -> (Fa
         #expect(heard.willEnd == [1, 2, 2])
         try await board.restart(1)
         #expect(heard.willEnd == [1, 2, 2, 1])
+    }
+
+    @Test func aFaultThatIsHealedTwiceAtOnceStartsItsNodeOnce() async throws {
+        let host = ScriptedHost()
+        let (board, _) = board(host)
+        host.state.withLock { $0.startsSlowly = true }
+        try await board.add(.kill(3), milliseconds: 1)
+        try await eventually("the timer starts the node") { host.calls == ["kill 3", "restart 3"] }
+        async let healed = board.healAll()
+        try await eventually("the request has begun") { host.state.withLock { !$0.plans.isEmpty } }
+        host.state.withLock { $0.startsSlowly = false }
+        _ = try await healed
+        #expect(host.calls == ["kill 3", "restart 3"])
     }
 
     @Test func healAllStartsEveryDeadNodeAndEndsEverything() async throws {

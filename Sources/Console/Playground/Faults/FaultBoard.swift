@@ -131,7 +131,7 @@ package actor FaultBoard: FaultControl {
                 group.addTask {
                     do {
                         if down.contains(node) {
-                            try await self.restart(node)
+                            try await self.restart(node, onlyIfDead: true)
                         } else {
                             try await self.heal(.pause(node))
                         }
@@ -149,10 +149,18 @@ package actor FaultBoard: FaultControl {
 
     /// Starts a dead node, or stops a live one cleanly and starts it. Its `.kill`, `.stop`, `.tornTail` and `.pause` end.
     @discardableResult
-    package func restart(_ node: MemberID) async throws -> String {
+    package func restart(_ node: MemberID) async throws -> String { try await restart(node, onlyIfDead: false) }
+
+    /// - Parameter onlyIfDead: a timer and a request may heal one fault at the same time. The second must not stop the
+    ///   node that the first has started.
+    @discardableResult
+    private func restart(_ node: MemberID, onlyIfDead: Bool) async throws -> String {
         guard host.nodes.contains(where: { $0.id == node }) else { throw NodeHostError("no such node") }
         try await inOrder(.node(node)) { [host] in
-            if !self.isDead(node) { self.report(.willEnd(node)) }
+            if !self.isDead(node) {
+                if onlyIfDead { return }
+                self.report(.willEnd(node))
+            }
             try await host.restart(node)
         }
         forget { $0.fault.isDeath && $0.fault.nodes == [node] || $0.fault == .pause(node) }
@@ -191,7 +199,7 @@ package actor FaultBoard: FaultControl {
     private func heal(_ found: ActiveFault) async throws {
         switch found.fault {
         case .kill(let node), .stop(let node), .tornTail(let node):
-            try await restart(node)
+            try await restart(node, onlyIfDead: true)
         case .pause(let node):
             try await inOrder(.node(node)) { [host] in try await host.resume(node) }
             forget { $0.id == found.id }
