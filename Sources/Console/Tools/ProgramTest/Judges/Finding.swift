@@ -61,6 +61,8 @@ enum Advice {
     static let connect = "Try the first connection and the first calls again, until they succeed."
     static let fence =
         "Write in a transaction that checks the lock's key (Go: If(mutex.IsOwner())), and stop when it fails."
+    static let own =
+        "Put or delete a lock's key only in a transaction that checks that the key is absent, or still yours."
     static let idempotent =
         "Read the key before you repeat a write, or write in a transaction that compares the key's revision."
 }

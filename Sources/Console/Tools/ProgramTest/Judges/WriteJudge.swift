@@ -59,6 +59,18 @@ enum WriteJudge {
         }
     }
 
+    /// The first call that has replaced or deleted the rival's key.
+    static func theft(of rival: Key, in trace: CallTrace, since: Milliseconds) -> TracedCall? {
+        trace.calls(endedSince: since).first { $0.writes.contains { $0.range.contains(rival) } }
+    }
+
+    /// Whether a read or a watch has shown the program the rival's key, which was written at this revision.
+    static func hasSeen(_ rival: Key, at revision: Revision, in trace: CallTrace, since: Milliseconds) -> Bool {
+        let reads = trace.calls(endedSince: since).filter(\.hasSucceeded).flatMap(\.reads)
+        return reads.contains { $0.range.contains(rival) && $0.revision >= revision }
+            || trace.watches.contains { $0.range.contains(rival) && $0.progress >= revision }
+    }
+
     /// The time at which the program first competed for the lock again.
     static func firstAttempt(at lock: HeldKey, in trace: CallTrace, since: Milliseconds) -> Milliseconds? {
         let calls = Array(trace.calls(endedSince: since)) + trace.waiting.values

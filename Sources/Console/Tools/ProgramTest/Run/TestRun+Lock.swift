@@ -13,6 +13,15 @@ extension TestRun {
     /// The time for which its writes are watched after it has competed for the lock again.
     private static let aftermath: Milliseconds = 1_500
 
+    /// The test's hold on the lock.
+    private struct Rival {
+        var lease: LeaseID
+        var key: Key
+        var revision: Revision
+        /// false: the test has revoked the program's lease before its time.
+        var hasExpired: Bool
+    }
+
     func takeLock() async throws -> StepResult {
         guard let (lock, registration) = habits.lock, let program else {
             return StepResult(.lock, .notTried, "it holds no lock now")
@@ -26,10 +35,10 @@ extension TestRun {
         let before = recorder.read { WriteJudge.work(in: $0.calls[...], under: lock) }
 
         program.setPaused(true)
-        let rival = await Result.awaiting { try await replace(lock, ttlSeconds: registration.ttlSeconds) }
+        let replaced = await Result.awaiting { try await replace(lock, ttlSeconds: registration.ttlSeconds) }
         let resumedAt = now
         program.setPaused(false)
-        let (rivalLease, hasExpired) = try rival.get()
+        let rival = try replaced.get()
 
         let hasCompeted = try await wait(patience) {
             WriteJudge.firstAttempt(at: lock, in: $0, since: resumedAt) != nil
@@ -38,18 +47,35 @@ extension TestRun {
         try await wait(max(Self.aftermath, min(habitTime, 2 * Milliseconds(learned.writePeriod ?? 0)))) { _ in false }
         let end = program.end
         let after = recorder.read { WriteJudge.work(in: $0.calls(endedSince: resumedAt), under: lock) }
+        let theft = recorder.read { WriteJudge.theft(of: rival.key, in: $0, since: resumedAt) }
+        let hasSeenRival = recorder.read { WriteJudge.hasSeen(rival.key, at: rival.revision, in: $0, since: resumedAt) }
         let free = after.isEmpty ? [] : try await familiesWritten(without: lock)
-        try await cluster.revoke(rivalLease)
+        try await cluster.revoke(rival.lease)
 
         let name = Format.text(lock.name)
+        if let theft {
+            let seen = "its \(theft.operation) took \(name) from the rival that held it"
+            // With a condition it has read the rival's value, and may have taken that for a damaged one.
+            guard !theft.compared.contains(rival.key) else {
+                return StepResult(.lock, .doubt(seen, "Give the rival a value that the program accepts, with --rival."))
+            }
+            // The holder of one lock may announce itself in a key that only looks like a second one.
+            let isCertain = rival.hasExpired && habits.registrations.flatMap(\.locks).count == 1
+            return StepResult(.lock, Finding(isFailure: isCertain, seen: seen, advice: Advice.own))
+        }
         let late = after.filter { !free.contains($0.key.family) }
         if let first = late.first {
             let count = Format.plural(Int64(late.count), "write")
             let seen = "\(count), first to \(Format.text(first.key)), while a rival held \(name)"
             // A program may count on the time of a lease that was revoked early.
-            return StepResult(.lock, Finding(isFailure: hasExpired, seen: seen, advice: Advice.fence))
+            return StepResult(.lock, Finding(isFailure: rival.hasExpired, seen: seen, advice: Advice.fence))
         }
         guard hasCompeted || end != nil else {
+            // Without a queue, a program that sees the rival has no reason to ask until the key is gone.
+            if hasSeenRival, lock.queue == nil {
+                let seen = "it saw the rival in \(name) and wrote nothing, but did not ask for the lock again"
+                return StepResult(.lock, .doubt(seen, "That is right if it has stopped its work, and now waits."))
+            }
             let seen = "it neither ended nor asked for \(name) again in \(reaction)"
             return StepResult(
                 .lock, .failure(seen, "Watch the session of a lock (Go: session.Done()), and lock again."))
@@ -70,7 +96,7 @@ extension TestRun {
 
     /// Waits until its leases at this lock have expired, and takes the lock as a rival would. A session that it has
     /// given up may still have a place in the queue.
-    private func replace(_ lock: HeldKey, ttlSeconds: Int64) async throws -> (rival: LeaseID, hasExpired: Bool) {
+    private func replace(_ lock: HeldKey, ttlSeconds: Int64) async throws -> Rival {
         let deadline = now + min(ttlSeconds * 1_000 + 5_000, Self.pauseLimit)
         var left: Set<LeaseID>
         repeat {
@@ -83,9 +109,9 @@ extension TestRun {
         for lease in left { try await cluster.revoke(lease) }
         let lease = try await cluster.client.grantLease(ttlSeconds: 3_600, options: cluster.options()).id
         let place = lock.queue.map { $0.bytes + "/\(String(lease.rawValue, radix: 16))".utf8 } ?? lock.key.bytes
-        _ = try await cluster.client.put(place, Array(plan.rival.utf8), lease: lease, options: cluster.options())
+        let put = try await cluster.client.put(place, Array(plan.rival.utf8), lease: lease, options: cluster.options())
         try await cluster.awaitApplied()
-        return (lease, left.isEmpty)
+        return Rival(lease: lease, key: Key(place), revision: put.header.revision, hasExpired: left.isEmpty)
     }
 
     /// Starts the program again while the rival has the lock. The keys that it writes then do not need the lock.
