@@ -45,6 +45,7 @@ public struct FollowedRange: AsyncSequence, Sendable {
                     do {
                         guard let batch = try await changes.next() else { return nil }
                         watch = changes
+                        if batch.isMemberBehind, await mayBeRestored(before: batch.nextRevision) { watch = nil }
                         if take(batch) { return keys }
                     } catch EtcdError.compacted {
                         watch = nil
@@ -53,6 +54,14 @@ public struct FollowedRange: AsyncSequence, Sendable {
                     return keys
                 }
             }
+        }
+
+        /// A member that lags catches up, but a restored cluster uses its revisions again. A linearizable read shows
+        /// which it is. If the read fails, all keys are read again.
+        private func mayBeRestored(before next: Revision) async -> Bool {
+            let query = RangeQuery(followed.range, countOnly: true)
+            guard let now = try? await followed.client.range(query, options: followed.options) else { return true }
+            return WatchCursor.after(now.header.revision) < next
         }
 
         /// False when nothing is new.
@@ -125,6 +134,7 @@ extension EtcdClient {
     ///     for try await settings in client.follow(prefix: "config/") { apply(settings["config/colour"]?.valueText) }
     ///
     /// Recovers by itself: after broken connections, and when changes were compacted away before they came. `changes` then has the difference.
+    /// It also reads the keys again after a restore, if the cluster is still below the revision that it had reached.
     public func follow(_ range: KeyRange, options: CallOptions = CallOptions()) -> FollowedRange { FollowedRange(client: self, range: range, options: options) }
 
     /// The keys that begin with `prefix`: as they are, then as they are after each change.

@@ -64,6 +64,8 @@ public struct WatchBatch: Hashable, Sendable {
     public var nextRevision: Revision
     /// Not nil: neither events nor progress, but news of the connection (`WatchQuery.reportsConnection`).
     var isConnected: Bool?
+    /// Also news of the connection: the member that has taken the watch is below a revision that was reported.
+    var isMemberBehind = false
 }
 
 /// The changes of a range of keys, each exactly once and in order, for as long as somebody reads.
@@ -302,6 +304,10 @@ final class Watcher: StreamSource, @unchecked Sendable {
         cursor.created(at: answer.header.revision)
         outage?.cancel()
         outage = nil
+        if query.reportsConnection, answer.header.revision != .zero, answer.header.revision < cursor.reported {
+            let news = WatchBatch(header: answer.header, events: [], nextRevision: cursor.resume, isMemberBehind: true)
+            push(news, bytes: 0)
+        }
         if isOutageReported { report(isConnected: true) }
         started.succeed(answer.header.revision)
     }
