@@ -40,7 +40,7 @@ import Testing
         for seed in UInt64(1)...50 {
             let single = Single(options: options, seed: seed)
             single.receive(.append(previous: .zero, entries: [], commit: .zero), from: 2, term: 1)
-            #expect(single.core.nextDeadline >= .zero + T, "seed \(seed)")
+            #expect(single.core.electionDeadline >= .zero + T, "seed \(seed)")
         }
     }
 
