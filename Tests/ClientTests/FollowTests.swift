@@ -91,6 +91,27 @@ import Testing
         #expect(starts.withLockedValue { $0 } == [8, 71])
     }
 
+    @Test func afterARestoreTheKeysAreReadAgain() async throws {
+        let isRestored = NIOLockedValueBox(false)
+        let old = range([putEvent("c/a", 5, value: "1"), putEvent("c/b", 60, value: "2")], at: 70)
+        let new = range([putEvent("c/a", 5, value: "0")], at: 7)
+        try await run({ server in
+            server.unary[.range] = { connection, stream, _, _ in
+                connection.respond(stream, isRestored.withLockedValue { $0 } ? new : old)
+            }
+            server.onWatch = { connection, stream, _, _ in
+                connection.send(stream, watchCreated(isRestored.withLockedValue { $0 } ? 7 : 70))
+            }
+        }) { iterator, server in
+            _ = try await iterator.next()
+            isRestored.withLockedValue { $0 = true }
+            try await server.perform { for connection in $0.connections { connection.close() } }
+            var keys = try #require(try await iterator.next())
+            while keys.changes.isEmpty { keys = try #require(try await iterator.next()) }
+            #expect(text(keys) == ["delete c/b 2>-", "put c/a 1>0"] && keys.revision == Revision(7))
+        }
+    }
+
     @Test func keysThatMayBeOldAreCalledSo() async throws {
         let isAway = NIOLockedValueBox(false)
         let answer = range([putEvent("c/a", 5, value: "1")], at: 7)
