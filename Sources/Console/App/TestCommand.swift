@@ -113,7 +113,9 @@ struct TestCommand: ParsableCommand {
         }
         if json { try Say.json(report) }
         if let obstacle = report.obstacle {
-            Quarterdeck.complain("\(name) could not be tested\(report.steps.isEmpty ? "" : " to the end"): \(obstacle)")
+            let program = report.program.isEmpty ? name : report.program
+            let extent = report.steps.isEmpty ? "" : " to the end"
+            Quarterdeck.complain("\(program) could not be tested\(extent): \(obstacle)")
             for line in report.output.suffix(10) { Say.error("  | " + line) }
         }
         if let junit { try write(report.junit, to: junit) }

@@ -47,7 +47,7 @@ struct Situation {
 /// The ways in which programs usually fix each kind of failure.
 enum Advice {
     static let keepAlive =
-        "Give the client all endpoints, and pings that end sooner than --patience (Go: DialKeepAliveTime)."
+        "Give the client all endpoints, and pings that end before its leases and --patience (Go: DialKeepAliveTime)."
     static let requireLeader =
         "Ask for a leader when you watch (Go: clientv3.WithRequireLeader), and watch again when it ends."
     static let relist = "Read the prefix again, then watch from the revision of that answer plus 1."

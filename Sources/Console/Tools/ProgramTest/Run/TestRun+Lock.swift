@@ -55,7 +55,7 @@ extension TestRun {
         let name = Format.text(lock.name)
         if let theft {
             let seen = "its \(theft.operation) took \(name) from the rival that held it"
-            // With a condition it has read the rival's value, and may have taken that for a damaged one.
+            // With a condition it has read the rival's value, and may have treated it as damaged.
             guard !theft.compared.contains(rival.key) else {
                 return StepResult(.lock, .doubt(seen, "Give the rival a value that the program accepts, with --rival."))
             }

@@ -177,6 +177,7 @@ package final class TestRun {
         try await startProgram()
         var changedAt = start
         var shape: [Int] = []
+        var singleSince: Milliseconds?
         while true {
             try await Task.sleep(for: Self.lookPeriod)
             if let end = program?.end {
@@ -195,7 +196,10 @@ package final class TestRun {
             let isSlowing = recorder.read { $0.isSlowingDown(at: now, since: first) }
             (startup, warmUp) = (first - start, changedAt - first)
             let elapsed = now - first
-            let isUndecided = elapsed < Self.repeatLimit && (learned.hasSingleBurst || learned.isEmpty)
+            // A slow program may make the first of its regular writes long after its first call.
+            singleSince = learned.hasSingleBurst ? singleSince ?? now : nil
+            let isUndecided =
+                elapsed < Self.repeatLimit && learned.isEmpty || singleSince.map { now - $0 < Self.repeatLimit } == true
             let isSettled = now - changedAt >= Self.quietTime && !isSlowing && !awaitsRenewal && !isUndecided
             if isSlowing { changedAt = now }
             guard elapsed >= plan.learnMilliseconds, isSettled || elapsed >= Self.learnLimit else { continue }

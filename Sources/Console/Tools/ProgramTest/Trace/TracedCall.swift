@@ -51,7 +51,7 @@ struct TracedCall {
         case .deleteRange: "del"
         case .leaseGrant: "lease grant"
         case .authenticate: "login"
-        default: "\(method)"
+        default: "\(method)".map { $0.isUppercase ? " " + $0.lowercased() : String($0) }.joined()
         }
     }
 
