@@ -28,8 +28,9 @@ def on_host(host: str) -> list[str]:
     return ["nsenter", f"--net=/run/netns/{host}"]
 
 
-def create(size: int) -> None:
-    hosts = {"operator": OPERATOR, "balancer": BALANCER}
+def create(size: int, other_hosts: dict[str, str] | None = None) -> None:
+    """`other_hosts` maps the names of additional hosts to their addresses."""
+    hosts = {"operator": OPERATOR, "balancer": BALANCER, **(other_hosts or {})}
     hosts.update({name(member): address(member) for member in range(size)})
     Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
     router = ["link set lo up"]
