@@ -109,15 +109,19 @@ def generate(seed: int, only: list[str] | None = None) -> Plan:
     for number, kind in enumerate(kinds):
         prefix = PREFIXES[(first_prefix + number) % len(PREFIXES)]
         episodes.append(draw_episode(kind, number, prefix, noises, random))
+    etcd = random.below(2)
+    size = random.pick([3, 3, 3, 3, 3, 5])
+    # A leader of more members needs more time at rest. With 8% of a core, five members harmed clients in the calm.
+    tight_limits = [2 * size + spare for spare in (4, 5, 6)]
     return Plan(
         seed=seed,
         # Each six seeds have three of either engine, and the quiet nights alternate.
         engine=["quarterdeck", "etcd"][(seed + seed // 6) % 2],
-        etcd=random.below(2),
-        size=random.pick([3, 3, 3, 3, 3, 5]),
+        etcd=etcd,
+        size=size,
         has_logs=random.chance(75),
         is_quiet=is_quiet,
-        cpu_percent=random.pick([8, 10, 12] if is_heavy else [0, 0, 30, 50]),
+        cpu_percent=random.pick(tight_limits if is_heavy else [0, 0, 30, 50]),
         episodes=episodes,
     )
 
