@@ -369,8 +369,8 @@ let suites = [
     tests(
         "SessionTests",
         [
-            "Base", "Client", "Connections", "Model", "Playground", "ScreenKit", "Serve", "Server", "Session", "System",
-            "TestServers", "TestSupport", "UI", "Widgets", "Wire",
+            "Base", "Client", "Connections", "Incidents", "Model", "Playground", "ScreenKit", "Serve", "Server",
+            "Session", "System", "TestServers", "TestSupport", "UI", "Widgets", "Wire",
         ]),
     tests("SimulationTests", ["Auth", "Base", "Log", "Raft", "Replica", "Simulation", "Store"]),
     tests("StoreTests", ["Base", "Store"]),

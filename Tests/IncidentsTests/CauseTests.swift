@@ -4,13 +4,7 @@ import Testing
 
 /// Each incident begins at 03:12.
 @Suite struct CauseTests {
-    private func night(_ incident: (inout Night) -> Void) -> Night {
-        var night = Night()
-        night.pass(720)
-        incident(&night)
-        night.pass(60)
-        return night
-    }
+    private func night(_ incident: (inout Night) -> Void) -> Night { Night.with(incident) }
 
     @Test func aStalledDiskExplainsTheElectionAfterIt() {
         let night = night { night in
@@ -21,7 +15,8 @@ import Testing
             night.report(at: 720).markdown == """
                 # shop, 2026-12-25 03:12:00 UTC
 
-                The disk of n1 was slow: fsync on n1 took 1,900 ms, so n2 replaced n1 as the leader, in term 3.
+                The disk of n1 was slow: fsync on n1 took 1,900 ms, so n2 replaced n1 as the leader, in term 3. \
+                Its process was not starved: it answered requests that touch no disk at once.
 
                 ## What clients felt
 
@@ -57,7 +52,7 @@ import Testing
             night.elect()
             night.pass(5) { if $0.node == 1 { $0.walFsync = Night.histogram(2, 150) } }
         }
-        #expect(night.cause(at: 720) == "unknown -")
+        #expect(night.cause(at: 720) == "transfer n1 or link-cut n1?")
         #expect(night.report(at: 720)["Time line"].contains("fsync on n1 took 128 ms to 256 ms"))
         #expect(!night.report(at: 720)["Ruled out"].contains("disk"))
     }
@@ -66,23 +61,30 @@ import Testing
     @Test func aProcessThatStoodStillIsNotASlowDisk() {
         let night = night { night in
             night.cluster.members[0].health = .unreachable(since: night.now, reason: "no answer within 1 s")
+            night.delay(1, for: 10, echo: 2_000)
             night.elect()
             night.pass(10)
             (night.cluster.members[0].health, night.cluster.members[0].role) = (.up, .follower)
             night.pass(5) { if $0.node == 1 { ($0.walFsync, $0.lateHeartbeats) = (Night.histogram(9_000), 2) } }
         }
         #expect(night.cause(at: 720) == "member-silent n1")
-        #expect(night.report(at: 720).summary.contains("Its disk or its whole process stood still: fsync on n1 took 9,000 ms"))
+        #expect(night.report(at: 720).summary.contains("still accepted connections, so its process was frozen"))
     }
 
     /// etcd answers no status request while a commit waits.
     @Test func manyStallsOfTheDiskExplainASilence() {
         let night = night { night in
             night.cluster.members[0].health = .unreachable(since: night.now, reason: "no answer within 1 s")
+            night.delay(1, for: 10)
             night.elect()
             night.pass(10)
             (night.cluster.members[0].health, night.cluster.members[0].role) = (.up, .follower)
-            night.pass(5) { if $0.node == 1 { ($0.walFsync, $0.backendCommit) = (Night.histogram(1_900, 1_900), Night.histogram(3_800)) } }
+            night.pass(5) { sample in
+                guard sample.node == 1 else { return }
+                sample.spanMilliseconds = 15_000
+                sample.walFsync = Night.histogram(1_900, 1_900)
+                sample.backendCommit = Night.histogram(3_800)
+            }
         }
         #expect(night.cause(at: 720) == "slow-disk n1")
     }
@@ -108,6 +110,7 @@ import Testing
     @Test func aMemberThatIsDownForHoursIsOneIncident() {
         let night = night { night in
             night.cluster.members[0].health = .down(since: night.now, reason: "connection refused")
+            night.delay(2, 3, for: 1, read: 1_200)
             night.elect()
             for _ in 0..<8 {
                 night.pass(900)
@@ -118,7 +121,7 @@ import Testing
         }
         #expect(night.history.past(folder: nil).incidents.map(\.title) == ["n1 did not run (connection refused)"])
         #expect(night.cause(at: 4_000) == "process-ended n1")
-        #expect(night.report(at: 4_000)["Time line"].hasPrefix("03:12:00 to 05:12:10: n1 did not run"))
+        #expect(night.report(at: 4_000)["Time line"].contains("03:12:00 to 05:12:10: n1 did not run"))
     }
 
     @Test func aMemberThatAnswersWithoutALeaderIsCutOff() {
@@ -139,7 +142,7 @@ import Testing
             night.pass(60)
         }
         let report = night.report(at: 720)
-        #expect(night.cause(at: 720) == "unknown -" && report.summary.contains("or only the recorder's way to it"))
+        #expect(night.cause(at: 720) == "unknown" && report.summary.contains("or only the recorder's way to it"))
         #expect(report["What clients felt"] == "Not known.")
         #expect(!report["Ruled out"].contains("crash") && !report["Ruled out"].contains("disk"))
     }
@@ -161,7 +164,7 @@ import Testing
                 if isElected { night.elect() }
             }.cause(at: 720)
         }
-        #expect(cause(isElected: false) == "clock n3" && cause(isElected: true) == "unknown -")
+        #expect(cause(isElected: false) == "clock n3" && !cause(isElected: true).contains("clock"))
     }
 
     @Test func oneCompactionIsRoutineAndManyAreAnIncident() {

@@ -9,6 +9,8 @@ struct Night {
     private static let bounds = (0..<14).map { 1_000 << $0 }
 
     var cluster: ClusterState
+    /// False: the recorder is of an earlier version, and times neither reads nor echoes.
+    var isTimed = true
     private(set) var now = Night.start
     private(set) var events: [RecordedEvent] = []
     /// The files before the present one.
@@ -18,8 +20,12 @@ struct Night {
 
     init() {
         let members = (1...3).map { number in
-            var member = MemberState(id: MemberID(UInt64(number)), name: "n\(number)", endpoint: "10.0.0.\(number):2379", role: number == 1 ? .leader : .follower, health: .up)
-            (member.term, member.hearsLeader, member.startedAt) = (2, true, Night.start.advanced(byMilliseconds: -86_400_000))
+            var member = MemberState(
+                id: MemberID(UInt64(number)), name: "n\(number)", endpoint: "10.0.0.\(number):2379",
+                role: number == 1 ? .leader : .follower, health: .up)
+            (member.term, member.hearsLeader, member.startedAt) = (
+                2, true, Night.start.advanced(byMilliseconds: -86_400_000)
+            )
             (member.dbSizeBytes, member.dbSizeInUseBytes, member.quotaBytes) = (100_000_000, 100_000_000, 2_000_000_000)
             member.clock = ClockOffset(milliseconds: 0, toleranceMilliseconds: 100)
             return member
@@ -50,16 +56,62 @@ struct Night {
             for index in cluster.members.indices where cluster.members[index].isUp {
                 cluster.members[index].sampledAt = now
                 // Only the leader's report on its peers counts.
-                cluster.members[index].peers = cluster.members.filter { !$0.isUp }.map { PeerContact(id: $0.id, isConnected: true, quietMilliseconds: 5_000, at: now) }
+                cluster.members[index].peers = cluster.members.filter { !$0.isUp }.map {
+                    PeerContact(id: $0.id, isConnected: true, quietMilliseconds: 5_000, at: now)
+                }
             }
             add(.cluster(cluster))
             let samples = cluster.members.filter(\.isUp).map { member in
-                var sample = MetricsSample(node: member.id, at: now, spanMilliseconds: 5_000, walFsync: Night.histogram(2, 3), peerRoundTrip: Night.histogram(1, 1))
+                var sample = MetricsSample(
+                    node: member.id, at: now, spanMilliseconds: 5_000, walFsync: Night.histogram(2, 3),
+                    peerRoundTrip: Night.histogram(1, 1))
+                sample.activity = isTimed ? MemberActivity() : nil
+                sample.activity?[.processorMilliseconds] = 50
+                sample.proposalsCommitted = 100
                 change(&sample)
                 return sample
             }
             if cluster.metricsFailure == nil { add(.metrics(samples)) }
+            if isTimed { add(.measured(Measurements(quickReadThrough: 1))) }
         }
+    }
+
+    /// Reads through the members take this long during the next seconds. `pass` must follow.
+    /// - Parameter echo: the time of their echoes. The limit means that they get no answer.
+    mutating func delay(_ members: MemberID..., for seconds: Int64, read: Int64 = 2_000, echo: Int64 = 2) {
+        for member in members {
+            let times = stride(from: 0, to: seconds * 1_000, by: Int(max(read, echo))).map(
+                now.advanced(byMilliseconds:))
+            let reads = times.map { TimedRead(node: member, at: $0, milliseconds: read, isAnswered: read < 2_000) }
+            let outcome: Echo.Outcome = echo < 2_000 ? .answered : .unanswered
+            let echoes = times.map { Echo(node: member, at: $0, outcome, connectMilliseconds: 0, milliseconds: echo) }
+            add(.measured(Measurements(slowReads: reads, echoes: echoes)))
+        }
+    }
+
+    mutating func log(_ member: String, _ text: String, level: LogLine.Level = .info) {
+        add(.logs([LogLine(at: now, node: 0, level: level, part: "etcd", text: text, source: member)]))
+    }
+
+    /// The member's process ends now, and starts again after this time.
+    mutating func restart(_ index: Int, after seconds: Int64) {
+        cluster.members[index].health = .down(since: now, reason: "connection refused")
+        add(.cluster(cluster))
+        pass(seconds)
+        cluster.members[index].health = .up
+        cluster.members[index].startedAt = now
+        add(.cluster(cluster))
+        pass(5) { [id = cluster.members[index].id] in if $0.node == id { $0.activity?[.isRestarted] = 1 } }
+    }
+
+    /// A night whose incident begins at 03:12.
+    static func with(isTimed: Bool = true, _ incident: (inout Night) -> Void) -> Night {
+        var night = Night()
+        night.isTimed = isTimed
+        night.pass(720)
+        incident(&night)
+        night.pass(60)
+        return night
     }
 
     /// n2 takes over from n1.
@@ -68,25 +120,45 @@ struct Night {
             (cluster.members[index].role, cluster.members[index].term) = (index == 1 ? .leader : .follower, 3)
         }
         if !cluster.members[0].isUp { cluster.members[0].role = .unknown }
-        add(.elected(leader: "n2", previous: "n1", fromTerm: 2, term: 3, unavailableMilliseconds: 1_200, toleranceMilliseconds: 250))
+        add(
+            .elected(
+                leader: "n2", previous: "n1", fromTerm: 2, term: 3, unavailableMilliseconds: 1_200,
+                toleranceMilliseconds: 250))
     }
 
     /// Begins another file, after a time in which the recorder did not run.
     mutating func nextFile(after seconds: Int64 = 0) {
         summaries.append(RecordingSummary(of: Array(events[file.first...]), start: file.start))
-        now = now.advanced(byMilliseconds: seconds * 1_000)
+        let gap = RecorderGap(.notRunning, from: now, until: now.advanced(byMilliseconds: seconds * 1_000))
+        now = gap.until
         file = (now, events.count)
+        if isTimed, seconds > 0 { add(.measured(Measurements(gaps: [gap]))) }
     }
 
     var history: RecordedHistory {
         let header = RecordingHeader(program: "test", start: file.start, cluster: cluster, logs: ["n1"])
-        return RecordedHistory(header: header, summaries: summaries + [RecordingSummary(of: Array(events[file.first...]), start: file.start)]) { [events] _ in events }
+        return RecordedHistory(
+            header: header,
+            summaries: summaries + [RecordingSummary(of: Array(events[file.first...]), start: file.start)]
+        ) { [events] _ in events }
     }
 
     func report(at seconds: Int64) -> Report { history.report(.moment(Night.time(seconds)), zone: 0) }
-    func cause(at seconds: Int64) -> String { history.cause(near: Night.time(seconds)).map { "\($0.name) \($0.member ?? "-")" } ?? "none" }
+    func document(at seconds: Int64) -> ReportDocument { ReportDocument(history, around: Night.time(seconds), zone: 0) }
+
+    /// The stated causes, or else the candidates with a question mark.
+    func cause(at seconds: Int64) -> String {
+        func names(_ causes: [ReportDocument.NamedCause]) -> [String] {
+            causes.map { "\($0.cause) \($0.member ?? "-")" }
+        }
+        let document = document(at: seconds)
+        let all = names(document.causes) + document.doubts.map { names($0.candidates).joined(separator: " or ") + "?" }
+        return all.isEmpty ? document.cause ?? "none" : all.joined(separator: ", ")
+    }
 }
 
 extension Report {
-    subscript(title: String) -> String { sections.first { $0.title.hasPrefix(title) }?.lines.joined(separator: "\n") ?? "" }
+    subscript(title: String) -> String {
+        sections.first { $0.title.hasPrefix(title) }?.lines.joined(separator: "\n") ?? ""
+    }
 }

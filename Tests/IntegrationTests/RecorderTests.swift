@@ -5,7 +5,8 @@ import QuarterdeckTestSupport
 import Testing
 
 extension Integration {
-    /// `record`, `report` and the consoles that read a recorder's directory. `Tests/Benchmarks/causes` plays more faults.
+    /// `record`, `report` and the consoles that read a recorder's directory.
+    /// `Tests/Benchmarks/trouble --nights` plays more faults.
     @Suite(.serialized, .enabled(if: EtcdTools.isWanted, EtcdTools.advice)) struct RecorderTests {}
 }
 

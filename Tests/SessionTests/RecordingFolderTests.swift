@@ -26,8 +26,12 @@ import Testing
     private func record(_ seconds: Range<Int64>, _ writer: SegmentWriter, noiseBytes: Int = 0) throws {
         for second in stride(from: seconds.lowerBound, to: seconds.upperBound, by: 5) {
             var cluster = ClusterState(name: "shop", kind: .attached, connection: .connected)
-            (cluster.revision, cluster.serverVersion) = (Revision(second), (0..<noiseBytes / 36).map { _ in UUID().uuidString }.joined())
-            if writer.needsSegment(at: time(second)) { writer.begin(RecordingHeader(program: "test", start: time(second), cluster: cluster, logs: [])) }
+            (cluster.revision, cluster.serverVersion) = (
+                Revision(second), (0..<noiseBytes / 36).map { _ in UUID().uuidString }.joined()
+            )
+            if writer.needsSegment(at: time(second)) {
+                writer.begin(RecordingHeader(program: "test", start: time(second), cluster: cluster, logs: []))
+            }
             try writer.append([RecordedEvent(at: time(second), event: .cluster(cluster))])
         }
     }
@@ -35,11 +39,17 @@ import Testing
     private func revisions(_ events: some Sequence<RecordedEvent>) -> [Int64] {
         events.compactMap { if case .cluster(let state) = $0.event { state.revision?.rawValue } else { nil } }
     }
-    private func recorded() throws -> [Int64] { revisions(try RecordingFolder(path: path).events(during: time(-1)...time(1_000_000))) }
+    private func recorded() throws -> [Int64] {
+        revisions(try RecordingFolder(path: path).events(during: time(-1)...time(1_000_000)))
+    }
 
     @Test func eachFinishedFileIsARecordingOfItsOwn() throws {
         try record(0..<2_000, try makeWriter())
-        #expect(names == ["2026-12-25T03-00-00.000Z.jsonl.gz", "2026-12-25T03-15-00.000Z.jsonl.gz", "2026-12-25T03-30-00.000Z.jsonl", "recorder.lock"])
+        #expect(
+            names == [
+                "2026-12-25T03-00-00.000Z.jsonl.gz", "2026-12-25T03-15-00.000Z.jsonl.gz",
+                "2026-12-25T03-30-00.000Z.jsonl", "recorder.lock",
+            ])
         #expect(try recorded() == Array(stride(from: 0, to: 2_000, by: 5)))
         let file = try Recording(path: path + "/" + names[1])
         #expect(try revisions(file.events()).first == 900 && file.header.summary?.end == time(1_795))
@@ -55,22 +65,59 @@ import Testing
         try record(200..<210, try makeWriter())
         #expect(try recorded() == Array(stride(from: 0, to: 100, by: 5)) + [200, 205])
         #expect(names[0].hasSuffix(".gz"))
+        #expect(
+            try RecordingFolder(path: path).history().omissions(zone: 0).joined().contains(
+                "from line 22 on cannot be read"))
+    }
+
+    @Test func aFileIsReadInPartsAndItsEarlyEndIsNamed() throws {
+        try record(0..<500, try makeWriter(), noiseBytes: 60_000)
+        let file = path + "/" + names[0]
+        let whole = try RecordingScan(path: file).history()
+        #expect(whole.omissions(zone: 0).isEmpty)
+        #expect(
+            whole.report(.moment(time(400)), zone: 0).summary
+                == "The recording shows no trouble from 03:01:40 to 03:08:15.")
+        #expect(truncate(file, 3_000_000) == 0)
+        #expect(
+            try RecordingScan(path: file).history().omissions(zone: 0).joined().contains("ends in the middle of line"))
+    }
+
+    @Test func findingsBeyondTheTotalLimitAreNamedAndReachedByTheirTime() {
+        func kept(near moment: Moment?) -> [[Finding]] {
+            FindingBudget.summaries(of: Array(Int64(0)..<100), near: moment, start: { time($0 * 900) }) { number, _ in
+                var summary = RecordingSummary(start: time(number * 900), end: time(number * 900 + 895))
+                summary.findings = Array(
+                    repeating: Finding(.election, nil, from: summary.start, until: summary.start, ""), count: 500)
+                return summary
+            }.map(\.findings)
+        }
+        #expect(kept(near: nil).map(\.count) == [1] + Array(repeating: 0, count: 19) + Array(repeating: 500, count: 80))
+        #expect(kept(near: nil)[0][0].text.hasPrefix("the incidents of the next 4 h 59 min are left out"))
+        #expect(kept(near: time(0))[0].count == 500 && kept(near: time(0))[80].map(\.kind) == [.omission])
     }
 
     @Test func aDamagedFileIsNamedAndTheOthersAreRead() throws {
         try record(0..<2_000, try makeWriter())
         try Data([0x1f, 0x8b, 8, 0, 1, 2, 3]).write(to: URL(fileURLWithPath: path + "/" + names[1]))
         let folder = try RecordingFolder(path: path)
-        #expect(try folder.history().report(.moment(time(1_300)), zone: 0).summary.hasPrefix("Nothing was recorded from 03:14:55 to 03:30:00"))
+        #expect(
+            try folder.history().report(.moment(time(1_300)), zone: 0).summary.hasPrefix(
+                "Nothing was recorded from 03:14:55 to 03:30:00"))
         #expect(folder.damage.count == 1 && folder.damage[0].contains(names[1]))
     }
 
     @Test func theDirectoryStaysWithinItsSizeAndKeepsOtherFiles() throws {
         let writer = try makeWriter(bytes: 1 << 20)
-        for other in ["notes.txt", "2020-01-01T00-00-00.000Z.jsonl.old"] { try Data("mine".utf8).write(to: URL(fileURLWithPath: path + "/" + other)) }
+        for other in ["notes.txt", "2020-01-01T00-00-00.000Z.jsonl.old"] {
+            try Data("mine".utf8).write(to: URL(fileURLWithPath: path + "/" + other))
+        }
         for second in stride(from: Int64(0), to: 2_000, by: 50) {
             try record(second..<second + 50, writer, noiseBytes: 10_000)
-            #expect(try names.reduce(0) { $0 + (try FileManager.default.attributesOfItem(atPath: path + "/" + $1)[.size] as? Int ?? 0) } <= 1 << 20)
+            #expect(
+                try names.reduce(0) {
+                    $0 + (try FileManager.default.attributesOfItem(atPath: path + "/" + $1)[.size] as? Int ?? 0)
+                } <= 1 << 20)
         }
         #expect(try recorded().last == 1_995 && recorded().first ?? 0 > 500 && recorded().count > 100)
         #expect(names.contains("notes.txt") && names.contains("2020-01-01T00-00-00.000Z.jsonl.old"))
@@ -111,7 +158,9 @@ import Testing
         var shown: [Int64] = []
         func wait(for second: Int64) async throws {
             try await eventually("second \(second): \(shown.suffix(3))") {
-                for case .playback(let part) in mailbox.take() { shown = (part.restart == nil ? shown : []) + revisions(part.events) }
+                for case .playback(let part) in mailbox.take() {
+                    shown = (part.restart == nil ? shown : []) + revisions(part.events)
+                }
                 return shown.contains(second) && shown.last ?? 0 < second + 5_000
             }
         }
@@ -123,6 +172,8 @@ import Testing
         runner.perform(.replay(.speed(100)))
         runner.perform(.replay(.play))
         try await wait(for: 9_020)
-        #expect(shown == Array(stride(from: 4_500, through: shown[shown.count - 1], by: 5)), "no line is missing or comes twice")
+        #expect(
+            shown == Array(stride(from: 4_500, through: shown[shown.count - 1], by: 5)),
+            "no line is missing or comes twice")
     }
 }

@@ -44,7 +44,10 @@ import Testing
             .logs([LogLine(at: now, node: 0, level: step % 2 == 0 ? .warning : .info, part: "etcd", text: "line \(step)", source: "n1")])
         }.flatMap { event -> [LogLine] in if case .logs(let lines) = event { lines } else { [] } }
         #expect(kept.count { $0.part == "etcd" } <= 601 && kept.allSatisfy { $0.level == .warning })
-        #expect(kept.contains { $0.text == "9 lines were left out: too many at once" })
+        let counted = kept.filter { $0.text.hasSuffix("left out: too many at once") }
+            .compactMap { Int($0.text.prefix(while: \.isNumber)) }
+        // The count of the last five seconds is still to come.
+        #expect((2_975...3_000).contains(kept.count { $0.part == "etcd" } + counted.reduce(0, +)))
     }
 
     @Test(arguments: [("/registry/pods/default/web", "/registry/pods/"), ("/app/one", "/app/"), ("jobs/17", "jobs/"), ("session:17", "session"), ("/top", "/top"), ("7", "")])

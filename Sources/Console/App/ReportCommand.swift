@@ -24,47 +24,41 @@ struct ReportCommand: ParsableCommand {
     @Flag(help: "List the incidents, a line each.") var list = false
     @Flag(help: "One JSON document instead of Markdown.") var json = false
 
-    private struct Page: Encodable {
-        struct Section: Encodable {
-            var title: String
-            var lines: [String]
-        }
-        var title: String
-        var summary: String
-        /// nil: there was no incident.
-        var cause: String?
-        var member: String?
-        var sections: [Section]
-    }
-
     func validate() throws {
         if [at != nil, space, list].count(where: { $0 }) > 1 { throw ValidationError("give one of --at, --space and --list") }
     }
 
     func run() throws {
-        let history = try history(), zone = Clock.timeZoneOffsetSeconds(), end = history.span.upperBound
+        let folder = try RecordingArgument.folder(recording)
+        let zone = Clock.timeZoneOffsetSeconds()
+        func read(near moment: Moment?) throws -> RecordedHistory {
+            try folder?.history(near: moment) ?? RecordingScan(path: recording).history(near: moment)
+        }
+        defer { for line in folder?.damage ?? [] { Quarterdeck.complain("left out: \(line)") } }
+        // The end of a single file is known only after it has been read.
+        let known = try folder?.end.flatMap { end in try at.map { try RecordingArgument.moment($0, end: end) } }
+        var history = try read(near: known)
+        let end = history.span.upperBound
+        let moment = try known ?? at.map { try RecordingArgument.moment($0, end: end) } ?? history.lastIncident ?? end
+        if known == nil, history.hasOmission(at: moment) { history = try read(near: moment) }
+        for line in history.omissions(zone: zone) { Quarterdeck.complain(Format.oneLine(line)) }
         if list { return try printIncidents(of: history, zone: zone) }
-        let moment = try at.map { try RecordingArgument.moment($0, end: end) } ?? history.lastIncident ?? end
+        if json, !space { return try Say.json(ReportDocument(history, around: moment, zone: zone)) }
         let report = history.report(space ? .space : .moment(moment), zone: zone)
-        guard json else { return StandardStream.output.write(TerminalText.visible(report.markdown)) }
-        let cause = space ? nil : history.cause(near: moment), sections = report.sections.map { Page.Section(title: $0.title, lines: $0.lines) }
-        try Say.json(Page(title: report.title, summary: report.summary, cause: cause?.name, member: cause?.member, sections: sections))
+        if json { return try Say.json(ReportDocument(report)) }
+        StandardStream.output.write(TerminalText.visible(report.markdown))
     }
 
     private func printIncidents(of history: RecordedHistory, zone: Int) throws {
-        let incidents = history.past(folder: nil).incidents
-        if json { return try Say.json(incidents.map { ["at": Format.iso($0.at), "title": $0.title] }) }
-        for incident in incidents { Say.out("\(Format.dayAndClock(incident.at, zone: zone))  \(Format.oneLine(incident.title))") }
-    }
-
-    private func history() throws -> RecordedHistory {
-        guard let folder = try RecordingArgument.folder(recording) else {
-            let file = try Recording(path: recording)
-            return RecordedHistory(header: file.header, events: try file.events())
+        if json {
+            let rows = history.rows.map {
+                ["at": Format.iso($0.span.lowerBound), "until": Format.iso($0.span.upperBound), "title": $0.title]
+            }
+            return try Say.json(rows)
         }
-        let history = try folder.history()
-        for line in folder.damage { Quarterdeck.complain("left out: \(line)") }
-        return history
+        for row in history.rows {
+            Say.out("\(Format.dayAndClock(row.span.lowerBound, zone: zone))  \(Format.oneLine(row.title))")
+        }
     }
 }
 

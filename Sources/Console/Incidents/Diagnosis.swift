@@ -1,208 +1,243 @@
 import QuarterdeckModel
 
-/// The most likely cause of an incident, with the findings that show it. The rules are tried in order: a cause comes before what it can lead to.
+/// The causes of an incident.
+///
+/// It begins with the harm, second by second and member by member. The suspects are tried in order, a cause before
+/// the things that it can lead to. One counts only if it explains harm that no earlier one explains.
 struct Diagnosis {
-    /// Programs read these names in `report --json`.
-    enum Cause: String {
-        case corruption, quota, processEnded = "process-ended", slowDisk = "slow-disk", memberSilent = "member-silent", linkCut = "link-cut", transfer, compaction
-        case overload, slowNetwork = "slow-network", clock, unknown
+    /// A suspect that counts.
+    struct Explanation {
+        var suspect: Suspect
+        var elections: [Finding] = []
+        /// The start of the harm that it explains.
+        var start: Moment
+        /// The amount of that harm.
+        var weight: Int
+
+        /// Whole sentences.
+        var statement: String {
+            let consequence = elections.first.map { ", so \($0.text)" } ?? ""
+            let sentences = ["\(suspect.fact)\(consequence)."] + suspect.details + [suspect.question?.sentences]
+            return sentences.compactMap(\.self).joined(separator: " ")
+        }
     }
 
-    /// etcd's election timeout, unless it was changed. A shorter pause explains no election.
-    private static let electionMicroseconds: Int64 = 500_000
-    /// etcd's histograms do not show how much longer an fsync took.
-    private static let lastBucketMicroseconds: Int64 = 8_192_000
+    /// One second of a finding. A finding from counters is not divided.
+    private struct Harm {
+        var finding: Finding
+        var span: TimeRange
+    }
 
-    var cause: Cause
-    var member: String?
-    /// Whole sentences.
-    var statement: String
-    var evidence: [Finding] = []
-    var advice: [String] = []
+    /// A member needs this long to catch up, and clients to notice it.
+    private static let aftermathMilliseconds: Int64 = 6_000
+    /// Beside a known cause, a coincidence or a question must concern so many seconds of harm.
+    private static let leastSeconds = 3
 
-    /// - Parameter findings: those of the incident, and others of that time.
-    init(_ findings: [Finding], of incident: Incident) {
-        let rules = Rules(findings: findings, incident: incident)
-        let found = [
-            rules.alarm, rules.ended, rules.stalledDisk, rules.silence, rules.cut, rules.transfer, rules.compaction, rules.slowDisk, rules.overload, rules.network, rules.clock,
+    /// The one that explains the most harm is first. Never empty.
+    private(set) var explanations: [Explanation] = []
+    private let evidence: Evidence
+    private var open: [Harm]
+
+    init(of incident: Incident, _ evidence: Evidence) {
+        self.evidence = evidence
+        open = incident.findings.filter(\.isHarm).flatMap { Self.divide($0, within: incident.onset) }
+        guard !open.isEmpty else {
+            explanations = [Explanation(suspect: Self.warning(incident.main), start: incident.start, weight: 0)]
+            return
+        }
+        let harm = open
+        // A busy member may be the victim of a load. One that is slow without more work is not.
+        let cuts = evidence.cuts
+        let order: [[Suspect]] = [
+            evidence.alarms, evidence.endedProcesses, evidence.fullDisks, evidence.slowProcesses(isBusy: false),
+            evidence.loads(.largeValues), evidence.slowDisks, evidence.defragmentations, evidence.slowNetworks,
+            cuts.filter { $0.question == nil }, evidence.loads(.watchFlood, .leaseStorm, .largeRanges),
+            evidence.compactions, evidence.slowProcesses(isBusy: true), evidence.slowCommits, evidence.silences,
+            cuts.filter { $0.question != nil }, evidence.transfers,
         ]
-        self = found.lazy.compactMap(\.self).first ?? rules.nearlyFull ?? rules.unknown
+        for suspect in order.joined() { consider(suspect) }
+        // A snapshot follows another cause, and lengthens its harm.
+        for suspect in evidence.snapshots where harm.contains(where: { explains(suspect, $0, elections: []) }) {
+            if !consider(suspect) { add(Explanation(suspect: suspect, start: suspect.span.lowerBound, weight: 0)) }
+        }
+        admitTheRest()
+        explanations.sort { $0.weight > $1.weight }
     }
 
-    private init(_ cause: Cause, _ member: String?, _ statement: String, evidence: [Finding], advice: [String]) {
-        (self.cause, self.member, self.statement, self.evidence, self.advice) = (cause, member, statement, evidence.byStart, advice)
+    /// The causes that are stated as facts.
+    var causes: [Attribution] {
+        let stated = explanations.map(\.suspect).filter { $0.question == nil && $0.attribution.cause != .unknown }
+        return stated.flatMap { suspect in
+            [suspect.attribution] + suspect.companions.map { Attribution(suspect.attribution.cause, $0) }
+        }
     }
 
-    private struct Rules {
-        let findings: [Finding]
-        let incident: Incident
+    var questions: [OpenQuestion] { explanations.compactMap(\.suspect.question) }
 
-        /// States that began earlier explain an incident only together with a finding of its own.
-        private var own: [Finding] { incident.findings }
-        private var elections: [Finding] { own.of(.election) }
+    // MARK: Harm
 
-        private func about(_ member: String?, _ kinds: Finding.Kind...) -> [Finding] { findings.filter { $0.member == member && kinds.contains($0.kind) } }
+    private static func divide(_ finding: Finding, within onset: TimeRange) -> [Harm] {
+        guard finding.touches(onset) else { return [] }
+        let span = finding.span.clamped(to: onset)
+        if finding.isVague || finding.kind == .election { return [Harm(finding: finding, span: span)] }
+        return stride(from: 0, through: span.milliseconds, by: 1_000).map { offset in
+            let at = span.lowerBound.advanced(byMilliseconds: offset)
+            return Harm(finding: finding, span: at...at)
+        }
+    }
 
-        /// `, so n3 replaced n2 as the leader, in term 5`, if the member led.
-        private func consequence(of member: String?) -> String { elections.first { $0.member == member }.map { ", so \($0.text)" } ?? "" }
+    private static func seconds(of harm: [Harm]) -> Int {
+        Set(harm.filter { !$0.finding.isVague }.map { $0.span.lowerBound.milliseconds / 1_000 }).count
+    }
 
-        private func length(_ finding: Finding) -> String { (finding.isOver ? "for " : "for at least ") + Format.span(seconds: max(1_000, finding.until - finding.from) / 1_000) }
+    /// - Returns: whether it counts.
+    @discardableResult
+    private mutating func consider(_ suspect: Suspect) -> Bool {
+        let elections = open.map(\.finding).of(.election).filter { explains(suspect, election: $0) }
+        let explained = open.filter { explains(suspect, $0, elections: elections) }
+        guard let start = explained.map(\.span.lowerBound).min() else { return false }
+        let seconds = Self.seconds(of: explained)
+        // Counters of failed calls grow with every kind of harm.
+        let isSubstantial =
+            suspect.isProven
+            ? seconds > 0 || explained.contains { $0.finding.kind != .failedCalls } : seconds >= Self.leastSeconds
+        guard isSubstantial || explanations.isEmpty && 2 * explained.count >= open.count else { return false }
+        open.removeAll { [self] in explains(suspect, $0, elections: elections) }
+        add(Explanation(suspect: suspect, elections: elections, start: start, weight: explained.count))
+        return true
+    }
 
-        var alarm: Diagnosis? {
-            if let corrupt = own.of(.corrupt).first {
-                let advice = ["Compare the members with etcdctl endpoint hashkv --cluster, and replace the one that differs."]
-                return Diagnosis(.corruption, corrupt.member, "\(corrupt.text.asSentence) The cluster refused every write.", evidence: [corrupt], advice: advice)
+    /// Joins it with an earlier explanation of the same kind.
+    private mutating func add(_ new: Explanation) {
+        let cause = new.suspect.attribution.cause
+        let place = explanations.firstIndex { old in
+            guard old.suspect.attribution.cause == cause, (old.suspect.question == nil) == (new.suspect.question == nil)
+            else { return false }
+            let isShared =
+                [.quota, .plannedRestart].contains(cause)
+                || cause == .slowDisk && old.suspect.span.overlaps(new.suspect.span)
+            return old.suspect.attribution == new.suspect.attribution || isShared && new.suspect.question == nil
+        }
+        guard let place else { return explanations.append(new) }
+        var joined = explanations[place]
+        if let member = new.suspect.attribution.member, !joined.suspect.members.contains(member) {
+            joined.suspect.companions.append(member)
+            if cause == .slowDisk { joined.suspect.details.append("The disk of \(member) was slow, too.") }
+            if cause == .plannedRestart {
+                joined.suspect.fact = "\(Format.list(joined.suspect.members)) were stopped on purpose"
             }
-            guard let full = findings.of(.noSpace).first, !own.of(.noSpace).isEmpty || own.allSatisfy({ $0.kind == .failedCalls }) else { return nil }
-            return Diagnosis(
-                .quota, full.member, "The database of \(full.member ?? "a member") reached the quota, so the cluster refused every put.",
-                evidence: findings.of(.nearlyFull, .noSpace),
-                advice: ["Compact, defragment each member, then disarm the alarm. Members (6) in the console does these steps.", Rules.spaceAdvice])
         }
+        joined.suspect.span = joined.suspect.span.joined(with: new.suspect.span)
+        joined.suspect.evidence += new.suspect.evidence
+        joined.elections += new.elections
+        joined.start = min(joined.start, new.start)
+        joined.weight += new.weight
+        explanations[place] = joined
+    }
 
-        private static let spaceAdvice = "quarterdeck report --space shows which keys fill the database."
-
-        var nearlyFull: Diagnosis? {
-            own.of(.nearlyFull).first.map {
-                Diagnosis(
-                    .quota, $0.member, "\($0.text.asSentence) At 100% puts are refused.", evidence: [$0],
-                    advice: ["Compact and defragment, or raise --quota-backend-bytes.", Rules.spaceAdvice])
-            }
+    private func explains(_ suspect: Suspect, election: Finding) -> Bool {
+        let cause = suspect.attribution.cause
+        guard ![.quota, .corruption, .compaction, .snapshots].contains(cause),
+            election.touches(suspect.span.widened(before: 1_000, after: Self.aftermathMilliseconds))
+        else { return false }
+        if election.member == suspect.attribution.member || suspect.reach == .cluster { return true }
+        // Without pre-vote, a follower that has missed its leader's heartbeats deposes the leader.
+        guard [.linkCut, .memberSilent, .overload, .slowDisk].contains(cause), !evidence.isOwnEngine else {
+            return false
         }
+        let around = election.span.widened(before: 3_000, after: 3_000)
+        let ownFaults = evidence.findings(.down, .silent, .cutOff, .transfer, of: election.member ?? "", during: around)
+        guard ownFaults.allSatisfy(Self.isMomentary) else { return false }
+        // Behind a cut or in a pause it cannot reach the others.
+        return cause == .overload || cause == .slowDisk || suspect.span.upperBound - election.until <= 3_000
+    }
 
-        var ended: Diagnosis? {
-            let ends = own.of(.down, .restart)
-            guard let first = ends.first else { return nil }
-            var names: [String] = []
-            for name in ends.compactMap(\.member) where !names.contains(name) { names.append(name) }
-            let who = Format.list(names), handed = about(first.member, .transfer)
-            var statement = "The process\(names.count > 1 ? "es" : "") of \(who) ended\(consequence(of: first.member))."
-            if !handed.isEmpty { statement += " \(first.member ?? "It") handed the leadership over first, as in a clean stop." }
-            return Diagnosis(
-                .processEnded, first.member, statement, evidence: ends + handed + about(first.member, .logError) + elections,
-                advice: ["Find out why it ended: read the last lines of the log of \(who), and look for the OOM killer in dmesg."]
-                    + (own.of(.down).allSatisfy(\.isOver) ? [] : ["Start \(who) again. If its data are lost, remove the member and add it anew."]))
-        }
+    /// In an election, the members learn of the new leader at different times.
+    private static func isMomentary(_ finding: Finding) -> Bool {
+        finding.kind == .cutOff && finding.span.milliseconds < Evidence.shortestCutMilliseconds
+    }
 
-        /// If a whole process stands still, the fsync that is under way lasts as long as the silence. etcd also stops answering while a commit waits for the disk.
-        private func blamesDisk(_ fsync: Finding) -> Bool {
-            guard fsync.figure >= Diagnosis.electionMicroseconds else { return false }
-            guard let silence = about(fsync.member, .silent, .unseen).map({ ($0.until - $0.from) * 1_000 }).max() else { return true }
-            let hasStalledCommit = about(fsync.member, .slowCommit).contains { $0.figure >= Diagnosis.electionMicroseconds }
-            return hasStalledCommit && 2 * fsync.figure < min(silence, 2 * Diagnosis.lastBucketMicroseconds)
+    private func explains(_ suspect: Suspect, _ harm: Harm, elections: [Finding]) -> Bool {
+        let kind = harm.finding.kind
+        let cause = suspect.attribution.cause
+        if kind == .election { return elections.contains(harm.finding) }
+        let isOwn = harm.finding.member == suspect.attribution.member && harm.finding.member != nil
+        let time = suspect.span.widened(before: 1_000, after: Self.aftermathMilliseconds)
+        let isEnd = [.processEnded, .plannedRestart, .diskFull].contains(cause)
+        switch kind {
+        case .down, .restart:
+            return isEnd && isOwn && harm.span.overlaps(suspect.span.widened(before: 2_000, after: 2_000))
+        case .noSpace: return cause == .quota
+        case .corrupt: return cause == .corruption
+        case .slowFsync, .slowWrites:
+            let isSlowing = !isEnd && ![.linkCut, .slowNetwork, .quota, .corruption, .transfer].contains(cause)
+            return isSlowing && (isOwn || suspect.attribution.member == nil)
+                && harm.span.overlaps(suspect.span.widened(after: 1_000))
+        case .cutOff where Self.isMomentary(harm.finding): break
+        case .silent, .unseen, .cutOff:
+            return (isOwn && cause != .quota && cause != .transfer || suspect.reach == .cluster)
+                && harm.span.overlaps(time)
+        default: break
         }
+        // Calls through any member wait for an election.
+        let isWaiting = elections.contains { harm.span.overlaps($0.span.widened(before: 3_000, after: 4_000)) }
+        guard harm.span.overlaps(time) else { return isWaiting && harm.span.upperBound >= time.lowerBound }
+        if isOwn || isWaiting || suspect.reach == .cluster { return true }
+        let end = elections.first?.until ?? time.upperBound
+        return suspect.reach == .untilElection && harm.span.lowerBound <= end
+            || lacksQuorum(with: suspect, at: harm.span)
+    }
 
-        var stalledDisk: Diagnosis? {
-            let stalls = findings.of(.slowFsync).filter(blamesDisk)
-            guard let worst = stalls.max(by: { $0.figure < $1.figure }) else { return nil }
-            // Another member's silence or isolation is a cause of its own.
-            return own.of(.silent, .cutOff).allSatisfy { $0.member == worst.member } ? disk(worst, consequence: consequence(of: worst.member)) : nil
-        }
+    /// Whether this suspect and the earlier ones leave no majority.
+    private func lacksQuorum(with suspect: Suspect, at span: TimeRange) -> Bool {
+        let active = (explanations.map(\.suspect) + [suspect]).filter { $0.span.widened(after: 3_000).overlaps(span) }
+        return 2 * Set(active.flatMap(\.members)).count >= max(1, evidence.voterCount)
+    }
 
-        var slowDisk: Diagnosis? {
-            guard elections.isEmpty, own.of(.noAnswer, .unseen).isEmpty else { return nil }
-            let worst = [Finding.Kind.slowFsync, .slowCommit].lazy.compactMap { kind in own.of(kind).max { $0.figure < $1.figure } }.first
-            return worst.map { disk($0, consequence: "") }
-        }
+    // MARK: Without a suspect
 
-        private func disk(_ worst: Finding, consequence: String) -> Diagnosis {
-            let name = worst.member ?? "a member", others = Set(findings.of(.slowFsync).compactMap(\.member)).subtracting([name]).sorted()
-            let shared = others.isEmpty ? "" : " It was slow on \(Format.list(others)), too: they may share their storage."
-            return Diagnosis(
-                .slowDisk, worst.member, "The disk of \(name) was slow: \(worst.text)\(consequence).\(shared)",
-                evidence: findings.of(.slowFsync) + about(worst.member, .slowCommit, .lateHeartbeats, .cutOff, .transfer) + (consequence.isEmpty ? [] : elections),
-                advice: ["Find out what else used the disk of \(name) at that time: a backup, a volume snapshot, a neighbour.", "Give etcd a fast disk of its own."])
+    /// States the harm that nothing explains, with the candidates for it.
+    private mutating func admitTheRest() {
+        guard let first = open.min(by: { $0.span.lowerBound < $1.span.lowerBound }),
+            explanations.isEmpty || Self.seconds(of: open) >= Self.leastSeconds
+        else { return }
+        let span = open.reduce(first.span) { $0.joined(with: $1.span) }
+        let harm = open.map(\.finding)
+        let main =
+            [Finding.Kind.noAnswer, .election, .slowReads].lazy.compactMap { harm.of($0).first }.first ?? first.finding
+        var suspect = Suspect(.unknown, nil, during: span, String(main.text.asSentence.dropLast()))
+        suspect.question = evidence.question(about: harm, during: span)
+        suspect.advice = ["Read the logs of the members at that time."]
+        if suspect.question == nil { suspect.details = ["The recording does not show why."] }
+        if main.kind == .noAnswer {
+            suspect.details.append("The cluster may have been down, or only the recorder's way to it.")
+        } else if main.kind == .unseen {
+            suspect.details.append("The member may have worked, and only the recorder's way to it may have failed.")
         }
+        // A known cause comes first.
+        explanations.append(Explanation(suspect: suspect, start: span.lowerBound, weight: -1))
+    }
 
-        var silence: Diagnosis? {
-            // A leader that the others replace is silent for them, too.
-            let replaced = own.of(.unseen).filter { unseen in elections.contains { $0.member == unseen.member } }
-            guard let silent = own.of(.silent).first ?? replaced.first, let name = silent.member else { return nil }
-            let late = about(name, .lateHeartbeats), stalls = about(name, .slowFsync, .slowCommit).filter { $0.figure >= Diagnosis.electionMicroseconds }
-            var statement = "\(name) stopped answering \(length(silent))\(consequence(of: name))."
-            if let stall = stalls.first {
-                statement += " Its disk or its whole process stood still: \(stall.text). The recording cannot tell which."
-            } else if !late.isEmpty {
-                statement += " Its process stood still: afterwards it reported heartbeats that it had not sent in time."
-            } else if silent.isOver {
-                statement += " It came back without a restart: its process stood still, or its machine was off the network. The recording cannot tell which."
-            } else {
-                statement += " Its process hangs, or its machine is off or off the network. The recording cannot tell which."
-            }
-            return Diagnosis(
-                .memberSilent, name, statement, evidence: [silent] + stalls + late + elections,
-                advice: ["Look at the machine of \(name) at that time: a paused or moved virtual machine, swapping, a CPU limit, its disk, its network interface."])
+    private static func warning(_ finding: Finding) -> Suspect {
+        let cause: Cause = finding.kind == .nearlyFull ? .quota : finding.kind == .clocks ? .clock : .compaction
+        var suspect = Suspect(cause, finding.member, during: finding.span, String(finding.text.asSentence.dropLast()))
+        switch cause {
+        case .quota:
+            suspect.details = ["At 100% puts are refused."]
+            suspect.advice = ["Compact and defragment, or raise --quota-backend-bytes.", Evidence.spaceAdvice]
+        case .clock:
+            suspect.details = ["Certificates, tokens and the times in logs depend on them; elections do not."]
+            suspect.advice = ["Synchronise the clocks (chrony, systemd-timesyncd)."]
+        default: suspect.advice = Evidence.compactionAdvice(isFrequent: true)
         }
-
-        var cut: Diagnosis? {
-            guard let cut = own.of(.cutOff).first, let name = cut.member else { return nil }
-            return Diagnosis(
-                .linkCut, name, "\(name) was cut off from the other members \(length(cut))\(consequence(of: name)). It still answered the recorder, so its process ran.",
-                evidence: own.of(.cutOff) + about(name, .stalledReads) + elections,
-                advice: ["Look at the network between \(name) and the others: firewall rules for the peer port, routes, and the peer certificates."])
-        }
-
-        var transfer: Diagnosis? {
-            guard let election = elections.first, let handed = findings.of(.transfer).first(where: { abs(election.from - $0.from) < 5_000 }) else { return nil }
-            return Diagnosis(
-                .transfer, election.member, "The leadership was handed over on purpose: \(election.text).", evidence: [handed, election], advice: ["Nothing, if it was planned."])
-        }
-
-        var compaction: Diagnosis? {
-            let slow = own.of(.slowCommit, .slowApplies, .stalledReads)
-            guard elections.isEmpty, let compaction = findings.of(.compaction).max(by: { $0.figure < $1.figure }) else { return nil }
-            let during = compaction.from.advanced(byMilliseconds: -10_000)...compaction.until.advanced(byMilliseconds: 10_000)
-            let effects = slow.filter { $0.touches(during) }
-            guard !effects.isEmpty || !own.of(.compaction).isEmpty else { return nil }
-            let advice = [
-                "Find out who compacts: --auto-compaction-retention, the Kubernetes API server, or a job.",
-                compaction.isTrouble
-                    ? "Compact less often: each compaction walks all keys, and ends the watches that are behind." : "Compact more often, so that each run has less to delete.",
-            ]
-            let statement = compaction.text.asSentence + (effects.isEmpty ? "" : " Requests were slow at the same time.")
-            return Diagnosis(.compaction, nil, statement, evidence: [compaction] + effects, advice: advice)
-        }
-
-        var overload: Diagnosis? {
-            guard let late = own.of(.lateHeartbeats).first, let name = late.member, elections.allSatisfy({ $0.member == name }) else { return nil }
-            return Diagnosis(
-                .overload, name, "The leader \(name) could not keep up: it sent heartbeats too late\(consequence(of: name)).",
-                evidence: about(name, .lateHeartbeats, .slowApplies, .slowFsync) + elections,
-                advice: ["Look at the processor of \(name) at that time: other processes, a CPU limit, swapping, or very large requests."])
-        }
-
-        var network: Diagnosis? {
-            guard let worst = own.of(.slowLinks).max(by: { $0.figure < $1.figure }), own.of(.noAnswer, .unseen).isEmpty else { return nil }
-            guard elections.isEmpty || worst.figure >= Diagnosis.electionMicroseconds else { return nil }
-            return Diagnosis(
-                .slowNetwork, worst.member, "The network between the members was slow: \(worst.text).", evidence: own.of(.slowLinks) + elections,
-                advice: ["Look at the links between the members at that time: their load, and lost packets."])
-        }
-
-        /// Consensus does not use the time of day, so a wrong clock explains nothing but itself.
-        var clock: Diagnosis? {
-            guard let clocks = own.of(.clocks).first, own.allSatisfy({ $0.kind == .clocks }) else { return nil }
-            return Diagnosis(
-                .clock, clocks.member, "\(clocks.text.asSentence) Certificates, tokens and the times in logs depend on them; elections do not.", evidence: [clocks],
-                advice: ["Synchronise the clocks (chrony, systemd-timesyncd)."])
-        }
-
-        var unknown: Diagnosis {
-            let doubt =
-                if !own.of(.noAnswer).isEmpty {
-                    " The cluster may have been down, or only the recorder's way to it."
-                } else if !own.of(.unseen).isEmpty {
-                    " The member may have worked, and only the recorder's way to it may have failed."
-                } else if !elections.isEmpty {
-                    " A short pause of the leader or of its network looks like this, and so does etcdctl move-leader."
-                } else { "" }
-            return Diagnosis(
-                .unknown, nil, "\(incident.main.text.asSentence) The recording does not show why.\(doubt)", evidence: [], advice: ["Read the logs of the members at that time."])
-        }
+        return suspect
     }
 }
 
 extension String {
     /// Adds a full stop. A name at the start keeps its spelling.
-    var asSentence: String { (["the ", "a ", "no ", "nothing ", "from "].contains(where: hasPrefix) ? prefix(1).uppercased() + dropFirst() : self) + "." }
+    var asSentence: String {
+        let articles = ["the ", "a ", "no ", "nothing ", "from ", "linearizable ", "clients ", "packets "]
+        return (articles.contains(where: hasPrefix) ? prefix(1).uppercased() + dropFirst() : self) + "."
+    }
 }

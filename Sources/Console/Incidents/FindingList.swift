@@ -24,16 +24,32 @@ struct FindingList {
         return place
     }
 
-    mutating func end(_ place: Int, at moment: Moment) { (all[place].until, all[place].isOver) = (max(moment, all[place].from), true) }
+    func newest(_ kind: Finding.Kind, of member: String?) -> Finding? {
+        newest[Subject(kind: kind, member: member)].map { all[$0] }
+    }
+
+    mutating func end(_ place: Int, at moment: Moment) {
+        (all[place].until, all[place].isOver) = (max(moment, all[place].from), true)
+    }
 
     private static func continues(_ next: Finding, _ last: Finding) -> Bool {
         switch next.kind {
-        case .election, .restart, .transfer, .change, .gap: false
+        case .election, .transfer, .change, .omission, .stopSignal: false
+        // Two files may report one start.
+        case .restart: abs(next.from - last.from) <= 1_000
+        case .gap, .noPath, .defragmentation, .snapshot: next.from - last.until <= 1_500
+        case .slowReads, .slowCalls: next.from - last.until <= 2_000 && last.from - next.until <= 2_000
+        case .slowWrites, .failedCalls, .diskFull: next.from - last.until <= 6_000
+        // A harmless fsync must not lengthen the time of a stall.
+        case .slowFsync: next.isHarm == last.isHarm && next.from - last.until <= 6_000
         // Measurements come every five seconds, and one may be good between two bad ones.
-        case .slowFsync, .slowCommit, .slowLinks, .slowApplies, .lateHeartbeats, .failedCalls, .compaction, .logError: next.from - last.until <= 12_000
+        case .slowCommit, .slowLinks, .slowApplies, .lateHeartbeats, .compaction, .logError:
+            next.from - last.until <= 12_000
         case .stalledReads: next.from - last.until <= StalledRead.limitMilliseconds + 500
         // A state continues in the next file, or after a poll that saw something else.
-        case .noAnswer, .down, .silent, .unseen, .cutOff, .noLeader, .noSpace, .corrupt, .nearlyFull, .clocks, .unreached: next.from - last.until <= (last.isOver ? 1_000 : 12_000)
+        case .noAnswer, .down, .silent, .unseen, .cutOff, .noLeader, .noSpace, .corrupt, .nearlyFull, .clocks,
+            .unreached:
+            next.from - last.until <= (last.isOver ? 1_000 : 12_000)
         }
     }
 }
@@ -55,7 +71,8 @@ extension Finding {
         case .slowApplies: "\(name) took too long for \(Format.plural(count, "request"))"
         case .lateHeartbeats: "\(name) sent \(Format.plural(count, "heartbeat")) too late"
         case .failedCalls: "\(name) answered \(Format.plural(count, "call")) with an error"
-        case .compaction: count == 1 ? "the history was compacted" : "the history was compacted at least \(count) times in a row"
+        case .compaction:
+            count == 1 ? "the history was compacted" : "the history was compacted at least \(count) times in a row"
         default: nil
         }
     }
@@ -68,5 +85,7 @@ extension [Finding] {
     func of(_ kinds: Finding.Kind...) -> [Finding] { filter { kinds.contains($0.kind) } }
 
     /// Findings with the same start keep their order.
-    var byStart: [Finding] { enumerated().sorted { ($0.element.from, $0.offset) < ($1.element.from, $1.offset) }.map(\.element) }
+    var byStart: [Finding] {
+        enumerated().sorted { ($0.element.from, $0.offset) < ($1.element.from, $1.offset) }.map(\.element)
+    }
 }

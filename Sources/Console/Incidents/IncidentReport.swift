@@ -1,17 +1,20 @@
 import QuarterdeckModel
 
-/// The page about one moment: what clients felt, the time line, the most likely cause, what is ruled out, and what to do.
+/// The page about one moment: what clients felt, the time line, the causes, what is ruled out, and what to do.
 struct IncidentReport {
     /// A cause is looked for this long before the first finding, and measurements may come this long after the last.
     private static let marginMilliseconds: Int64 = 15_000
+    /// The usual figures come from this time around the incident, and so do the other steps of a rolling restart.
+    private static let surroundingMilliseconds: Int64 = 90_000
     /// A quiet time is described this far around the moment.
     private static let quietMilliseconds: Int64 = 5 * 60_000
-    private static let timeLineLimit = 30
+    private static let lineLimit = 30
 
     private let history: RecordedHistory
     private let moment: Moment
     private let zone: Int
-    private let incident: Incident?
+    let incident: Incident?
+    let diagnosis: Diagnosis?
     /// The time that the page is about.
     private let span: ClosedRange<Moment>
     /// All findings of that time.
@@ -19,47 +22,88 @@ struct IncidentReport {
     private let coverage: Coverage
 
     init(_ history: RecordedHistory, around moment: Moment, zone: Int) {
-        (self.history, self.moment, self.zone) = (history, moment, zone)
-        let incident = history.incident(near: moment), core = incident?.onset ?? moment...moment
-        let margin = incident == nil ? IncidentReport.quietMilliseconds : IncidentReport.marginMilliseconds
-        let span = core.lowerBound.advanced(byMilliseconds: -margin)...core.upperBound.advanced(byMilliseconds: margin)
-        let events = history.events(span.lowerBound.advanced(byMilliseconds: -IncidentReport.marginMilliseconds)...span.upperBound)
+        let incident = history.incident(near: moment)
+        let margin = incident == nil ? Self.quietMilliseconds : Self.marginMilliseconds
+        let span = (incident?.onset ?? moment...moment).widened(before: margin, after: margin)
+        let around = span.widened(before: Self.surroundingMilliseconds, after: Self.surroundingMilliseconds / 3)
+        let events = history.events(around).filter { around.contains($0.at) }
         var reader = FindingReader()
         for event in events { reader.read(event) }
         // The list of the whole recording has the true start and end of each trouble.
-        let own = incident?.findings ?? [], others = (history.findings + reader.findings.filter { !$0.isTrouble }).filter { $0.touches(span) && !own.contains($0) }
-        (self.incident, self.span, findings) = (incident, span, (own + others).byStart)
+        let context = reader.findings.filter { !$0.isTrouble && !$0.isBlindness }
+        let own = Set(incident?.findings ?? [])
+        let all = (history.findings.filter { $0.touches(around) || own.contains($0) } + context).byStart
+        self.history = history
+        self.moment = moment
+        self.zone = zone
+        self.incident = incident
+        self.span = span
+        findings = all.filter { $0.touches(span) || own.contains($0) }
+        diagnosis = incident.map { Diagnosis(of: $0, Evidence(events, findings: all)) }
         coverage = Coverage(events, during: span, header: history.header)
     }
 
-    var diagnosis: Diagnosis? { incident.map { Diagnosis(findings, of: $0) } }
-
     var report: Report {
         guard let incident, let diagnosis else { return quiet }
-        let evidence = diagnosis.evidence.prefix(8).map(line)
+        let suspects = diagnosis.explanations.map(\.suspect)
+        let evidence = (suspects.flatMap(\.evidence) + diagnosis.explanations.flatMap(\.elections)).byStart.distinct
+        let others = diagnosis.explanations.dropFirst().map { "From \(time($0.start)) on: \($0.statement)" }
+        let more = others.isEmpty ? "" : " It does not explain all of the harm: see \"Other causes\"."
         return Report(
-            title: title(incident.span.lowerBound), summary: diagnosis.statement,
+            title: title(incident.start), summary: diagnosis.explanations[0].statement + more,
             sections: [
-                .init("What clients felt", felt), .init("Time line", timeLine), .init("Evidence for this cause", evidence.count < timeLine.count ? evidence : []),
-                .init("Ruled out", coverage.ruledOut(besides: findings, at: incident.onset)), .init("Will it happen again?", outlook(incident)),
-                .init("What to do", diagnosis.advice), .init("Not seen", coverage.blindSpots(at: incident.onset)),
+                .init("Other causes", others), .init("What clients felt", felt), .init("Time line", timeLine),
+                .init("Evidence", evidence.count < timeLine.count ? lines(evidence) : []),
+                .init("Ruled out", ruledOut.map(\.line)), .init("Will it happen again?", outlook(incident)),
+                .init("What to do", suspects.flatMap(\.advice).distinct),
+                .init("Not seen", notSeen(at: incident.onset)),
             ])
     }
 
+    var ruledOut: [Coverage.Exclusion] {
+        guard let incident, let diagnosis else {
+            // The measurements are those of the whole page, so any gap in it counts.
+            guard history.span.contains(moment), !findings.contains(where: \.isBlindness) else { return [] }
+            return coverage.ruledOut(besides: findings, at: quietSpan.inner)
+        }
+        let named = (diagnosis.causes + diagnosis.questions.flatMap(\.candidates)).map(\.cause)
+        return coverage.ruledOut(besides: findings, at: incident.onset).filter { !named.contains($0.cause) }
+    }
+
+    /// Those of the page's time, and those near the moment that was asked for.
+    var gaps: [Finding] {
+        let near = (moment...moment).widened(before: 60_000, after: 60_000)
+        return history.findings.filter { $0.isBlindness && ($0.touches(span) || $0.touches(near)) }
+    }
+
+    private func notSeen(at time: ClosedRange<Moment>) -> [String] {
+        lines((gaps + findings.of(.omission)).byStart) + coverage.blindSpots(at: time)
+    }
+
+    private func lines(_ findings: [Finding]) -> [String] {
+        let rest = findings.count - Self.lineLimit
+        return findings.prefix(Self.lineLimit).map(line)
+            + (rest > 0 ? ["\(rest) more: quarterdeck replay shows them"] : [])
+    }
+
     private func title(_ moment: Moment) -> String {
-        let hours = zone == 0 ? "" : (zone < 0 ? "-" : "+") + Format.pad(abs(zone) / 3_600, 2) + ":" + Format.pad(abs(zone) % 3_600 / 60, 2)
+        let hours =
+            zone == 0
+            ? ""
+            : (zone < 0 ? "-" : "+") + Format.pad(abs(zone) / 3_600, 2) + ":" + Format.pad(abs(zone) % 3_600 / 60, 2)
         return "\(history.header.cluster.name), \(Format.dayAndClock(moment, zone: zone)) UTC\(hours)"
     }
 
     /// With the day, if that is another one than the page's.
     private func time(_ other: Moment) -> String {
-        let isSameDay = Format.day(other, zone: zone) == Format.day(incident?.span.lowerBound ?? moment, zone: zone)
+        let isSameDay = Format.day(other, zone: zone) == Format.day(incident?.start ?? moment, zone: zone)
         return isSameDay ? Format.clock(other, zone: zone) : Format.dayAndClock(other, zone: zone)
     }
 
     private func times(_ finding: Finding) -> String {
         if !finding.isOver { return "\(time(finding.from)) to at least \(time(finding.until))" }
-        return time(finding.from) == time(finding.until) ? time(finding.from) : "\(time(finding.from)) to \(time(finding.until))"
+        return time(finding.from) == time(finding.until)
+            ? time(finding.from) : "\(time(finding.from)) to \(time(finding.until))"
     }
 
     private func line(_ finding: Finding) -> String { "\(times(finding)): \(finding.text)" }
@@ -68,43 +112,92 @@ struct IncidentReport {
 
     private var timeLine: [String] {
         // The verdict on a member that does not answer comes a few seconds late.
-        let shown = findings.filter { finding in finding.kind != .unseen || !findings.of(.silent, .down, .unreached).contains { $0.member == finding.member } }
-        let rest = shown.count - IncidentReport.timeLineLimit
-        return shown.prefix(IncidentReport.timeLineLimit).map(line) + (rest > 0 ? ["\(rest) more: quarterdeck replay shows them"] : [])
+        let shown = findings.filter { finding in
+            finding.kind != .unseen || !findings.of(.silent, .down, .unreached).contains { $0.member == finding.member }
+        }
+        return lines(shown)
     }
 
     private var felt: [String] {
-        var lines = findings.of(.noSpace).map { "Every put was refused, \(times($0))." } + findings.of(.corrupt).map { "Every write was refused, \(times($0))." }
-        lines += findings.of(.noLeader).filter { $0.until - $0.from >= 1_000 || !$0.isOver }.map { "Writes waited for a leader, \(times($0))." }
-        let gaps = findings.of(.election).filter { $0.figure > 0 }
-        if lines.isEmpty, !gaps.isEmpty { lines.append("Writes waited for a leader for about \(Format.span(milliseconds: gaps.reduce(0) { $0 + $1.figure } / 1_000)).") }
-        lines += findings.of(.down).map { "Clients of \($0.member ?? "a member") had to use another member, \(times($0))." }
-        let stalls = Dictionary(grouping: findings.of(.stalledReads)) { $0.member ?? "" }
-        for (member, stalls) in stalls.sorted(by: { $0.key < $1.key }) where !findings.of(.down).contains(where: { $0.member == member }) {
-            let total = Format.span(milliseconds: stalls.reduce(0) { $0 + ($1.until - $1.from) })
-            lines.append("Linearizable reads through \(member) got no answer for about \(total), from \(time(stalls[0].from)) on.")
+        // The time line also has the harm of other incidents nearby.
+        let findings = findings.filter { !$0.isHarm || incident?.findings.contains($0) == true }
+        var lines =
+            findings.of(.noSpace).map { "Every put was refused, \(times($0))." }
+            + findings.of(.corrupt).map { "Every write was refused, \(times($0))." }
+        lines += findings.of(.noLeader).filter { $0.until - $0.from >= 1_000 || !$0.isOver }.map {
+            "Writes waited for a leader, \(times($0))."
         }
-        for (kind, text) in [(Finding.Kind.failedCalls, "ended with an error of the server's"), (.slowApplies, "took more than 100 ms to apply")] {
+        let gaps = findings.of(.election).filter { $0.figure > 0 }
+        if lines.isEmpty, !gaps.isEmpty {
+            lines.append(
+                "Writes waited for a leader for about "
+                    + "\(Format.span(milliseconds: gaps.reduce(0) { $0 + $1.figure } / 1_000))."
+            )
+        }
+        lines += findings.of(.down).map {
+            "Clients of \($0.member ?? "a member") had to use another member, \(times($0))."
+        }
+        let stalls = Dictionary(grouping: findings.of(.stalledReads)) { $0.member ?? "" }
+        for (member, stalls) in stalls.sorted(by: { $0.key < $1.key })
+        where !findings.of(.down).contains(where: { $0.member == member }) {
+            let total = Format.span(milliseconds: stalls.reduce(0) { $0 + ($1.until - $1.from) })
+            lines.append(
+                "Linearizable reads through \(member) got no answer for about \(total), "
+                    + "from \(time(stalls[0].from)) on."
+            )
+        }
+        for (member, waits) in Dictionary(grouping: findings.of(.slowReads), by: { $0.member ?? "" }).sorted(by: {
+            $0.key < $1.key
+        }) {
+            let total = Format.span(milliseconds: waits.reduce(0) { $0 + $1.span.milliseconds })
+            lines.append(
+                "Linearizable reads through \(member) waited or failed for about \(total), "
+                    + "from \(time(waits[0].from)) on."
+            )
+        }
+        if let worst = findings.of(.slowCalls).max(by: { $0.figure < $1.figure }) {
+            lines.append(worst.text.asSentence)
+        }
+        for (kind, text) in [
+            (Finding.Kind.failedCalls, "ended with an error of the server's"),
+            (.slowApplies, "took more than 100 ms to apply"),
+        ] {
             // Every member applies every write.
-            let counts = findings.of(kind).map(\.figure), count = kind == .failedCalls ? counts.reduce(0, +) : counts.max() ?? 0
+            let counts = findings.of(kind).map(\.figure),
+                count = kind == .failedCalls ? counts.reduce(0, +) : counts.max() ?? 0
             if count > 0 { lines.append("\(Format.plural(count, "request")) \(text).") }
         }
         guard lines.isEmpty else { return lines }
-        let isChecked = coverage.hasReadChecks && findings.of(.noAnswer, .unseen, .silent, .gap).isEmpty
-        return [isChecked ? "No effect was measured: each member answered the recorder's linearizable reads within a second. The recorder does not time writes." : "Not known."]
+        guard let limit = coverage.readLimit,
+            !findings.contains(where: { $0.isBlindness || [.noAnswer, .unseen, .silent].contains($0.kind) })
+        else { return ["Not known."] }
+        return [
+            "No effect was measured: each member answered the recorder's linearizable reads within \(limit). "
+                + "The recorder does not time writes."
+        ]
     }
 
     private func outlook(_ incident: Incident) -> [String] {
-        let main = incident.main, same = history.incidents.filter { $0.main.kind == main.kind && $0.main.member == main.member }.map(\.span.lowerBound)
-        let length = Format.span(milliseconds: history.span.upperBound - history.span.lowerBound), others = same.filter { $0 != incident.span.lowerBound }
+        let kind = incident.main.kind
+        let same = history.incidents.filter { $0.main.kind == kind }.map(\.start)
+        let length = Format.span(milliseconds: history.span.milliseconds)
+        let others = same.filter { $0 != incident.start }
         var lines = [
             others.isEmpty
                 ? "This is the only such incident in \(length) of recording."
-                : "It happened \(same.count) times in \(length) of recording, also at \(Format.list(others.suffix(4).map(time)))."
+                : "\(same.count) incidents in \(length) of recording had this kind of harm, the last others at "
+                    + "\(Format.list(others.suffix(4).map(time)))."
         ]
-        if !incident.isOver { lines.append("It was not over at \(time(incident.span.upperBound)), where its data end.") }
-        if !findings.of(.noSpace, .nearlyFull).isEmpty, let busiest = coverage.writes.prefixes.max(by: { $0.bytes < $1.bytes }), busiest.bytes > 0 {
-            lines.append("Most bytes at that time went to \(busiest.name): \(Format.bytes(Int(busiest.bytes))) in \(Format.span(milliseconds: coverage.writes.spanMilliseconds)).")
+        if !incident.isOver {
+            lines.append("It was not over at \(time(incident.span.upperBound)), where its data end.")
+        }
+        if !findings.of(.noSpace, .nearlyFull).isEmpty,
+            let busiest = coverage.writes.prefixes.max(by: { $0.bytes < $1.bytes }), busiest.bytes > 0
+        {
+            lines.append(
+                "Most bytes at that time went to \(busiest.name): \(Format.bytes(Int(busiest.bytes))) "
+                    + "in \(Format.span(milliseconds: coverage.writes.spanMilliseconds))."
+            )
         }
         return lines
     }
@@ -112,28 +205,71 @@ struct IncidentReport {
     // MARK: Without an incident
 
     private var quiet: Report {
-        let before = history.incidents.last { $0.span.lowerBound < moment }, after = history.incidents.first { $0.span.lowerBound > moment }
+        let before = history.incidents.last { $0.span.lowerBound < moment },
+            after = history.incidents.first { $0.span.lowerBound > moment }
         let nearest = Report.Section("The nearest incidents", [before, after].compactMap(\.self).map { line($0.main) })
-        guard history.span.overlaps(moment...moment.advanced(byMilliseconds: 60_000)) || history.span.contains(moment.advanced(byMilliseconds: -60_000)) else {
-            let summary = "Nothing was recorded at that time. The recording lasts from \(time(history.span.lowerBound)) to \(time(history.span.upperBound))."
+        guard
+            history.span.overlaps(moment...moment.advanced(byMilliseconds: 60_000))
+                || history.span.contains(moment.advanced(byMilliseconds: -60_000))
+        else {
+            let summary =
+                "Nothing was recorded at that time. "
+                + "The recording lasts from \(time(history.span.lowerBound)) to \(time(history.span.upperBound))."
             return Report(title: title(moment), summary: summary, sections: [nearest])
         }
-        if let gap = findings.of(.gap).first(where: { $0.touches(moment...moment) }) {
-            return Report(title: title(moment), summary: "Nothing was recorded from \(times(gap)): the recorder did not run, or could not write.", sections: [nearest])
+        if let gap = gaps.first(where: { $0.member == nil && $0.touches(moment...moment) }) {
+            let summary = "Nothing was recorded from \(times(gap)): \(gap.text)."
+            return Report(
+                title: title(moment), summary: summary, sections: [.init("Across the gap", across(gap)), nearest])
         }
-        let covered = span.clamped(to: history.span), inner = moment.clamped(to: covered)
+        let covered = quietSpan
         return Report(
-            title: title(moment), summary: "The recording shows no trouble from \(time(covered.lowerBound)) to \(time(covered.upperBound)).",
+            title: title(moment),
+            summary: "The recording shows no trouble from \(time(covered.lowerBound)) to \(time(covered.upperBound)).",
             sections: [
-                .init("What clients felt", felt), .init("Time line", timeLine), .init("Ruled out", coverage.ruledOut(besides: findings, at: inner...inner)), nearest,
-                .init("Not seen", coverage.blindSpots(at: inner...inner)),
+                .init("What clients felt", felt), .init("Time line", timeLine),
+                .init("Ruled out", ruledOut.map(\.line)), nearest,
+                .init("Not seen", notSeen(at: covered.inner)),
             ])
+    }
+
+    /// The time around the moment that has neither a gap nor an omission.
+    private var quietSpan: ClosedRange<Moment> {
+        let whole = span.clamped(to: history.span)
+        let inner = moment.clamped(to: whole)
+        let holes = findings.filter { $0.isBlindness && $0.member == nil || $0.kind == .omission }
+        let start = holes.map(\.until).filter { $0 <= inner }.reduce(whole.lowerBound, max)
+        return start...holes.map(\.from).filter { $0 >= inner }.reduce(whole.upperBound, min)
+    }
+
+    /// An incident in the gap would have a page of its own.
+    private func across(_ gap: Finding) -> [String] {
+        let states = history.events(gap.span.widened(before: 10_000, after: 10_000)).compactMap {
+            recorded -> (at: Moment, state: ClusterState)? in
+            guard case .cluster(let state) = recorded.event, state.leader != nil,
+                state.members.allSatisfy({ $0.startedAt != nil })
+            else { return nil }
+            return (recorded.at, state)
+        }
+        guard let before = states.last(where: { $0.at <= gap.from })?.state,
+            let after = states.first(where: { $0.at - gap.until >= 5_000 })?.state
+        else { return ["The start times and terms before and after it are not known."] }
+        let started = after.members.filter { $0.startedAt.map { $0 >= gap.from } == true }.map(\.name)
+        return [
+            started.isEmpty ? "The same processes ran before and after it." : "\(Format.list(started)) started again.",
+            before.leader?.term == after.leader?.term ? "The term was the same." : "The term changed.",
+        ]
     }
 }
 
-extension RecordedHistory {
-    /// The cause of the incident near a moment, for programs. nil: there is no incident.
-    package func cause(near moment: Moment) -> (name: String, member: String?)? {
-        IncidentReport(self, around: moment, zone: 0).diagnosis.map { (name: $0.cause.rawValue, member: $0.member) }
+extension ClosedRange<Moment> {
+    /// Its middle, which metrics can cover on both sides.
+    fileprivate var inner: TimeRange { widened(before: -milliseconds / 2, after: -milliseconds / 2) }
+}
+
+extension Array where Element: Hashable {
+    fileprivate var distinct: [Element] {
+        var seen: Set<Element> = []
+        return filter { seen.insert($0).inserted }
     }
 }

@@ -100,6 +100,7 @@ extension MetricsSample {
             proposalsFailed: count(proposalsFailed), slowApplies: count(slowApplies), leaderChanges: count(leaderChanges),
             quotaBytes: quotaBytes?.clamped(to: 0...Int64(Bounds.bytes.upperBound)))
         (result.failedCalls, result.lateHeartbeats) = (failedCalls.map(count), lateHeartbeats.map(count))
+        result.activity = activity
         return result
     }
 }
@@ -272,6 +273,7 @@ extension DataEvent {
         case .logs(let lines): .logs(lines.map { LogLine(at: $0.at.bounded, node: $0.node, level: $0.level, part: $0.part, text: $0.text, source: $0.source) })
         case .alerts(let news): .alerts(AlertNews(active: news.active.map(\.bounded)))
         case .writes(let sample): .writes(sample.bounded)
+        case .measured(let measurements): .measured(measurements.bounded)
         case .stalledReads(let reads): .stalledReads(reads.map { StalledRead(node: $0.node, askedAt: $0.askedAt.bounded) })
         case .scenario(let progress):
             .scenario(ScenarioProgress(name: progress.name, title: progress.title, step: progress.step.clamped(to: Bounds.count), steps: progress.steps.clamped(to: Bounds.count),

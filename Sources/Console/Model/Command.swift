@@ -165,7 +165,7 @@ public enum DataEvent: Sendable {
     /// A part of a recording, to be applied at the recorded times.
     case playback(Playback)
     /// Only in recordings of `quarterdeck record`.
-    case writes(WriteSample), stalledReads([StalledRead])
+    case writes(WriteSample), stalledReads([StalledRead]), measured(Measurements)
     /// Sent when a recording of this cluster was found, and when it has grown.
     case recorded(RecordedPast)
     /// The time before this console was opened, from a recorder. It fills the graphs.

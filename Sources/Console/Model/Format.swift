@@ -222,6 +222,12 @@ package enum Format {
         return lines
     }
 
+    /// `text` without its middle, for a line of a log: it begins with the subject and ends with the cause.
+    package static func fittedMiddle(_ text: String, _ width: Int) -> String {
+        guard text.utf8.count > width, CharacterWidth.of(text) > width else { return text }
+        return fitted(text, width - width / 2) + fittedTail(text, width / 2 + 1).dropFirst()
+    }
+
     /// `text` without its start: `…web/cfg/flags`.
     package static func fittedTail(_ text: String, _ width: Int) -> String {
         if CharacterWidth.of(text) <= width { return text }

@@ -269,6 +269,8 @@ public struct MetricsSample: Hashable, Codable, Sendable {
     public var failedCalls: Int?
     /// Heartbeats that it sent too late as the leader. nil: none, or not recorded.
     public var lateHeartbeats: Int?
+    /// nil: not recorded.
+    public var activity: MemberActivity?
 
     public init(node: MemberID, at: Moment, spanMilliseconds: Int64, walFsync: LatencyHistogram? = nil, backendCommit: LatencyHistogram? = nil, peerRoundTrip: LatencyHistogram? = nil,
                 proposalsCommitted: Int = 0, proposalsPending: Int = 0, proposalsFailed: Int = 0, slowApplies: Int = 0, leaderChanges: Int = 0, quotaBytes: Int64? = nil) {
@@ -303,6 +305,8 @@ public struct LogLine: Hashable, Codable, Sendable {
     public var text: String
     /// The name of a `LogSource`; `node` is 0 then. nil: a node of the console's own, or the console itself.
     public var source: String?
+    /// Set if the line is etcd's warning about a slow request.
+    public var request: LoggedRequest?
 
     public init(at: Moment, node: MemberID, level: Level, part: String, text: String, source: String? = nil) {
         self.at = at

@@ -3,8 +3,8 @@ import Base
 /// A recorded session, as the lines of its file: a header, then each event with its time. The app reads and writes the file. This is its content.
 public struct RecordingHeader: Hashable, Codable, Sendable {
     public static let formatName = "quarterdeck recording"
-    /// 2 adds the lines and entries that only `quarterdeck record` writes.
-    public static let newestVersion = 2
+    /// 2 adds the lines and entries that only `quarterdeck record` writes, and 3 adds its `Measurements`.
+    public static let newestVersion = 3
 
     public var format: String
     public var version: Int
@@ -44,7 +44,7 @@ public struct RecordedEvent: Sendable {
 
     private enum Kind: String, CodingKey {
         case t, cluster, events, workload, raft, samples, metrics, canary, canaryOn, canaryCheck, faults, faultSupport, logs, scenario, alerts, writes, stalledReads
-        case clients
+        case clients, measured
     }
 
     private static func kind(of event: DataEvent) -> Kind? {
@@ -65,6 +65,7 @@ public struct RecordedEvent: Sendable {
         case .alerts: .alerts
         case .writes: .writes
         case .stalledReads: .stalledReads
+        case .measured: .measured
         case .clients(let news): news.recorded == nil ? nil : .clients
         default: nil
         }
@@ -96,6 +97,7 @@ extension RecordedEvent: Codable {
         case .alerts: .alerts(AlertNews(active: try line.decode([Alert].self, forKey: kind)))
         case .writes: .writes(try line.decode(WriteSample.self, forKey: kind))
         case .stalledReads: .stalledReads(try line.decode([StalledRead].self, forKey: kind))
+        case .measured: .measured(try line.decode(Measurements.self, forKey: kind))
         case .clients: .clients(try line.decode(ClientNews.self, forKey: kind))
         case .t: preconditionFailure("not a kind")
         }
@@ -124,6 +126,7 @@ extension RecordedEvent: Codable {
         case .alerts(let news): try line.encode(news.active, forKey: kind)
         case .writes(let sample): try line.encode(sample, forKey: kind)
         case .stalledReads(let reads): try line.encode(reads, forKey: kind)
+        case .measured(let measurements): try line.encode(measurements, forKey: kind)
         case .clients(let news): try line.encode(news.recorded, forKey: kind)
         default: break
         }

@@ -54,12 +54,16 @@ package struct MetricsProbe: Sendable {
         try await page(at: endpoint, path: path).text
     }
 
-    package func page(at endpoint: Endpoint, path: String = "/metrics") async throws(Failure) -> Page {
+    /// - Parameter onConnect: called when the connection is made, before TLS.
+    package func page(
+        at endpoint: Endpoint, path: String = "/metrics", onConnect: @escaping @Sendable () -> Void = {}
+    ) async throws(Failure) -> Page {
         let tls = try tlsContext(for: endpoint)
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let promise = loop.makePromise(of: Page.self)
         let host = MetricsProbe.host(endpoint)
         let connected = configuration.connect(to: endpoint, tls: tls, on: loop, timeout: MetricsProbe.timeout) { pipeline in
+            onConnect()
             try pipeline.addHTTPClientHandlers()
             try pipeline.addHandler(PageHandler(host: host, path: path, promise: promise))
         }

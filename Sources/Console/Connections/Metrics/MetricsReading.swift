@@ -12,6 +12,11 @@ package struct MetricsReading: Sendable {
         /// Prometheus' own histograms have one or two dozen buckets.
         private static let maxBounds = 256
 
+        /// The records that are known to be longer.
+        fileprivate func count(above seconds: Double) -> Double {
+            bounds.firstIndex { $0 >= seconds }.map { counts[counts.count - 1] - counts[$0] } ?? 0
+        }
+
         fileprivate mutating func add(upTo bound: Double, _ count: Double) {
             // Adds several series of one histogram, such as one for each peer.
             if let index = bounds.firstIndex(of: bound) { counts[index] += count; return }
@@ -33,6 +38,7 @@ package struct MetricsReading: Sendable {
     var lateHeartbeats = 0.0
     var failedCalls = 0.0
     var quota = 0.0
+    private var activity = ActivityReading()
     /// The page is one of Quarterdeck's engine.
     var isOwnEngine = false
     /// Seconds since 1970.
@@ -98,7 +104,7 @@ package struct MetricsReading: Sendable {
         // Keep-alive messages come from member 0.
         case "etcd_network_peer_received_bytes_total": if let peer = MetricsReading.member("From", series), peer != 0 { receivedBytes[peer, default: 0] += value }
         case "etcd_debugging_mvcc_compact_revision": compactRevision = Revision(value < 0 ? -1 : Int64(Bounds.count(value)))
-        default: break
+        default: activity.read(name, value)
         }
     }
 
@@ -106,7 +112,7 @@ package struct MetricsReading: Sendable {
     private static let prefixes = [
         "etcd_disk_wal_fsync_", "etcd_disk_backend_commit_", "etcd_network_peer_r", "etcd_network_active_", "etcd_server_", "etcd_debugging_mvcc_compact_", "process_start_",
         "etcd_network_disconnected_",
-    ].map { Array($0.utf8) }
+    ].map { Array($0.utf8) } + ActivityReading.names.map { Array($0.utf8) }
 
     /// Skips most lines early. Nearly all counts of calls are 0.
     private static func isWanted(_ line: UnsafeBufferPointer<UInt8>) -> Bool {
@@ -155,6 +161,10 @@ package struct MetricsReading: Sendable {
         if isRestarted { sample.leaderChanges = max(0, sample.leaderChanges - 1) }
         let failed = grown(failedCalls, before.failedCalls), late = grown(lateHeartbeats, before.lateHeartbeats)
         (sample.failedCalls, sample.lateHeartbeats) = (failed > 0 ? failed : nil, late > 0 ? late : nil)
+        sample.activity = activity.since(isRestarted ? nil : before.activity)
+        sample.activity?[.allSlowFsyncs] = Bounds.count(walFsync.count(above: 0.5))
+        sample.activity?[.allFailedCalls] = Bounds.count(failedCalls)
+        sample.activity?[.allLateHeartbeats] = Bounds.count(lateHeartbeats)
         return sample
     }
 

@@ -14,15 +14,26 @@ public struct Finding: Hashable, Codable, Sendable {
         case cutOff
         case restart, noLeader, election, noSpace, corrupt, nearlyFull, clocks
         case slowFsync, slowCommit, slowLinks, slowApplies, lateHeartbeats
-        /// The recorder's own linearizable reads got no answer from the member.
+        /// The recorder's own linearizable reads got no answer from the member. Only format 2 has these.
         case stalledReads
+        /// Those reads were slow or failed, and the way from the recorder to the member worked.
+        case slowReads
+        /// Many fsyncs in a row were slow.
+        case slowWrites
+        /// Calls of clients waited, as the member's ledger shows.
+        case slowCalls
         /// Clients' calls ended with an error of the server's.
         case failedCalls
         case compaction
-        /// Only the recorder could not reach the member.
+        /// Only the recorder could not reach the member, or the cluster.
         case unreached
+        /// Packets from the recorder to the member were lost. Whether others reached it is not known.
+        case noPath
+        case defragmentation, snapshot, diskFull, stopSignal
+        /// A limit or damage has cut something from the recording.
+        case omission
         case transfer, change, logError
-        /// The recorder did not run.
+        /// The recorder did not run, or was paused.
         case gap
     }
 
@@ -45,14 +56,31 @@ public struct Finding: Hashable, Codable, Sendable {
         (self.kind, self.member, self.from, self.until, self.figure, self.text) = (kind, member, from, until, figure, text)
     }
 
-    /// Whether it makes an incident. Other findings only explain one.
-    package var isTrouble: Bool {
+    /// A single fsync of this length makes clients wait noticeably, and can cost the leadership.
+    package static let stallMicroseconds: Int64 = 500_000
+
+    /// Whether clients suffered, or may have.
+    package var isHarm: Bool {
         switch kind {
-        case .unreached, .transfer, .change, .logError, .gap: false
-        case .compaction: figure >= Finding.manyCompactions
-        default: true
+        case .noAnswer, .down, .silent, .unseen, .cutOff, .restart, .noLeader, .election, .noSpace, .corrupt: true
+        case .stalledReads, .slowReads, .slowWrites, .slowCalls, .failedCalls: true
+        case .slowFsync: figure >= Finding.stallMicroseconds
+        default: false
         }
     }
+
+    /// Whether it needs attention although it has not harmed clients.
+    package var isWarning: Bool {
+        kind == .nearlyFull || kind == .clocks || kind == .compaction && figure >= Finding.manyCompactions
+    }
+
+    /// Whether it makes an incident. Other findings only explain one.
+    package var isTrouble: Bool { isHarm || isWarning }
+
+    /// Whether it is a time that the recorder did not observe, for one member or for all.
+    package var isBlindness: Bool { kind == .gap || kind == .unreached || kind == .noPath }
+
+    package var span: ClosedRange<Moment> { from...max(from, until) }
 
     package var bounded: Finding {
         var result = self

@@ -33,9 +33,32 @@ public struct RecordingSummary: Hashable, Codable, Sendable {
         }
     }
 
+    /// The facts about a member that show what happened between two files.
+    public struct Mark: Hashable, Codable, Sendable {
+        public var startedAt: Moment?
+        /// Set while it leads.
+        public var leadingTerm: Term?
+        /// Counts since its start.
+        public var slowFsyncs: Int?
+        public var failedCalls: Int?
+
+        package init() {}
+
+        fileprivate var bounded: Mark {
+            var result = self
+            result.startedAt = startedAt?.bounded
+            result.slowFsyncs = slowFsyncs?.clamped(to: Bounds.count)
+            result.failedCalls = failedCalls?.clamped(to: Bounds.count)
+            return result
+        }
+    }
+
     public var start: Moment
     public var end: Moment
-    /// Those that are trouble, by their start.
+    /// The first and the last known facts, by the members' names. nil: not recorded.
+    public var firstMarks: [String: Mark]?
+    public var lastMarks: [String: Mark]?
+    /// Trouble, gaps and omissions, by their start.
     public var findings: [Finding] = []
     /// The first and the last one.
     public var sizes: [Size] = []
@@ -46,6 +69,8 @@ public struct RecordingSummary: Hashable, Codable, Sendable {
     package var bounded: RecordingSummary {
         var result = RecordingSummary(start: start.bounded, end: max(start, end).bounded)
         (result.findings, result.sizes, result.writes) = (findings.map(\.bounded), sizes.map(\.bounded), writes.bounded)
+        result.firstMarks = firstMarks?.mapValues(\.bounded)
+        result.lastMarks = lastMarks?.mapValues(\.bounded)
         return result
     }
 }

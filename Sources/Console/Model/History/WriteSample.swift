@@ -87,7 +87,7 @@ public struct WriteSample: Hashable, Codable, Sendable {
     }
 }
 
-/// A linearizable read of the recorder that a member did not answer in time.
+/// A linearizable read of the recorder that a member did not answer in time. Only recordings of format 2 have these.
 public struct StalledRead: Hashable, Codable, Sendable {
     package static let limitMilliseconds: Int64 = 1_000
 

@@ -62,7 +62,8 @@ package struct NodeLogReader: Sendable {
     package func line(_ text: String, of node: MemberID, at now: Moment) -> LogLine {
         guard let fields = FlatJSON.fields(text), let message = fields.first(where: { $0.key == "msg" })?.value else {
             let isCrash = ["panic:", "fatal error:", "Fatal error:", "goroutine ", "SIG"].contains { text.hasPrefix($0) }
-            return LogLine(at: now, node: node, level: isCrash ? .critical : .warning, part: "process", text: String(text.prefix(NodeLogReader.textLimit)))
+            let shown = Format.fittedMiddle(text, NodeLogReader.textLimit)
+            return LogLine(at: now, node: node, level: isCrash ? .critical : .warning, part: "process", text: shown)
         }
         var level = LogLine.Level.info, at = now, part: String?
         var rest: [(key: String, value: String)] = []
@@ -84,17 +85,27 @@ package struct NodeLogReader: Sendable {
             default: rest.append(field)
             }
         }
-        return LogLine(at: at, node: node, level: level, part: part ?? NodeLogReader.part(of: message, isRaft: rest.contains { $0.key == "term" }),
-                       text: self.text(message, rest))
+        let named = part ?? NodeLogReader.part(of: message, isRaft: rest.contains { $0.key == "term" })
+        var line = LogLine(at: at, node: node, level: level, part: named, text: self.text(message, rest))
+        if LoggedRequest.isSubject(of: message) {
+            line.request = LoggedRequest(rest.map { "\($0.key)=\($0.value)" }.joined(separator: " "))
+        }
+        return line
     }
 
+    /// An error ends with its cause, so it comes last and keeps its end.
     package func text(_ message: String, _ fields: [(key: String, value: String)]) -> String {
         var text = named(message)
-        for field in fields.prefix(NodeLogReader.fieldCountLimit) where !field.value.isEmpty {
+        let others = fields.filter { $0.key != "error" }
+        for field in others.prefix(NodeLogReader.fieldCountLimit) where !field.value.isEmpty {
             let value = named(field.value)
             text += "  \(field.key)=\(value.count > NodeLogReader.fieldLimit ? value.prefix(NodeLogReader.fieldLimit) + "…" : value)"
         }
-        return String(text.prefix(NodeLogReader.textLimit))
+        if others.count > NodeLogReader.fieldCountLimit { text += "  …" }
+        for field in fields where field.key == "error" && !field.value.isEmpty {
+            text += "  error=" + Format.fittedMiddle(named(field.value), NodeLogReader.textLimit / 2)
+        }
+        return Format.fittedMiddle(text, NodeLogReader.textLimit)
     }
 
     /// Replaces member IDs by names.

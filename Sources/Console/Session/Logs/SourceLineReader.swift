@@ -34,6 +34,7 @@ package struct SourceLineReader {
                 line.level = old.level
                 line.part = old.part
                 line.text = NodeLogReader(names: names).text(old.text, [])
+                if LoggedRequest.isSubject(of: old.text) { line.request = LoggedRequest(old.text) }
                 written = at ?? written
             } else if line.level != .critical {
                 // A message of the program that reads the file.

@@ -15,12 +15,16 @@ import Synchronization
 package final class FlightRecorder {
     private final class Lines: Sendable {
         let thinner: Mutex<RecordingThinner>
-        init(_ cluster: ClusterState) { thinner = Mutex(RecordingThinner(cluster, at: Clock.now())) }
+        init(_ cluster: ClusterState, after lastEnd: Moment?) {
+            thinner = Mutex(RecordingThinner(cluster, at: Clock.now(), after: lastEnd))
+        }
     }
 
     private static let tickNanoseconds: Int64 = 1_000_000_000
 
     private let client: EtcdClient
+    /// For `ReadCheck`.
+    private let timedClient: EtcdClient
     private let connection: ConnectionOptions
     private let cluster: ClusterState
     private let sources: [LogSource]
@@ -47,10 +51,12 @@ package final class FlightRecorder {
         writer = try SegmentWriter(folder, limits: limits)
         do {
             client = try EtcdClient(configuration: try connection.configurationForMembers())
+            timedClient = try EtcdClient(configuration: client.configuration)
         } catch { throw CommandFailure(description: "\(error)") }
         cluster = ClusterState(name: name, kind: .attached, mode: .readOnly)
         (self.connection, sources, self.say) = (connection, logs, say)
-        (changes, lines) = (ConsoleChanges(listeningIn: folder), Lines(cluster))
+        changes = ConsoleChanges(listeningIn: folder)
+        lines = Lines(cluster, after: RecordingFolder(unchecked: folder).end)
     }
 
     /// Returns after a signal has asked for the end, with all lines written.
@@ -68,7 +74,9 @@ package final class FlightRecorder {
             isEnding = signals.take().contains(where: \.asksToEnd)
             // Consoles find a directory by the members in its header, so the first file waits for them a little.
             let isEarly = Clock.monotonicNanoseconds() - begin < 3 * FlightRecorder.tickNanoseconds
-            if isEnding || !isEarly || !lines.thinner.withLock({ $0.cluster.members.isEmpty }) { tick() }
+            if isEnding || !isEarly || !lines.thinner.withLock({ $0.cluster.members.isEmpty }) {
+                tick(isLast: isEnding)
+            }
         }
         writer.end(at: Clock.now())
         let stopped = Completion.after { [tasks] in await tasks.stop() }
@@ -80,19 +88,26 @@ package final class FlightRecorder {
         let alerts = AlertMonitor(cluster: cluster.name, settings: AlertSettings(), mailbox: mailbox)
         let scope = KeyScope(client: client, in: tasks)
         let writes = WriteSampler(client: client, scope: scope) { mailbox.post(.writes($0)) }
-        let reads = ReadCheck(client: client, members: { monitor.voters() }, post: { mailbox.post(.stalledReads($0)) })
+        let post: @Sendable (Measurements) -> Void = { [lines] fresh in
+            lines.thinner.withLock { $0.receive(.measured(fresh), at: Clock.now()) }
+        }
+        let pauses = PauseDetector(at: Clock.now()) { post(Measurements(gaps: [$0])) }
+        let reads = ReadCheck(client: timedClient, pauses: pauses, members: { monitor.voters() }, post: post)
+        let ledgers = LedgerSampler(reader: LedgerReader(client), members: { monitor.reachable() }, post: post)
+        tasks.add { await pauses.run() }
+        tasks.add { await ledgers.run() }
         tasks.add { await monitor.run() }
         tasks.add { await alerts.run() }
         tasks.add { await writes.run() }
         tasks.add { await reads.run() }
     }
 
-    private func tick() {
+    private func tick(isLast: Bool) {
         for case .writes(let sample) in mailbox.take() { writes = sample }
         let now = Clock.now(), journal = (changes?.take() ?? []).map { LogLine(at: now, node: 0, level: .info, part: "journal", text: $0) }
         let (fresh, opening, state) = lines.thinner.withLock { thinner in
             thinner.receive(.logs(journal), at: now)
-            return (thinner.take(at: now), thinner.opening(at: now), thinner.cluster)
+            return (thinner.take(at: now, isLast: isLast), thinner.opening(at: now), thinner.cluster)
         }
         var events = fresh
         if writer.needsSegment(at: now) {

@@ -2,42 +2,136 @@ import Base
 import Client
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckSystem
 import Synchronization
 
-/// Makes a linearizable read through each member once a second, and reports those without an answer. Such a read needs a leader and a majority, as a write does,
-/// and changes nothing.
+/// Times a linearizable read through each member twice a second. Such a read needs a leader and a majority, as a
+/// write does, and changes nothing. While a read waits, echoes show whether the member's process and the way to it
+/// work.
 struct ReadCheck: Sendable {
     /// It need not exist.
-    private static let key = Array("quarterdeck/read-check".utf8)
+    static let key = "quarterdeck/read-check"
+    private static let periodMilliseconds: Int64 = 500
+    private static let echoPause = Duration.milliseconds(200)
 
+    /// It makes no other calls, whose answers would delay these.
     let client: EtcdClient
+    let pauses: PauseDetector
     let members: @Sendable () -> [MemberID: Endpoint]
-    let post: @Sendable ([StalledRead]) -> Void
+    let post: @Sendable (Measurements) -> Void
 
+    /// Each member has its own loop, so that a slow one does not delay the others.
     func run() async {
-        while !Task.isCancelled {
-            let next = ContinuousClock.now + .milliseconds(StalledRead.limitMilliseconds), askedAt = Clock.now()
-            let stalled = await withTaskGroup(of: MemberID?.self) { group in
-                for (member, endpoint) in members() { group.addTask { await answers(endpoint) ? nil : member } }
-                return await group.reduce(into: [MemberID]()) { if let member = $1 { $0.append(member) } }
+        let pages = MetricsProbe(client.configuration)
+        let followed = Followed()
+        await withDiscardingTaskGroup { group in
+            while !Task.isCancelled {
+                for member in members().keys where followed.members.withLock({ $0.insert(member).inserted }) {
+                    group.addTask {
+                        await follow(member, pages)
+                        followed.members.withLock { _ = $0.remove(member) }
+                    }
+                }
+                await Beat.wait(periodMilliseconds: Self.periodMilliseconds)
             }
-            // A pause of this process ends every time limit, and is not the members' fault.
-            let isSound = Clock.now() - askedAt < 2 * StalledRead.limitMilliseconds
-            if !stalled.isEmpty, isSound, !Task.isCancelled { post(stalled.sorted().map { StalledRead(node: $0, askedAt: askedAt) }) }
-            try? await Task.sleep(until: next, tolerance: .milliseconds(100))
         }
     }
 
-    private func answers(_ endpoint: Endpoint) async -> Bool {
+    private func follow(_ member: MemberID, _ pages: MetricsProbe) async {
+        // After the way to a member has failed, TCP may wait for many seconds before it uses the old connection.
+        var isConnectionInDoubt = false
+        while !Task.isCancelled, let endpoint = members()[member] {
+            let ended = Latch()
+            async let echoes = echo(member, at: endpoint, pages, until: ended)
+            let read = await read(member, at: endpoint)
+            ended.open()
+            let isReached = await echoes
+            isConnectionInDoubt = isConnectionInDoubt || !isReached
+            if let read, !Task.isCancelled {
+                if read.isAnswered, read.milliseconds < TimedRead.slowMilliseconds {
+                    post(Measurements(quickReadThrough: member))
+                } else if !isConnectionInDoubt {
+                    post(Measurements(slowReads: [read]))
+                }
+                if read.isAnswered { isConnectionInDoubt = false }
+            }
+            if read?.milliseconds ?? 0 < Self.periodMilliseconds {
+                await Beat.wait(periodMilliseconds: Self.periodMilliseconds)
+            }
+        }
+    }
+
+    /// nil: the result shows nothing about the member.
+    private func read(_ member: MemberID, at endpoint: Endpoint) async -> TimedRead? {
+        let watch = Stopwatch(pauses)
+        var isAnswered = true
         do {
-            let options = CallOptions(timeout: .milliseconds(StalledRead.limitMilliseconds), endpoint: endpoint)
-            _ = try await client.range(RangeQuery(.single(Key(ReadCheck.key)), countOnly: true), options: options)
-            return true
+            let options = CallOptions(timeout: .milliseconds(TimedRead.limitMilliseconds), endpoint: endpoint)
+            let query = RangeQuery(.single(Key(Array(Self.key.utf8))), countOnly: true)
+            _ = try await client.range(query, options: options)
         } catch EtcdError.service(let refusal) {
-            // A server checks permissions after a majority has confirmed the read. Other refusals come at once, and show nothing.
-            return ![.unavailable, .deadlineExceeded, .unknown].contains(refusal.code)
+            // A server checks permissions after a majority has confirmed the read.
+            isAnswered = ![.unavailable, .deadlineExceeded, .unknown].contains(refusal.code)
+        } catch EtcdError.transport {
+            // The polls of the monitor judge a connection that is refused or reset.
+            return nil
         } catch {
-            return false
+            isAnswered = false
+        }
+        return watch.milliseconds.map {
+            TimedRead(node: member, at: watch.start, milliseconds: $0, isAnswered: isAnswered)
+        }
+    }
+
+    /// - Returns: false if packets to the member were lost.
+    private func echo(
+        _ member: MemberID, at endpoint: Endpoint, _ pages: MetricsProbe, until ended: Latch
+    ) async -> Bool {
+        var isReached = true
+        await ended.wait(within: .milliseconds(TimedRead.slowMilliseconds))
+        while !ended.isOpen, !Task.isCancelled {
+            let watch = Stopwatch(pauses)
+            let connection = ConnectionTime()
+            // Any answer counts, also an error.
+            _ = try? await pages.page(at: endpoint, path: "/version") {
+                connection.moment.withLock { $0 = Clock.now() }
+            }
+            let connected = connection.moment.withLock { $0 }.map { $0 - watch.start }
+            if connected ?? Clock.now() - watch.start >= Echo.lossMilliseconds { isReached = false }
+            if let took = watch.milliseconds {
+                let isLate = took - (connected ?? 0) >= TimedRead.limitMilliseconds - TimedRead.slowMilliseconds
+                let outcome: Echo.Outcome = connected == nil ? .unconnected : isLate ? .unanswered : .answered
+                let direct = client.configuration.route == nil ? connected : nil
+                let echo = Echo(node: member, at: watch.start, outcome, connectMilliseconds: direct, milliseconds: took)
+                post(Measurements(echoes: [echo]))
+            }
+            await ended.wait(within: Self.echoPause)
+        }
+        return isReached
+    }
+
+    private final class Followed: Sendable {
+        let members = Mutex<Set<MemberID>>([])
+    }
+
+    private final class ConnectionTime: Sendable {
+        let moment = Mutex<Moment?>(nil)
+    }
+
+    private struct Stopwatch {
+        let start = Clock.now()
+        private let pauses: PauseDetector
+        private let lostBefore: Int64
+
+        init(_ pauses: PauseDetector) {
+            self.pauses = pauses
+            lostBefore = pauses.lostMilliseconds(at: start)
+        }
+
+        /// nil: this process was paused for much of the time, which is not the member's fault.
+        var milliseconds: Int64? {
+            let now = Clock.now()
+            return 4 * (pauses.lostMilliseconds(at: now) - lostBefore) <= now - start ? now - start : nil
         }
     }
 }

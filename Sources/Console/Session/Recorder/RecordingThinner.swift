@@ -5,26 +5,9 @@ import QuarterdeckModel
 /// Figures are written every five seconds. Changes of a role or a verdict, consensus events and lines of logs are written at once, as far as their allowance
 /// reaches.
 struct RecordingThinner {
-    /// So many lines at once, and then one for each interval.
-    private struct Allowance {
-        let burst: Int64
-        let intervalMilliseconds: Int64
-        /// The time at which the allowance is whole again.
-        var wholeAt = Moment(milliseconds: 0)
-
-        mutating func take(at now: Moment) -> Bool {
-            guard wholeAt - now < burst * intervalMilliseconds else { return false }
-            wholeAt = max(wholeAt, now).advanced(byMilliseconds: intervalMilliseconds)
-            return true
-        }
-    }
-
     static let periodMilliseconds: Int64 = 5_000
     /// The limit for waiting lines while the disk stands still.
     private static let waitingLimit = 20_000
-    private static let logLineCells = 500
-    /// Lines of etcd below a warning that help to explain an incident.
-    private static let logWords = ["election", "elected", "leader", "compact", "defragment", "received signal"]
 
     private let start: Moment
     private(set) var cluster: ClusterState
@@ -34,11 +17,22 @@ struct RecordingThinner {
     private var samples: [MemberID: NodeSample] = [:]
     private var states = Allowance(burst: 600, intervalMilliseconds: 10_000)
     private var consensus = Allowance(burst: 2_000, intervalMilliseconds: 1_000)
-    private var logs = Allowance(burst: 300, intervalMilliseconds: 2_000)
-    private var droppedLogLines = 0
+    private var missedEvents = 0
+    private var logs: LogThinner
+    private var measurements = Measurements()
+    private var measuredAt: Moment
     private var waiting: [RecordedEvent] = []
+    /// The time of the first line that did not fit into `waiting`.
+    private var overflowedAt: Moment?
 
-    init(_ cluster: ClusterState, at start: Moment) { (self.cluster, self.start) = (cluster, start) }
+    /// - Parameter lastEnd: the end of the recording that an earlier run has left. nil: there is none.
+    init(_ cluster: ClusterState, at start: Moment, after lastEnd: Moment? = nil) {
+        self.cluster = cluster
+        self.start = start
+        measuredAt = start
+        logs = LogThinner(from: min(start, lastEnd?.advanced(byMilliseconds: 1) ?? start))
+        if let lastEnd, lastEnd < start { measurements.gaps = [RecorderGap(.notRunning, from: lastEnd, until: start)] }
+    }
 
     mutating func receive(_ event: DataEvent, at now: Moment) {
         switch event {
@@ -48,7 +42,11 @@ struct RecordingThinner {
             if isNews(at: now), states.take(at: now) { writeCluster(at: now) }
         case .events(let events):
             // Each run of the recorder numbers its events from 1, and an event replaces an earlier one with its number.
-            keep(.events(events.map { ClusterEvent(id: UInt64(start.milliseconds) * 1_000 + $0.id, at: $0.at, kind: $0.kind) }), at: now)
+            keep(
+                .events(
+                    events.map {
+                        ClusterEvent(id: UInt64(start.milliseconds) * 1_000 + $0.id, at: $0.at, kind: $0.kind)
+                    }), at: now)
         case .samples(let fresh):
             for var sample in fresh {
                 sample.stages = NodeSample.sum(samples[sample.node]?.stages ?? [], sample.stages)
@@ -56,9 +54,23 @@ struct RecordingThinner {
             }
         case .raft(let events):
             // A member begins its stream with the events that it remembers.
-            let fresh = events.filter { $0.at >= start && consensus.take(at: now) }
+            var fresh: [RaftEvent] = []
+            for event in events where event.at >= start {
+                guard consensus.take(at: now) else {
+                    missedEvents += 1
+                    continue
+                }
+                if missedEvents > 0 {
+                    var notice = event
+                    notice.kind = nil
+                    notice.missed = exchange(&missedEvents, with: 0)
+                    fresh.append(notice)
+                }
+                fresh.append(event)
+            }
             if !fresh.isEmpty { keep(.raft(fresh), at: now) }
-        case .logs(let lines): keep(lines, at: now)
+        case .logs(let lines): logs.receive(lines, at: now)
+        case .measured(let fresh) where waiting.count < RecordingThinner.waitingLimit: measurements.add(fresh)
         case .alerts(let news):
             alerts = news.active
             keep(event, at: now)
@@ -67,20 +79,39 @@ struct RecordingThinner {
     }
 
     /// The lines since the last call.
-    mutating func take(at now: Moment) -> [RecordedEvent] {
-        if written.map({ !(0..<RecordingThinner.periodMilliseconds).contains(now - $0.at) }) ?? true { writeCluster(at: now) }
-        defer { waiting = [] }
-        return waiting
+    /// - Parameter isLast: the recorder ends, so nothing may wait for its period.
+    mutating func take(at now: Moment, isLast: Bool = false) -> [RecordedEvent] {
+        func isDue(after last: Moment?) -> Bool {
+            isLast || last.map { !(0..<RecordingThinner.periodMilliseconds).contains(now - $0) } ?? true
+        }
+        let earlier = exchange(&waiting, with: [])
+        if let from = overflowedAt.take() {
+            measurements.add(Measurements(gaps: [RecorderGap(.overflow, from: from, until: now)]))
+        }
+        if isDue(after: written?.at) { writeCluster(at: now) }
+        if isDue(after: measuredAt) { measurements.add(Measurements(loads: logs.takeLoads(at: now))) }
+        if measurements.hasNews || isDue(after: measuredAt) {
+            if isDue(after: measuredAt) { measuredAt = now }
+            if measurements != Measurements() {
+                keep(.measured(exchange(&measurements, with: Measurements())), at: now)
+            }
+        }
+        let lines = logs.takeLines()
+        if !lines.isEmpty { keep(.logs(lines), at: now) }
+        return earlier + exchange(&waiting, with: [])
     }
 
     /// The first lines of a file, which must be readable without the file before.
     func opening(at now: Moment) -> [RecordedEvent] {
-        ([.cluster(cluster.forRecording)] + (alerts.isEmpty ? [] : [.alerts(AlertNews(active: alerts))])).map { RecordedEvent(at: now, event: $0) }
+        ([.cluster(cluster.forRecording)] + (alerts.isEmpty ? [] : [.alerts(AlertNews(active: alerts))])).map {
+            RecordedEvent(at: now, event: $0)
+        }
     }
 
     private func isNews(at now: Moment) -> Bool {
         guard let written else { return true }
-        return !SessionRecorder.differsInFiguresOnly(cluster, written.state) || cluster.verdict(at: now).members.map(\.state) != written.verdicts
+        return !SessionRecorder.differsInFiguresOnly(cluster, written.state)
+            || cluster.verdict(at: now).members.map(\.state) != written.verdicts
     }
 
     private mutating func writeCluster(at now: Moment) {
@@ -90,23 +121,9 @@ struct RecordingThinner {
         samples = [:]
     }
 
-    private mutating func keep(_ lines: [LogLine], at now: Moment) {
-        var kept: [LogLine] = []
-        // A log begins with old lines, which an earlier run may have recorded.
-        for var line in lines where line.at >= start && (line.level >= .warning || line.part == "journal" || RecordingThinner.logWords.contains { line.text.contains($0) }) {
-            guard line.part == "journal" || logs.take(at: now) else {
-                droppedLogLines += 1
-                continue
-            }
-            if droppedLogLines > 0 { kept.append(LogLine(at: now, node: 0, level: .warning, part: "recorder", text: "\(droppedLogLines) lines were left out: too many at once")) }
-            (line.text, droppedLogLines) = (Format.fitted(line.text, RecordingThinner.logLineCells), 0)
-            kept.append(line)
-        }
-        if !kept.isEmpty { keep(.logs(kept), at: now) }
-    }
-
     private mutating func keep(_ event: DataEvent, at now: Moment) {
-        if waiting.count < RecordingThinner.waitingLimit { waiting.append(RecordedEvent(at: now, event: event)) }
+        guard waiting.count < RecordingThinner.waitingLimit else { return overflowedAt = overflowedAt ?? now }
+        waiting.append(RecordedEvent(at: now, event: event))
     }
 }
 

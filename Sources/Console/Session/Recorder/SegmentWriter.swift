@@ -18,7 +18,7 @@ package struct RecordingLimits: Sendable {
 /// renamed before the plain one is removed. While the disk is full, lines wait in memory, and nothing is deleted for them: another program may be filling it.
 final class SegmentWriter {
     private static let segmentMilliseconds: Int64 = 15 * 60_000
-    /// A longer time without a line means that this process was paused. Readers see a gap only between two files.
+    /// A longer time without a line means that this process was paused. A file does not span such a time.
     private static let pauseMilliseconds: Int64 = 15_000
     /// About two hours.
     private static let waitingLimitBytes = 16 << 20
@@ -103,7 +103,7 @@ final class SegmentWriter {
         // The disk was full before its first line.
         guard size(of: plain) > 0 else { return _ = unlink(plain.path) }
         var (content, lines) = try folder.read(plain)
-        content.header.summary = RecordingSummary(of: content.events, start: content.header.start)
+        content.header.summary = content.summary
         let packed = try (line(content.header) + lines).withUnsafeBytes(Gzip.packed), part = folder.path + "/recorder.part"
         let file = open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o640)
         guard file >= 0 else { throw FileFailure(path: part, number: errno) }

@@ -29,6 +29,16 @@ package final class RecordingFolder: Sendable {
     struct Content: Sendable {
         var header: RecordingHeader
         var events: [RecordedEvent]
+        /// The length of its text.
+        var bytes = 0
+        /// Why its lines end early. nil: they do not.
+        var earlyEnd: String?
+
+        var summary: RecordingSummary {
+            var summary = RecordingSummary(of: events, start: header.start)
+            if let earlyEnd { summary.noteEarlyEnd(earlyEnd) }
+            return summary
+        }
     }
 
     /// Finished files do not change.
@@ -39,10 +49,11 @@ package final class RecordingFolder: Sendable {
         var damage: [String: String] = [:]
     }
 
-    /// Two hours.
+    /// Two hours of a calm cluster.
     private static let contentLimit = 8
+    private static let contentLimitBytes = 12 << 20
     /// Enough for nearly every header, compressed or not.
-    private static let headBytes = 8 << 10
+    private static let headBytes = 24 << 10
 
     package let path: String
     private let cache = Mutex(Cache())
@@ -80,10 +91,14 @@ package final class RecordingFolder: Sendable {
     }
 
     func header(of segment: Segment) throws -> RecordingHeader {
+        try Recording.header(try firstLine(of: segment), path: segment.path)
+    }
+
+    private func firstLine(of segment: Segment) throws -> Data {
         let data = try data(of: segment)
         var text = try Recording.unpacked(data.prefix(RecordingFolder.headBytes), path: segment.path, isWhole: false)
-        if !text.contains(10) { text = try Recording.unpacked(data, path: segment.path) }
-        return try Recording.header(text.prefix { $0 != 10 }, path: segment.path)
+        if !text.withUnsafeBytes({ $0.contains(10) }) { text = try Recording.unpacked(data, path: segment.path) }
+        return text.withUnsafeBytes { Data($0.prefix { $0 != 10 }) }
     }
 
     /// The lines up to the first one that cannot be read: a crash or a power cut may leave anything at the end of a file.
@@ -99,6 +114,12 @@ package final class RecordingFolder: Sendable {
             content.events.append(event)
             end = line.endIndex + 1
         }
+        content.bytes = end
+        if end < text.count {
+            let name = segment.path.split(separator: "/").last ?? ""
+            let lost = Format.bytes(text.count - end)
+            content.earlyEnd = "\(name) ends early: \(lost) from line \(content.events.count + 2) on cannot be read"
+        }
         return (content, text.dropFirst(start).prefix(end - start))
     }
 
@@ -111,16 +132,25 @@ package final class RecordingFolder: Sendable {
         }
         if let known { return known }
         guard let content = noting(segment, { try read(segment).content }) else { return nil }
-        if segment.isPacked { cache.withLock { $0.contents = $0.contents.suffix(RecordingFolder.contentLimit - 1) + [(segment, content)] } }
+        guard segment.isPacked else { return content }
+        cache.withLock { cache in
+            cache.contents = cache.contents.suffix(RecordingFolder.contentLimit - 1) + [(segment, content)]
+            var bytes = cache.contents.reduce(0) { $0 + $1.content.bytes }
+            while cache.contents.count > 1, bytes > Self.contentLimitBytes {
+                bytes -= cache.contents.removeFirst().content.bytes
+            }
+        }
         return content
     }
 
-    private func summary(of segment: Segment) -> RecordingSummary? {
-        guard segment.isPacked else { return content(of: segment).map { RecordingSummary(of: $0.events, start: $0.header.start) } }
+    /// - Parameter withFindings: false: they may be left out.
+    private func summary(of segment: Segment, withFindings: Bool = true) -> RecordingSummary? {
+        guard segment.isPacked else { return content(of: segment)?.summary }
         if let known = cache.withLock({ $0.summaries[segment] }) { return known }
-        // A person may have compressed the file, and not the recorder.
-        let summary = noting(segment) { try header(of: segment) }.flatMap { $0.summary ?? content(of: segment).map { RecordingSummary(of: $0.events, start: $0.header.start) } }
-        cache.withLock { $0.summaries[segment] = summary }
+        let stored = (try? firstLine(of: segment)).flatMap { RecordingSummary(header: $0, withFindings: withFindings) }
+        // A person may have compressed the file, and not the recorder. Or it is damaged, and this names the damage.
+        let summary = stored ?? content(of: segment)?.summary
+        cache.withLock { $0.summaries[segment] = withFindings ? summary : nil }
         return summary
     }
 
@@ -149,13 +179,17 @@ package final class RecordingFolder: Sendable {
     func events(during span: ClosedRange<Moment>) -> [RecordedEvent] { segments(during: span).flatMap { content(of: $0)?.events ?? [] } }
 
     /// The time of the last line. It reads one file.
-    package var end: Moment? { segments().reversed().lazy.compactMap(summary).first?.end }
+    package var end: Moment? { segments().reversed().lazy.compactMap { self.summary(of: $0) }.first?.end }
 
     /// Reads the header of each file, and all of the newest one.
-    package func history() throws -> RecordedHistory {
-        let header = try newestHeader(), segments = segments(), summaries = segments.compactMap(summary)
+    /// - Parameter moment: if there are too many findings, those near it are kept. nil: the newest.
+    package func history(near moment: Moment? = nil) throws -> RecordedHistory {
+        let header = try newestHeader(), segments = segments()
+        let summaries = FindingBudget.summaries(of: segments, near: moment, start: \.start, summary: summary)
         cache.withLock { [kept = Set(segments)] cache in cache.summaries = cache.summaries.filter { kept.contains($0.key) } }
         guard !summaries.isEmpty else { throw CommandFailure(description: damage.first ?? "\(Paths.abbreviated(path)): its files are gone") }
-        return RecordedHistory(header: header, summaries: summaries) { self.events(during: $0) }
+        return RecordedHistory(header: header, summaries: summaries) { span in
+            self.segments(during: span).flatMap { self.content(of: $0)?.events.filter { span.contains($0.at) } ?? [] }
+        }
     }
 }

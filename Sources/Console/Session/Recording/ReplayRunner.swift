@@ -269,7 +269,9 @@ package final class ReplayRunner: CommandRunner {
         }
         guard let events else { return }
         let summaries = [RecordingSummary(of: events, start: recording.header.start)]
-        let queue = ReportQueue(mailbox, folder: nil) { RecordedHistory(header: recording.header, summaries: summaries) { _ in events } }
+        let queue = ReportQueue(mailbox, folder: nil) { _ in
+            RecordedHistory(header: recording.header, summaries: summaries) { _ in events }
+        }
         reports.withLock { $0 = queue }
         queue.list()
     }

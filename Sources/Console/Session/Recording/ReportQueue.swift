@@ -11,17 +11,23 @@ final class ReportQueue: Sendable {
     private let wanted = Mutex<Report.Topic?>(nil)
     private let mailbox: Mailbox
     private let folder: String?
-    private let history: @Sendable () throws -> RecordedHistory
+    private let history: @Sendable (Moment?) throws -> RecordedHistory
 
-    /// - Parameter history: called for each request, since a recording may grow.
-    init(_ mailbox: Mailbox, folder: String?, history: @escaping @Sendable () throws -> RecordedHistory) { (self.mailbox, self.folder, self.history) = (mailbox, folder, history) }
+    /// - Parameter history: called for each request, with its moment, since a recording may grow.
+    init(_ mailbox: Mailbox, folder: String?, history: @escaping @Sendable (Moment?) throws -> RecordedHistory) {
+        (self.mailbox, self.folder, self.history) = (mailbox, folder, history)
+    }
 
-    convenience init(_ mailbox: Mailbox, _ folder: RecordingFolder) { self.init(mailbox, folder: Paths.abbreviated(folder.path)) { try folder.history() } }
+    convenience init(_ mailbox: Mailbox, _ folder: RecordingFolder) {
+        self.init(mailbox, folder: Paths.abbreviated(folder.path)) { try folder.history(near: $0) }
+    }
 
     /// Answer: `.recorded`.
     func list() {
         queue.async { [self] in
-            do { mailbox.post(.recorded(try history().past(folder: folder))) } catch { mailbox.post(.notice("\(error)", isBad: true)) }
+            do { mailbox.post(.recorded(try history(nil).past(folder: folder))) } catch {
+                mailbox.post(.notice("\(error)", isBad: true))
+            }
         }
     }
 
@@ -31,7 +37,10 @@ final class ReportQueue: Sendable {
         queue.async { [self] in
             guard let topic = wanted.withLock({ $0.take() }) else { return }
             let report: Report
-            do { report = try history().report(topic, zone: Clock.timeZoneOffsetSeconds()) } catch { report = Report(title: "No report", summary: "\(error)") }
+            let moment: Moment? = if case .moment(let moment) = topic { moment } else { nil }
+            do { report = try history(moment).report(topic, zone: Clock.timeZoneOffsetSeconds()) } catch {
+                report = Report(title: "No report", summary: "\(error)")
+            }
             mailbox.post(.report(topic, report))
         }
     }

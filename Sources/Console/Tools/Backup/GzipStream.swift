@@ -121,8 +121,11 @@ final class GzipReader: ByteSink {
     }
 }
 
-/// gzip for files that fit into memory.
+/// gzip for other modules.
 package enum Gzip {
+    /// For a file of any size: passes the content of the compressed bytes that it takes to `next`.
+    package static func reader(into next: any ByteSink, file: String) -> any ByteSink { GzipReader(next, file) }
+
     package static func packed(_ bytes: UnsafeRawBufferPointer) throws -> [UInt8] {
         let result = MemorySink(limit: .max, "memory"), writer = GzipWriter(result)
         try writer.write(bytes)

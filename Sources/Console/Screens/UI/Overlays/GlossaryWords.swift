@@ -218,7 +218,7 @@ extension Glossary {
             "The most urgent problem of the cluster: critical if clients feel it, a warning if they soon may. A cluster that does not answer or hides its state is unknown.",
         "SINCE | @clusters": "The first poll from this machine that found the problem. It may have begun earlier, since etcd does not record such times.",
         "incident | incidents | Incidents":
-            "Trouble in a recording that began within seconds, such as a slow disk and the election after it. Its report names the most likely cause and the evidence.",
+            "A time in a recording in which clients suffered. Its report names the causes, or their candidates.",
         "recorder":
             "The command quarterdeck record, which follows a cluster while no console is open. Its directory has the members, elections, latencies and sizes of the last days.",
         "SINCE | @chaos": "How long the fault has been on. Its effect on the cluster often shows only after an election timeout.",

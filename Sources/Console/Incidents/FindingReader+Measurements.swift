@@ -1,0 +1,134 @@
+import Base
+import QuarterdeckModel
+
+/// Findings from the members' metrics and from the recorder's own measurements.
+extension FindingReader {
+    /// A measurement counts from these times on. Heartbeats are 100 ms apart, and the other two are the limits of
+    /// the alert rules.
+    static let slowFsyncMicroseconds = 100_000
+    static let slowCommitMicroseconds = AlertRules.commitLimitMicroseconds
+    static let slowLinkMicroseconds = AlertRules.roundTripLimitMicroseconds
+    /// Healthy clusters have a slow or a failed request now and then.
+    private static let fewestRequests = 3
+    /// Reads are half a second apart, so each stall of a second delays one of them by this much.
+    private static let harmfulReadMilliseconds: Int64 = 500
+    /// Shorter reads count if so many of them come within five seconds.
+    private static let sluggishReadMilliseconds: Int64 = 250
+    private static let sluggishReadCount = 4
+
+    mutating func read(_ measurements: Measurements) {
+        for gap in measurements.gaps ?? [] {
+            let text =
+                switch gap.reason {
+                case .notRunning: "the recorder did not run"
+                case .paused: "the recorder was paused, or starved of processor time"
+                case .overflow: "the recorder's disk was stalled"
+                }
+            // The figure lets this text replace that of a gap without a known reason.
+            list.add(Finding(.gap, nil, from: gap.from, until: gap.until, figure: 1, text))
+        }
+        for timed in measurements.slowReads ?? [] { read(timed) }
+        for echo in measurements.echoes ?? [] where echo.isLost {
+            add(.noPath, name(echo.node), echo.span, "packets between the recorder and \(name(echo.node)) were lost")
+        }
+        for stall in measurements.stalls ?? [] {
+            let length = stall.until - stall.from
+            let text = "clients of \(name(stall.node)) waited up to \(Format.span(milliseconds: length)) for a call"
+            add(.slowCalls, name(stall.node), stall.from...stall.until, milliseconds: length, text)
+        }
+    }
+
+    private mutating func add(
+        _ kind: Finding.Kind, _ member: String?, _ span: TimeRange, milliseconds: Int64 = 0, _ text: String
+    ) {
+        list.add(
+            Finding(kind, member, from: span.lowerBound, until: span.upperBound, figure: milliseconds * 1_000, text))
+    }
+
+    private mutating func read(_ read: TimedRead) {
+        guard !read.isAnswered || read.milliseconds >= Self.sluggishReadMilliseconds else { return }
+        let member = name(read.node)
+        let recent = (sluggishReads[read.node] ?? []).filter { read.at - $0.at <= 5_000 }.suffix(16) + [read]
+        sluggishReads[read.node] = Array(recent)
+        let isHarm = !read.isAnswered || read.milliseconds >= Self.harmfulReadMilliseconds
+        guard isHarm || recent.count >= Self.sluggishReadCount else { return }
+        let outcome =
+            if read.isAnswered {
+                "took up to \(Format.span(milliseconds: read.milliseconds))"
+            } else if read.milliseconds < TimedRead.limitMilliseconds - TimedRead.slowMilliseconds {
+                "failed"
+            } else {
+                "got no answer within \(Format.period(milliseconds: TimedRead.limitMilliseconds))"
+            }
+        let span = isHarm ? read.span : read.span.joined(with: (recent.first ?? read).span)
+        // A read without an answer is worse than one that was answered at the time limit.
+        let figure = read.milliseconds + (read.isAnswered ? 0 : 500)
+        add(.slowReads, member, span, milliseconds: figure, "linearizable reads through \(member) \(outcome)")
+    }
+
+    mutating func read(_ sample: MetricsSample) {
+        let member = name(sample.node)
+        let span = sample.span
+        measure(.slowFsync, member, sample.walFsync, span)
+        measure(.slowCommit, member, sample.backendCommit, span)
+        measure(.slowLinks, member, sample.peerRoundTrip, span)
+        if let mean = sample.walFsync?.sustainedMilliseconds {
+            let text = "fsync on \(member) took \(Format.span(milliseconds: mean)) on average"
+            add(.slowWrites, member, span, milliseconds: mean, text)
+        }
+        if sample.slowApplies >= Self.fewestRequests { count(.slowApplies, member, sample.slowApplies, span) }
+        if let failed = sample.failedCalls, failed >= Self.fewestRequests { count(.failedCalls, member, failed, span) }
+        if let late = sample.lateHeartbeats { count(.lateHeartbeats, member, late, span) }
+        guard let activity = sample.activity else { return }
+        // The counters grow at the end of the work, which was at some time of the span.
+        let defragmentation = Int64(activity[.defragmentationMilliseconds])
+        let isLogged = list.newest(.defragmentation, of: member)?.touches(span) == true
+        if defragmentation > 0, !isLogged {
+            addDefragmentation(of: member, during: span.widened(before: defragmentation), milliseconds: defragmentation)
+        }
+        if activity[.snapshots] > 0 {
+            addSnapshot(to: member, during: span.widened(before: Int64(activity[.snapshotMilliseconds])))
+        }
+    }
+
+    mutating func addDefragmentation(of member: String, during span: TimeRange, milliseconds: Int64) {
+        let text = "a defragmentation of \(member) took \(Format.span(milliseconds: milliseconds))"
+        add(.defragmentation, member, span, milliseconds: milliseconds, text)
+    }
+
+    mutating func addSnapshot(to member: String, during span: TimeRange) {
+        snapshots[member] = nil
+        add(.snapshot, member, span, "\(member) received a snapshot from the leader")
+    }
+
+    mutating func read(_ sample: NodeSample) {
+        let at = Moment(milliseconds: sample.atMicroseconds / 1_000)
+        for stage in sample.stages where stage.stage == .logWrite || stage.stage == .backendCommit {
+            measure(stage.stage == .logWrite ? .slowFsync : .slowCommit, name(sample.node), stage.histogram, at...at)
+        }
+    }
+
+    mutating func count(_ kind: Finding.Kind, _ member: String?, _ count: Int, _ span: TimeRange) {
+        let text = Finding.counted(kind, member, Int64(count)) ?? ""
+        list.add(Finding(kind, member, from: span.lowerBound, until: span.upperBound, figure: Int64(count), text))
+    }
+
+    private mutating func measure(
+        _ kind: Finding.Kind, _ member: String, _ histogram: LatencyHistogram?, _ span: TimeRange
+    ) {
+        let (limit, what) =
+            switch kind {
+            case .slowFsync: (Self.slowFsyncMicroseconds, "fsync on \(member)")
+            case .slowCommit: (Self.slowCommitMicroseconds, "a commit of the database on \(member)")
+            default: (Self.slowLinkMicroseconds, "a round trip from \(member) to a peer")
+            }
+        guard let longest = histogram?.longest, longest.least >= limit else { return }
+        let start = min(span.lowerBound, span.upperBound.advanced(byMilliseconds: Int64(-longest.least / 1_000)))
+        let text = "\(what) took \(longest.text)"
+        list.add(Finding(kind, member, from: start, until: span.upperBound, figure: Int64(longest.least), text))
+    }
+}
+
+extension MetricsSample {
+    var span: TimeRange { at.advanced(byMilliseconds: -spanMilliseconds)...at }
+}

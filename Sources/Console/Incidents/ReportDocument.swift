@@ -1,0 +1,78 @@
+import QuarterdeckModel
+
+/// A report for programs: the document of `report --json`.
+package struct ReportDocument: Encodable {
+    package struct Section: Encodable {
+        var title: String
+        var lines: [String]
+    }
+
+    package struct NamedCause: Hashable, Encodable {
+        package var cause: String
+        package var member: String?
+
+        fileprivate init(_ attribution: Attribution) {
+            cause = attribution.cause.rawValue
+            member = attribution.member
+        }
+    }
+
+    package struct Doubt: Encodable {
+        /// The most likely one first.
+        package var candidates: [NamedCause]
+        package var measurement: String
+    }
+
+    package struct Exclusion: Encodable {
+        package var cause: String
+        /// Empty: the cluster as a whole.
+        package var members: [String]
+    }
+
+    package struct Gap: Encodable {
+        package var from: String
+        package var until: String
+        package var reason: String
+        /// nil: the recorder saw no member.
+        package var member: String?
+    }
+
+    package var title: String
+    package var summary: String
+    package var sections: [Section]
+    /// The first of `causes`, or `unknown`. nil: there was no incident.
+    package var cause: String?
+    package var member: String?
+    package var from: String?
+    package var until: String?
+    /// Those whose rivals are excluded.
+    package var causes: [NamedCause] = []
+    package var doubts: [Doubt] = []
+    package var ruledOut: [Exclusion] = []
+    package var gaps: [Gap] = []
+
+    package init(_ report: Report) {
+        title = report.title
+        summary = report.summary
+        sections = report.sections.map { Section(title: $0.title, lines: $0.lines) }
+    }
+
+    /// The page about the incident at or near a moment.
+    package init(_ history: RecordedHistory, around moment: Moment, zone: Int) {
+        let page = IncidentReport(history, around: moment, zone: zone)
+        self.init(page.report)
+        ruledOut = page.ruledOut.map { Exclusion(cause: $0.cause.rawValue, members: $0.members) }
+        gaps = page.gaps.map {
+            Gap(from: Format.iso($0.from), until: Format.iso($0.until), reason: $0.text, member: $0.member)
+        }
+        guard let incident = page.incident, let diagnosis = page.diagnosis else { return }
+        from = Format.iso(incident.start)
+        until = Format.iso(incident.span.upperBound)
+        causes = diagnosis.causes.map(NamedCause.init)
+        doubts = diagnosis.questions.map {
+            Doubt(candidates: $0.candidates.map(NamedCause.init), measurement: $0.measurement)
+        }
+        cause = causes.first?.cause ?? Cause.unknown.rawValue
+        member = causes.first?.member
+    }
+}

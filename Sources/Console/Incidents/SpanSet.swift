@@ -1,0 +1,51 @@
+import QuarterdeckModel
+
+typealias TimeRange = ClosedRange<Moment>
+
+extension ClosedRange<Moment> {
+    var milliseconds: Int64 { upperBound - lowerBound }
+
+    /// Both figures are milliseconds.
+    func widened(before: Int64 = 0, after: Int64 = 0) -> TimeRange {
+        let start = lowerBound.advanced(byMilliseconds: -before)
+        return start...Swift.max(start, upperBound.advanced(byMilliseconds: after))
+    }
+
+    func joined(with other: TimeRange) -> TimeRange {
+        Swift.min(lowerBound, other.lowerBound)...Swift.max(upperBound, other.upperBound)
+    }
+}
+
+/// A union of spans of time. A query takes logarithmic time.
+struct SpanSet {
+    /// Sorted, and apart from each other.
+    private(set) var spans: [TimeRange] = []
+
+    /// - Parameter slackMilliseconds: spans that are this close become one.
+    init(_ all: [TimeRange] = [], slackMilliseconds: Int64 = 0) {
+        for span in all.sorted(by: { $0.lowerBound < $1.lowerBound }) {
+            if let last = spans.last, span.lowerBound - last.upperBound <= slackMilliseconds {
+                spans[spans.count - 1] = last.joined(with: span)
+            } else {
+                spans.append(span)
+            }
+        }
+    }
+
+    /// The first span that overlaps.
+    func first(overlapping other: TimeRange) -> TimeRange? {
+        var low = 0
+        var high = spans.count
+        while low < high {
+            let middle = (low + high) / 2
+            if spans[middle].upperBound < other.lowerBound { low = middle + 1 } else { high = middle }
+        }
+        return low < spans.count && spans[low].overlaps(other) ? spans[low] : nil
+    }
+
+    func overlaps(_ other: TimeRange) -> Bool { first(overlapping: other) != nil }
+
+    func contains(_ other: TimeRange) -> Bool {
+        first(overlapping: other).map { $0.joined(with: other) == $0 } ?? false
+    }
+}
