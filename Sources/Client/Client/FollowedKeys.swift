@@ -123,7 +123,8 @@ extension FollowedKeys {
         let deletions = old.filter { entries[$0.key] == nil }.sorted { $0.key < $1.key }
             .map { WatchEvent(kind: .delete, kv: KeyValue(key: $0.key.bytes, modRevision: revision), previous: $0.value) }
         // A restored cluster uses its revisions again, for other values.
-        let puts = entries.filter { old[$0.key] != $0.value }.sorted { ($0.value.modRevision, $0.key) < ($1.value.modRevision, $1.key) }
+        let puts = entries.filter { old[$0.key] != $0.value }
+            .sorted { ($0.value.modRevision, $0.key) < ($1.value.modRevision, $1.key) }
             .map { WatchEvent(kind: .put, kv: $0.value, previous: old[$0.key]) }
         return deletions + puts
     }
