@@ -1,4 +1,4 @@
-/// A line of a member's log that shows a cause. The words are those of etcd 3.4 to 3.6, and of Quarterdeck's nodes.
+/// A line of a member's log that shows a cause. The words are those of etcd 3.4 and 3.5, and of Quarterdeck's nodes.
 package enum LogSign: Hashable, Sendable {
     case diskFull, stopSignal, handOver, defragmentationStart, defragmentationEnd, snapshot
 
