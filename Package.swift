@@ -186,7 +186,7 @@ let console = [
     module(
         "Console/Support/Tunnels",
         ["Base", "CProcesses", "Client", "Platform", "Processes", "System", "YAML", "NIOCore"]),
-    module("Console/Support/Values", ["Base", "Crypto", "Kubernetes", "Model", "YAML"]),
+    module("Console/Support/Values", ["Base", "Crypto", "GRPC", "Kubernetes", "Ledger", "Model", "Platform", "YAML"]),
     module("Console/Tools/Procfile", ["Model", "Platform", "Processes", "System"]),
     module("Console/Tools/Transfer", ["Base", "Client", "Model", "Platform", "System", "YAML"]),
     module(

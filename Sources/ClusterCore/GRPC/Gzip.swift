@@ -2,8 +2,8 @@ import Base
 import CQuarterdeckISAL
 
 /// gzip for messages: ISA-L's inflate and deflate. Nothing is kept between messages; the states are some hundred kilobytes, used by few clients.
-enum Gzip {
-    enum Fault: Error, Equatable {
+package enum Gzip {
+    package enum Fault: Error, Equatable {
         /// More than the limit comes out of it.
         case tooLarge
         /// No gzip stream, or a damaged one.
@@ -11,7 +11,7 @@ enum Gzip {
     }
 
     /// What `compressed` holds, at most `limit` bytes of it: memory grows with what comes out, never beyond the limit.
-    static func decompress(_ compressed: UnsafeRawBufferPointer, limit: Int) throws(Fault) -> [UInt8] {
+    package static func decompress(_ compressed: UnsafeRawBufferPointer, limit: Int) throws(Fault) -> [UInt8] {
         let state = UnsafeMutablePointer<inflate_state>.allocate(capacity: 1)
         defer { state.deallocate() }
         var output: [UInt8] = []

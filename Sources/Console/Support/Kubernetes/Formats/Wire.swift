@@ -1,21 +1,21 @@
 /// The wire format of protobuf: numbered fields, without names.
-enum Wire {
-    struct Field: Sendable {
-        enum Content: Sendable {
+package enum Wire {
+    package struct Field: Sendable {
+        package enum Content: Sendable {
             case varint(UInt64)
             case fixed64(UInt64)
             case fixed32(UInt32)
             case bytes(ArraySlice<UInt8>)
         }
 
-        var number: Int
-        var content: Content
+        package var number: Int
+        package var content: Content
         /// With its tag, as it is stored.
         var raw: ArraySlice<UInt8>
     }
 
     /// All fields in their order; nil: these bytes are no message.
-    static func fields(_ bytes: ArraySlice<UInt8>) -> [Field]? {
+    package static func fields(_ bytes: ArraySlice<UInt8>) -> [Field]? {
         var fields: [Field] = []
         var index = bytes.startIndex
         func varint() -> UInt64? {
