@@ -1,12 +1,14 @@
 /// The pattern of a search.
 public struct KeyPattern: Hashable, Sendable {
     public enum Kind: Hashable, Sendable {
-        /// These bytes, anywhere. Letters of ASCII match in either case unless there are capitals.
+        /// These bytes, anywhere. Letters match in either case unless there are capitals.
         case part
         /// A regular expression as `grep -E` takes it, in either case unless there are capitals.
         case expression
         /// The letters of each of `words` in their order, as in fzf. Keys that contain `bytes` match best.
         case words
+        /// The keys with the largest values. `bytes` is their prefix.
+        case largest
     }
 
     public var bytes: [UInt8]

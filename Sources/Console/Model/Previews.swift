@@ -3,7 +3,7 @@ import Base
 /// A value in a few words, for lists and tables.
 public struct ValueSummary: Hashable, Sendable {
     public enum Kind: Hashable, Sendable {
-        case text, json, yaml, binary, privateKey
+        case text, json, yaml, protobuf, binary, privateKey
         /// The earliest expiry of the certificates in the value.
         case certificate(expires: Moment)
         /// A Kubernetes object. `text` is its kind.
@@ -13,6 +13,10 @@ public struct ValueSummary: Hashable, Sendable {
     public var kind: Kind
     /// The beginning of the content on one line. Empty for kinds that are not shown.
     public var text: [UInt8]
+    /// The same with its secrets covered. nil: `text` does not have any.
+    public var coveredText: [UInt8]?
+    /// The value is stored as gzip. `kind` and `text` describe its content.
+    public var isCompressed = false
     public var sizeBytes: Int
     /// A hash of the whole value, to compare values that are not kept.
     public var digest: UInt64
@@ -25,14 +29,29 @@ public struct ValueSummary: Hashable, Sendable {
     }
 }
 
+/// A member of a JSON document. Arrays are not divided further.
+public struct DocumentField: Hashable, Sendable {
+    /// The decoded names of the objects around it, and its own.
+    public var path: [String]
+    public var value: ValueSummary
+
+    public init(path: [String], value: ValueSummary) {
+        self.path = path
+        self.value = value
+    }
+}
+
 /// A key with the summary of its value.
 public struct KeyPreview: Hashable, Sendable {
     public var key: KeySummary
     public var value: ValueSummary
+    /// Empty unless the value is a JSON object that is small enough for a table.
+    public var fields: [DocumentField]
 
-    public init(key: KeySummary, value: ValueSummary) {
+    public init(key: KeySummary, value: ValueSummary, fields: [DocumentField] = []) {
         self.key = key
         self.value = value
+        self.fields = fields
     }
 }
 
@@ -40,7 +59,7 @@ public struct KeyPreview: Hashable, Sendable {
 public struct DirectoryContent: Hashable, Sendable {
     /// Its first children.
     public var page: DirectoryPage
-    /// All keys below it, if its directories are alike. Otherwise empty.
+    /// All keys below it, if its directories or its JSON documents are alike. Otherwise empty.
     public var keys: [KeyPreview]
 
     public init(page: DirectoryPage, keys: [KeyPreview] = []) {

@@ -377,12 +377,6 @@ import Testing
         }
         #expect(steps < 100)
     }
-
-    @Test func searchFoldsCaseUnlessTheNeedleHasCapitals() {
-        func found(_ key: String, _ needle: String) -> Bool { KeyReader.contains(Array(key.utf8), Array(needle.utf8)) }
-        #expect(found("/App/Web", "web") && found("/app/web", "web") && found("/app/Web", "Web"))
-        #expect(!found("/app/web", "Web") && !found("we", "web"))
-    }
 }
 
 @Suite struct MailboxTests {

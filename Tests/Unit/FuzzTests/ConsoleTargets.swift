@@ -33,8 +33,10 @@ private enum ValueImages {
         for mode in [ValueMode.json, .text, .hex] { _ = ValueDocument(bytes, mode: mode, limit: 64 << 10, columns: 44) }
         precondition(EditorState(key: Key([]), base: nil, value: bytes).bytes == bytes)
         _ = ValueDocument.isJSON(bytes)
+        let shown = ShownValue(bytes)
+        for mode in shown.modes { _ = shown.text(in: mode).covered(of: Key([])).document(columns: 44) }
+        _ = bytes.containsBytes(Array(bytes.suffix(3)))
         if let object = StoredObject(bytes) {
-            _ = ValueDocument(object, columns: 44)
             if object.editObstacle == nil { precondition(try! object.encoded(object.yaml.text) == bytes, "an object does not survive its YAML") }
         }
         if let tokens = try? JSON.tokens(bytes) {

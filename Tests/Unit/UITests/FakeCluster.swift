@@ -173,13 +173,7 @@ struct FakeCluster {
         case .countPrefix(let id, let prefix, let samples):
             let list = entries.filter { $0.summary.key.hasPrefix(prefix) }
             return [.count(id, prefix: prefix, count: Int64(list.count), samples: list.prefix(samples).map(\.summary.key), leased: list.count { $0.summary.lease != 0 }, failure: nil)]
-        case .search(let id, let prefix, let pattern, let limit, _):
-            let found = entries.filter { entry in
-                guard entry.summary.key.hasPrefix(prefix) else { return false }
-                if pattern.kind == .words { return WordSearch(pattern).rank(entry.summary.key.bytes) != nil }
-                return (pattern.isInValues ? entry.value : entry.summary.key.bytes).containsBytes(pattern.bytes)
-            }
-            return [.searchResults(id, keys: found.prefix(pattern.kind == .words ? .max : limit).map(\.summary), scanned: Int64(entries.count), isFinished: true, failure: nil)]
+        case .search(let id, let prefix, let pattern, let limit, _): return [search(id, prefix, pattern, limit: limit)]
         case .put(let id, let key, let value, let lease, let expecting):
             guard holds(expecting, key) else { return refuse(id, key) }
             let removed = old(key)

@@ -1,8 +1,27 @@
+import Base
 import QuarterdeckValues
 
 @testable import QuarterdeckModel
 
 extension FakeCluster {
+    /// The screen ranks the results, so all of them are sent.
+    func search(_ id: RequestID, _ prefix: Key, _ pattern: KeyPattern, limit: Int) -> DataEvent {
+        let (text, forms) = (TextSearch(pattern.bytes), SearchedForms(for: pattern.bytes))
+        let below = entries.filter { $0.summary.key.hasPrefix(prefix) }
+        let found = below.filter { entry in
+            let key = entry.summary.key.bytes
+            return switch pattern.kind {
+            case .largest: true
+            case .words: WordSearch(pattern).rank(key) != nil
+            default: pattern.isInValues ? forms.any(of: entry.value, passes: text.occurs) : text.occurs(in: key)
+            }
+        }
+        let keys = found.prefix(pattern.kind == .words || pattern.kind == .largest ? .max : limit).map {
+            pattern.isInValues ? KeyValue(summary: $0.summary, value: $0.value).summary : $0.summary
+        }
+        return .searchResults(id, keys: keys, scanned: Int64(below.count), isFinished: true, failure: nil)
+    }
+
     func preview(_ command: PreviewCommand) -> PreviewNews {
         func preview(_ entry: Entry) -> KeyPreview { KeyPreview(KeyValue(summary: entry.summary, value: entry.value)) }
         switch command {

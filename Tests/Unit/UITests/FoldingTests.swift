@@ -48,7 +48,7 @@ import Testing
     @Test func yamlKeepsItsTextAndFoldsByIndentation() {
         let text = "# top\nports:\n- name: \"a: #b\" # why\n  port: 80\nscript: |\n  x: 1\n\n  # y\nlast: true"
         var document = ValueDocument(Array(text.utf8), mode: .yaml, limit: .max, columns: 80)
-        #expect(ValuePane.modes(of: Array(text.utf8)).first == .yaml)
+        #expect(ShownValue(Array(text.utf8)).modes.first == .yaml)
         #expect(Self.lines(document).joined(separator: "\n") == text)
         let spans = document.rows.flatMap(\.spans)
         let expected: [(String, Slot)] = [

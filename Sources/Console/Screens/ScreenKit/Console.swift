@@ -21,6 +21,8 @@ package struct Console: Sendable {
     package var sheet = LessonSheet()
     package var pending: [PendingRequest] = []
     package var undo = UndoHistory()
+    /// Passwords and private keys in values are drawn. Otherwise they are covered.
+    package var showsSecrets = false
     var authorRequests = AuthorRequests()
     var requests: Set<RequestID> { Set(pending.map(\.id)) }
     /// The commands for the runtime, in order.

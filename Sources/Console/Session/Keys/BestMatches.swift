@@ -4,17 +4,20 @@ import QuarterdeckValues
 
 /// Decides during a scan which keys are among the best matches so far. It keeps only their ranks.
 struct BestMatches {
-    private let search: WordSearch
+    /// nil: keys rank by the size of their values.
+    private let search: WordSearch?
     private let limit: Int
     private var ranks = Heap<Int>()
 
-    init(_ pattern: KeyPattern, limit: Int) {
-        search = WordSearch(pattern)
+    /// nil: the pattern does not rank its matches.
+    init?(_ pattern: KeyPattern, limit: Int) {
+        guard pattern.kind == .words || pattern.kind == .largest else { return nil }
+        search = pattern.kind == .words ? WordSearch(pattern) : nil
         self.limit = limit
     }
 
-    mutating func admits(_ key: [UInt8]) -> Bool {
-        guard let rank = search.rank(key) else { return false }
+    mutating func admits(_ kv: KeyValue) -> Bool {
+        guard let rank = search == nil ? kv.value.count : search?.rank(kv.key) else { return false }
         if ranks.count < limit {
             ranks.insert(rank)
             return true

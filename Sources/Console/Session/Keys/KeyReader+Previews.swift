@@ -9,6 +9,9 @@ extension KeyReader {
     /// A directory with more bytes of values does not become a table.
     private static let tableLimitBytes = 16 << 20
     private static let tablePageLimit: Int64 = 32
+    private static let firstPageLimit: Int64 = 4
+    /// The first documents decide whether the others are read.
+    private static let sampleCount = 60
 
     func load(_ command: PreviewCommand, isOld: Bool = false) async {
         let news: PreviewNews
@@ -42,35 +45,66 @@ extension KeyReader {
         }
     }
 
-    /// All keys below the page's directory, if its directories are alike. Values are read only then.
+    /// All keys below the page's directory, if they may become a table. Values are read only then.
     private func tableKeys(_ page: DirectoryPage) async throws -> [KeyPreview] {
         let request = page.request
-        var listed: Int64 = 0
-        for case .directory(_, let count) in page.entries { listed += count ?? 0 }
-        guard let separator = request.separator, (2...Int64(AlikeDirectories.keyLimit)).contains(listed) else {
-            return []
+        var nested: Int64 = 0
+        var children: Int64 = 0
+        for entry in page.entries {
+            if case .directory(_, let count) = entry { nested += count ?? 0 } else { children += 1 }
         }
-        var query = RangeQuery(.prefix(request.prefix), revision: page.revision, keysOnly: true)
+        guard let separator = request.separator else { return [] }
+        var query = RangeQuery(.prefix(request.prefix), revision: page.revision)
         query.isSerializable = request.mayBeOld
+        if children > nested { return try await mayBeDocuments(query) ? previews(query, areDocuments: true) : [] }
+        guard (2...Int64(AlikeDirectories.keyLimit)).contains(nested) else { return [] }
         var keys: [Key] = []
-        var names = SourcePages(source, query, pageSize: Self.pageLimit)
+        var nameQuery = query
+        nameQuery.keysOnly = true
+        var names = SourcePages(source, nameQuery, pageSize: Self.pageLimit)
         while let page = try await names.next() {
             keys += page.map(\.path)
             if keys.count > AlikeDirectories.keyLimit { return [] }
         }
         guard AlikeDirectories(keys, below: request.prefix, separator: separator) != nil else { return [] }
+        return try await previews(query, areDocuments: false)
+    }
 
-        query.keysOnly = false
+    /// Judges a directory by its number of keys and its first values.
+    private func mayBeDocuments(_ query: RangeQuery) async throws -> Bool {
+        var query = query
+        query.limit = Self.firstPageLimit
+        let first = try await source.range(query)
+        let sizes = first.kvs.filter { !KeyPreview($0).fields.isEmpty }.map(\.value.count)
+        guard let smallest = sizes.min(), first.count <= AlikeDirectories.keyLimit else { return false }
+        return smallest * Int(first.count) <= Self.tableLimitBytes
+    }
+
+    /// Empty if the values are too large together, or if documents turn out not to be alike.
+    private func previews(_ query: RangeQuery, areDocuments: Bool) async throws -> [KeyPreview] {
         var previews: [KeyPreview] = []
         var sizeBytes = 0
-        var values = SourcePages(source, query, pageSize: 4)
+        var fieldCount = 0
+        var isDoubtful = areDocuments
+        var values = SourcePages(source, query, pageSize: Self.firstPageLimit)
         while let page = try await values.next() {
             try Task.checkCancellation()
             let pageBytes = page.reduce(0) { $0 + $1.value.count }
             sizeBytes += pageBytes
             if sizeBytes > Self.tableLimitBytes { return [] }
-            previews += page.map { KeyPreview($0) }
-            values.size = pageBytes < 1 << 20 ? min(Self.tablePageLimit, values.size * 2) : 4
+            for var preview in page.map(KeyPreview.init) {
+                fieldCount += preview.fields.count
+                if fieldCount > AlikeDocuments.cellLimit {
+                    if areDocuments { return [] }
+                    preview.fields = []
+                }
+                previews.append(preview)
+            }
+            if isDoubtful, previews.count >= Self.sampleCount {
+                guard AlikeDocuments(previews) != nil else { return [] }
+                isDoubtful = false
+            }
+            values.size = pageBytes < 1 << 20 ? min(Self.tablePageLimit, values.size * 2) : Self.firstPageLimit
         }
         return previews
     }

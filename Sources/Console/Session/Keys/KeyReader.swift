@@ -279,27 +279,29 @@ final class KeyReader: Sendable {
                 let matcher = try KeyMatcher(pattern)
                 var scanned: Int64 = 0
                 var found = 0
-                var best = pattern.kind == .words ? BestMatches(pattern, limit: limit) : nil
+                var best = BestMatches(pattern, limit: limit)
                 for part in access.parts(from: prefix, to: prefix.prefixEnd) {
                     let query = RangeQuery(part.range, revision: revision, isSerializable: isOld, keysOnly: !pattern.isInValues)
-                    var pages = SourcePages(self.source, query, pageSize: pattern.isInValues ? 50 : Self.pageLimit)
+                    var pages = SourcePages(self.source, query, pageSize: pattern.isInValues ? 10 : Self.pageLimit)
                     while let page = try await pages.next() {
                         try Task.checkCancellation()
                         scanned += Int64(page.count)
                         var matches: [KeySummary] = []
                         for kv in page where found < limit {
+                            try Task.checkCancellation()
                             let bytes = pattern.isInValues ? kv.value : kv.key
-                            guard best?.admits(bytes) ?? matcher.matches(bytes) else { continue }
+                            guard best?.admits(kv) ?? matcher.matches(bytes) else { continue }
                             matches.append(KeySummary(kv, valueSize: pattern.isInValues ? kv.value.count : nil))
-                            // A later key may match better, so a search for words does not end early.
+                            // A later key may match better, so a search that ranks does not end early.
                             if best == nil { found += 1 }
                         }
                         self.mailbox.post(.searchResults(id, keys: matches, scanned: scanned, isFinished: found >= limit, failure: nil))
                         if found >= limit { return }
                         guard pattern.isInValues else { continue }
-                        // Read large values in small pages.
+                        // Read large values in small pages. A few small values say little about the next ones.
                         let bytes = page.reduce(0) { $0 + $1.value.count }
-                        pages.size = Int64(Self.pageBytes / max(1, bytes / page.count)).clamped(to: 10...Self.pageLimit)
+                        let fitting = Int64(Self.pageBytes / max(1, bytes / page.count))
+                        pages.size = min(fitting, 4 * pages.size).clamped(to: 10...Self.pageLimit)
                     }
                 }
                 self.mailbox.post(.searchResults(id, keys: [], scanned: scanned, isFinished: true, failure: nil))
@@ -309,17 +311,5 @@ final class KeyReader: Sendable {
         } catch {
             mailbox.post(.searchResults(id, keys: [], scanned: 0, isFinished: true, failure: ClusterSession.text(of: error)))
         }
-    }
-
-    /// Whether `needle` (not empty) occurs in `key`. ASCII letters match in either case unless the needle has capitals.
-    static func contains(_ key: [UInt8], _ needle: [UInt8]) -> Bool {
-        guard key.count >= needle.count else { return false }
-        let isExact = needle.contains { (0x41...0x5a).contains($0) }
-        func folded(_ byte: UInt8) -> UInt8 { !isExact && (0x41...0x5a).contains(byte) ? byte | 0x20 : byte }
-        search: for place in 0...(key.count - needle.count) {
-            for offset in needle.indices where folded(key[place + offset]) != needle[offset] { continue search }
-            return true
-        }
-        return false
     }
 }

@@ -3,7 +3,7 @@ import QuarterdeckModel
 /// Matches and ranks keys for a pattern of the kind `words`.
 ///
 /// Each word must occur in the key, with its letters in order and anything between them. Letters score more at the
-/// start of a part of the key and next to each other. ASCII letters match in either case unless one is a capital.
+/// start of a part of the key and next to each other. Letters match in either case unless one is a capital.
 package struct WordSearch: Sendable {
     private static let letterScore = 16
     private static let adjacentBonus = 8
@@ -18,12 +18,21 @@ package struct WordSearch: Sendable {
     private let isExact: Bool
 
     package init(_ pattern: KeyPattern) {
+        isExact = CaseFolding.isExact(pattern.bytes)
+        var pattern = pattern
+        if !isExact {
+            pattern.bytes = CaseFolding.folded(pattern.bytes)
+            pattern.words = pattern.words.map(CaseFolding.folded)
+        }
         self.pattern = pattern
-        isExact = pattern.bytes.contains { (0x41...0x5a).contains($0) }
     }
+
+    /// ASCII is folded byte by byte later, since its capitals begin parts of a key.
+    private func needsFolding(_ key: [UInt8]) -> Bool { !isExact && key.contains { $0 >= 0x80 } }
 
     /// Larger is better, and a shorter key wins a tie. nil: the key does not match.
     package func rank(_ key: [UInt8]) -> Int? {
+        let key = needsFolding(key) ? CaseFolding.folded(key) : key
         guard pattern.words.allSatisfy({ contains($0, in: key) }) else { return nil }
         var score = pattern.words.count > 0 && literal(in: key) != nil ? Self.literalBonus : 0
         for word in pattern.words where word.count * key.count <= Self.cellLimit {
@@ -35,6 +44,12 @@ package struct WordSearch: Sendable {
 
     /// The offsets of the matching bytes, to highlight them.
     package func offsets(in key: [UInt8]) -> Set<Int> {
+        guard needsFolding(key) else { return offsets(inFolded: key) }
+        let origins = CaseFolding.origins(key)
+        return Set(offsets(inFolded: CaseFolding.folded(key)).flatMap { origins[$0] })
+    }
+
+    private func offsets(inFolded key: [UInt8]) -> Set<Int> {
         if let range = literal(in: key) { return Set(range) }
         var offsets: Set<Int> = []
         for word in pattern.words where contains(word, in: key) && word.count * key.count <= Self.cellLimit {

@@ -1,5 +1,6 @@
 import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckValues
 import QuarterdeckWidgets
 
 /// Copies a part of the selected key to the clipboard, with one key press each.
@@ -8,6 +9,8 @@ struct CopyMenu: Overlay {
         var key: Character
         var name: String
         var text: String
+        /// The text has a secret that the menu must not show.
+        var isCovered = false
     }
 
     var items: [Item]
@@ -24,7 +27,9 @@ struct CopyMenu: Overlay {
         for (index, item) in items.prefix(inside.rows).enumerated() {
             let row = inside.row + index
             canvas.put([Span(String(item.key), .key, .bold), Span("  \(item.name)", .text)], inside.column + 2, row, width: 26)
-            canvas.put([Span(Format.fitted(Format.oneLine(item.text), max(4, inside.columns - 32)), .dim)], inside.column + 30, row, width: inside.columns - 32)
+            let text = item.isCovered ? Secrets.cover : Format.oneLine(item.text)
+            let spans = [Span(Format.fitted(text, max(4, inside.columns - 32)), .dim)]
+            canvas.put(spans, inside.column + 30, row, width: inside.columns - 32)
         }
     }
 }
@@ -43,6 +48,9 @@ extension KeysScreen {
                 items.append(CopyMenu.Item(key: "p", name: "the path of line \(line)", text: path))
             }
             items.append(CopyMenu.Item(key: "w", name: "the line that writes it", text: EtcdctlText.put(row.path, bytes, 0, .none, revision: nil)))
+            if console.shown(bytes, of: row.path) != bytes {
+                for index in items.indices where "vw".contains(items[index].key) { items[index].isCovered = true }
+            }
         }
         items.append(CopyMenu.Item(key: "l", name: "the line that reads it", text: Self.etcdctlLine(row)))
         overlay = CopyMenu(items: items.filter { !$0.text.isEmpty })

@@ -21,7 +21,8 @@ extension KeysScreen {
             let last = versions[1],
                 lines = [
                     [Span("It was deleted at rev \(Format.count(versions[0].revision)). Its last value, v\(last.version), was", .dim)],
-                    [Span(ValueText.plain(last.value, limit: 200), .text)], [Span("Written only if the key still does not exist, and without a lease.", .dim)],
+                    [Span(ValueText.plain(console.shown(last.value, of: key), limit: 200), .text)],
+                    [Span("Written only if the key still does not exist, and without a lease.", .dim)],
                 ]
             overlay = Confirmation("Bring this key back?", note: [Span("deleted", .warn)], QuestionText.keys([key]) + lines) {
                 $0.send(PutKey(key: key, value: last.value, lease: 0, expecting: .absent))

@@ -24,10 +24,15 @@ package struct KeySearch: Hashable, Sendable {
 
     init() { cursor.startFilter() }
 
+    /// The keyboard stays in the list.
+    init(largestBelow prefix: Key) { cursor.paste(">" + KeyNotation.write(prefix.bytes)) }
+
+    var isBySize: Bool { text.hasPrefix(">") }
+
     /// - Parameter request: nil if there is nothing to search for.
     package mutating func begin(_ request: RequestID?, _ pattern: KeyPattern? = nil) {
         self.request = request
-        ranking = pattern?.kind == .words ? pattern : nil
+        ranking = pattern?.kind == .words || pattern?.kind == .largest ? pattern : nil
         askAt = nil
         results = []
         scanned = 0
@@ -51,7 +56,10 @@ package struct KeySearch: Hashable, Sendable {
 
     private mutating func rank(by pattern: KeyPattern) {
         let search = WordSearch(pattern)
-        let ranked = results.compactMap { summary in search.rank(summary.key.bytes).map { (summary, rank: $0) } }
+        let ranked = results.compactMap { summary in
+            let rank = pattern.kind == .largest ? summary.valueSizeBytes ?? 0 : search.rank(summary.key.bytes)
+            return rank.map { (summary, rank: $0) }
+        }
         results = ranked.sorted { $0.rank > $1.rank }.prefix(Self.limit).map(\.0)
     }
 
@@ -65,8 +73,13 @@ package struct KeySearch: Hashable, Sendable {
     }
 
     /// `words` are in the key, `=text` is in the value. `~` before the text makes it a regular expression.
+    /// `>prefix` orders the keys below it by size.
     var pattern: KeyPattern {
         get throws(KeyNotation.Problem) {
+            if isBySize {
+                let prefix = try KeyNotation.read(String(text.dropFirst()), isPart: true)
+                return KeyPattern(prefix, kind: .largest, isInValues: true)
+            }
             let isInValues = text.hasPrefix("=")
             let text = text.dropFirst(isInValues ? 1 : 0)
             if text.hasPrefix("~") {

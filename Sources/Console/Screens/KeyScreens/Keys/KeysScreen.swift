@@ -39,6 +39,8 @@ package struct KeysScreen: Screen {
         KeysVerb.row(.history, "history", .keys, "t", "history", "earlier versions of this key", rank: 26),
         KeysVerb.row(.watch, "watch-key", .keys, "w", "watch", "watch this key or directory", rank: 21),
         KeysVerb.row(.valueMode, "value-mode", .keys, "m", "mode", "show the value as json, text or hex", rank: 40),
+        ReadingVerb.uncoverRow(in: .keys),
+        ReadingVerb.sizeRow,
         KeysVerb.row(.flatList, "flat-list", .keys, "s", "tree/flat", "tree or flat list", rank: 41),
         KeysVerb.row(.copy, "copy-key", .keys, "y", "copy", "copy the etcdctl line that reads this key", rank: 42),
         KeysVerb.row(.export, "export-keys", .keys, "x", nil, "write the marked or selected keys out"),

@@ -14,6 +14,8 @@ struct HistoryPane: Hashable, Sendable {
     var list = ListPanel<Revision>()
     /// The changes of each version, in the order of `versions`. nil: it cannot be compared with the version before.
     private(set) var changes: [[ValueChange]?] = []
+    /// The same with their secrets covered.
+    private(set) var coveredChanges: [[ValueChange]?] = []
     /// The value of each version, in the same order.
     private(set) var summaries: [ValueSummary] = []
 
@@ -21,12 +23,18 @@ struct HistoryPane: Hashable, Sendable {
 
     /// Called once for each list of versions, since values cost time to compare.
     mutating func compare() {
-        summaries = versions.map { ValueSummary($0.value) }
+        let key = key ?? Key([])
+        summaries = versions.map { ValueSummary($0.value, of: key) }
         changes = versions.indices.map { index in
             guard index + 1 < versions.count, versions[index].version > 1 else { return nil }
             return ValueChange.between(versions[index + 1].value, versions[index].value)
         }
+        coveredChanges = changes.enumerated().map { index, changes in
+            changes?.covered(versions[index + 1].value, versions[index].value, of: key)
+        }
     }
+
+    var hasSecret: Bool { changes != coveredChanges || summaries.contains { $0.coveredText != nil } }
 
     /// The version before a revision. nil: the key was created there, or the versions are not known.
     func version(before revision: Revision) -> KeyVersion? {

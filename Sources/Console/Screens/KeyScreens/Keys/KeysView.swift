@@ -83,7 +83,10 @@ extension KeysScreen {
         let column = Column<KeyRow>("", 10, rank: 0, isFlexible: true) { row in
             .drawing { draw(&$0, row, $1, names: names) }
         }
-        let inside = drawList(&canvas, rect, .tree, title: title, right: facts, keys: slider(room: rect.columns - 8) ?? [], Table(rows, [column], empty: empty))
+        let listed = visible.compactMap { if case .key(let summary) = $0.kind { summary } else { nil } }
+        let keys = slider(room: rect.columns - 8) ?? secretKeys(among: listed)
+        let inside = drawList(
+            &canvas, rect, .tree, title: title, right: facts, keys: keys, Table(rows, [column], empty: empty))
         guard !rows.isEmpty, !inside.isEmpty else { return }
         if hasTitleRow, state.selection == 0 {
             let isFocused = panel == .tree
@@ -153,6 +156,9 @@ extension KeysScreen {
             spans.append(Span(" ◷" + (leaseLeft(summary.lease).map { " " + LeaseText.age($0) } ?? ""), .learner))
         }
         if let row, columns >= Self.wideTree { spans.insert(ageSpan(row), at: 0) }
+        if state.search?.isBySize == true {
+            return spans + [Span(" " + (summary.valueSizeBytes.map { Format.bytes($0) } ?? "").leftPadded(8), .text)]
+        }
         guard columns >= Self.widestTree else { return spans }
         if let size = summary.valueSizeBytes ?? state.listed[summary.key]?.value.sizeBytes {
             spans.append(Span(" " + Format.shortBytes(Int64(size)).leftPadded(5), .dim))
@@ -193,10 +199,23 @@ extension KeysScreen {
         }
     }
 
+    /// The number of keys whose sizes are read, if the tree knows it.
+    private func scanTotal(of search: KeySearch) -> Int64? {
+        guard search.isBySize, let prefix = try? search.pattern.bytes else { return nil }
+        guard let index = state.tree.index(ofDirectory: Key(prefix)) else {
+            return prefix.isEmpty ? state.tree.keyCount : nil
+        }
+        return if case .directory(_, let count) = state.tree.rows[index].kind { count } else { nil }
+    }
+
     private func drawSearch(_ canvas: inout Canvas, _ rect: Rect, _ search: KeySearch) {
         var facts: [Span] = []
         if !search.isFinished {
-            facts = [Span("scanned \(Format.count(search.scanned))…", .warn)]
+            let total = scanTotal(of: search).map { " of \(Format.count(max($0, search.scanned)))" } ?? ""
+            facts = ["scanned \(Format.count(search.scanned))", total + "…"].map { Span($0, .warn) }
+        } else if search.isBySize, search.askAt == nil, search.failure == nil {
+            let (all, top) = (Format.plural(search.scanned, "key"), "top \(Format.count(KeySearch.limit))")
+            facts = (search.scanned > KeySearch.limit ? [top, " of " + all] : [all]).map { Span($0, .dim) }
         } else if !search.text.isEmpty, search.askAt == nil, search.failure == nil {
             let count = search.results.count
             facts = [Span(count >= KeySearch.limit ? "\((try? search.pattern)?.kind == .words && search.text.first != "/" ? "best" : "first") \(Format.count(KeySearch.limit))" : count == 1 ? "1 match" : "\(Format.count(count)) matches", .dim)]
@@ -204,7 +223,7 @@ extension KeysScreen {
         if !state.marks.isEmpty { facts = [Span("\(state.marks.count) marked", .match)] }
         var empty = [Span(search.isFinished && search.askAt == nil ? "no key matches" : "searching…", .faint)]
         if search.text.isEmpty {
-            empty = [Span("words or letters of a key · /path · =part of a value · ~expression", .faint)]
+            empty = [Span("words or letters of a key · /path · =part of a value · ~expression · >by size", .faint)]
         }
         if let failure = search.failure { empty = [Span(failure, .bad)] }
         let words = (try? search.pattern).flatMap { $0.kind == .words ? WordSearch($0) : nil }
@@ -221,9 +240,13 @@ extension KeysScreen {
                 canvas.spans(facts, end, place.row)
             }
         }
+        let secrets = search.cursor.isFiltering ? [] : secretKeys(among: visible)
+        let enter = [Span("↵", .key, .bold), Span(search.cursor.isFiltering ? " list  " : " go there  ", .faint)]
+        var keys = [Span("Esc", .key, .bold), Span(secrets.isEmpty ? " all keys" : " all keys  ", .faint)] + secrets
+        if secrets.isEmpty || (enter + keys).cellWidth <= rect.content.columns { keys = enter + keys }
+        let title = [Span("Keys", .title, .bold), Span(search.isBySize ? " · by size" : " · filter", .dim)]
         drawList(
-            &canvas, rect, .tree, title: [Span("Keys", .title, .bold), Span(" · filter", .dim)], right: facts,
-            keys: [Span("↵", .key, .bold), Span(search.cursor.isFiltering ? " list  " : " go there  ", .faint), Span("Esc", .key, .bold), Span(" all keys", .faint)],
+            &canvas, rect, .tree, title: title, right: facts, keys: keys,
             Table(search.failure == nil ? search.results : [], [column], empty: [empty]))
     }
 }

@@ -2,6 +2,7 @@ import Base
 import QuarterdeckKubernetes
 import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckValues
 import QuarterdeckWidgets
 
 /// Two versions of a key, or two keys, line by line.
@@ -15,7 +16,7 @@ struct SideBySide: Overlay {
             case failed(String)
         }
 
-        var name: String
+        var key: Key
         /// `now`, `rev 48,102`.
         var moment: String
         var content: Content
@@ -35,6 +36,9 @@ struct SideBySide: Overlay {
 
     var sides: [Side]
     private var pair: PairedLines?
+    /// The lines of both sides with their secrets covered. `pair` compares the real ones.
+    private var covered: [[String]] = []
+    private var showsSecrets: Bool
     private var isCut = false
     private var rows: [Row] = []
     private var columns = 0
@@ -43,7 +47,8 @@ struct SideBySide: Overlay {
     /// The bytes of each value that are compared, since layout costs time for each line.
     private static let limitBytes = 256 << 10
 
-    init(_ left: Side, _ right: Side) {
+    init(_ left: Side, _ right: Side, showsSecrets: Bool) {
+        self.showsSecrets = showsSecrets
         sides = [left, right]
         compare()
     }
@@ -57,28 +62,40 @@ struct SideBySide: Overlay {
     }
 
     private mutating func compare() {
-        var texts: [[String]] = []
+        var texts: [(plain: [String], covered: [String])] = []
         for side in sides {
             switch side.content {
             case .loading, .failed: return
-            case .missing: texts.append([])
+            case .missing: texts.append(([], []))
             case .value(let bytes):
-                if bytes.count > Self.limitBytes { isCut = true }
-                texts.append(Self.lines(bytes))
+                let value = ShownValue(bytes)
+                let isBytes = value.readable.kind == .binary
+                var mode = value.modes[0]
+                if isBytes, mode == .hex, String(validating: bytes, as: UTF8.self) != nil { mode = .text }
+                if value.object != nil, bytes.first == UInt8(ascii: "{") { mode = .json }
+                let text = value.text(in: mode, limitBytes: Self.limitBytes)
+                if text.isCut { isCut = true }
+                texts.append((Self.lines(text), Self.lines(text.covered(of: side.key))))
             }
         }
-        pair = PairedLines(texts[0], texts[1])
+        pair = PairedLines(texts[0].plain, texts[1].plain)
+        covered = texts.map { $0.covered.count == $0.plain.count ? $0.covered : $0.plain.map { _ in Secrets.cover } }
         layOut()
         // Begin at the first difference.
         page.select((rows.firstIndex { !$0.isSame } ?? 0) - 2)
     }
 
-    /// Objects of Kubernetes as YAML, JSON by its members, bytes as digits.
-    private static func lines(_ value: [UInt8]) -> [String] {
-        if let lines = StoredObject.lines(value) { return lines }
-        let head = value.count > limitBytes ? Array(value.prefix(limitBytes)) : value
-        return Format.isText(head) || String(validating: head, as: UTF8.self) != nil ? LineDiff.lines(head) : HexText.dump(head).split(separator: "\n").map(String.init)
+    /// JSON by its members, bytes as digits.
+    private static func lines(_ text: ShownValue.Text) -> [String] {
+        switch text.mode {
+        case .hex: HexText.dump(text.bytes).split(separator: "\n").map(String.init)
+        case .json:
+            LineDiff.rawLines((try? JSON.formatted(Escapes.reduced(text.bytes))).map { Array($0.utf8) } ?? text.bytes)
+        default: LineDiff.rawLines(text.bytes)
+        }
     }
+
+    private var hasSecret: Bool { pair.map { [$0.left, $0.right] != covered } ?? false }
 
     mutating func fit(columns: Int, rows count: Int) {
         page.fit(Rect(column: 0, row: 0, columns: columns, rows: max(1, count - 3)))
@@ -93,8 +110,9 @@ struct SideBySide: Overlay {
     private mutating func layOut() {
         guard let pair, columns > 0 else { return }
         rows = []
+        let texts = showsSecrets ? [pair.left, pair.right] : covered
         for line in pair.rows {
-            let old = line.left.map { pair.left[$0] }, new = line.right.map { pair.right[$0] }
+            let (old, new) = (line.left.map { texts[0][$0] }, line.right.map { texts[1][$0] })
             var common = (head: 0, tail: 0)
             if !line.isSame, let old, let new { common = PairedLines.common(old, new) }
             let left = ValueDocument.wrapped(Self.spans(old, line.isSame ? .text : .delete, common), textColumns)
@@ -123,6 +141,10 @@ struct SideBySide: Overlay {
     mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool {
         switch key {
         case KeyPress(.escape), KeyPress("q"): return false
+        case ReadingVerb.uncoverKey:
+            model.toggleSecrets()
+            showsSecrets = model.console.showsSecrets
+            layOut()
         case KeyPress("n"), KeyPress("N"):
             let rows = rows
             page.jump(forward: key == KeyPress("n")) { !rows[$0].isSame && ($0 == 0 || rows[$0 - 1].isSame) }
@@ -138,13 +160,16 @@ struct SideBySide: Overlay {
         if isCut { facts.append(Span(" in the first \(Format.bytes(Self.limitBytes))", .warn)) }
         canvas.fill(body)
         let footer = [Span("n", .key, .bold), Span(" next  ", .faint), Span("N", .key, .bold), Span(" before  ", .faint), Span("Esc", .key, .bold), Span(" closes", .faint)]
-        let inside = canvas.panel(body, isFocused: true, title: [Span("Side by side", .title, .bold)], right: facts, keys: footer)
+        let keys = (hasSecret ? model.console.secretKeys(if: true) + [Span("  ")] : []) + footer
+        let title = [Span("Side by side", .title, .bold)]
+        let inside = canvas.panel(body, isFocused: true, title: title, right: facts, keys: keys)
         guard inside.rows > 2 else { return }
         let half = (inside.columns + 1) / 2
         let starts = [inside.column - 1, inside.column + half]
         for (side, start) in zip(sides, starts) {
             let moment = Format.fitted(side.moment, half / 2)
-            canvas.text(Format.fittedTail(side.name, max(4, half - moment.cellWidth - 4)), start + 1, inside.row, .ink(.text, .bold))
+            let name = Format.fittedTail(Format.text(side.key), max(4, half - moment.cellWidth - 4))
+            canvas.text(name, start + 1, inside.row, .ink(.text, .bold))
             canvas.textRight(moment, endingAt: start + half - 1, inside.row, .ink(.dim))
         }
         for row in inside.row..<inside.endRow { canvas.glyph("│", inside.column + half - 1, row, .ink(.border)) }
@@ -175,23 +200,27 @@ extension KeysScreen {
     /// Shows two marked keys, or a version of the selected key beside its present value.
     mutating func showSideBySide() {
         let marks = state.marks
-        if marks.count == 2 { return overlay = SideBySide(now(marks[0]), now(marks[1])) }
+        if marks.count == 2 { return show(now(marks[0]), beside: now(marks[1])) }
         guard let key = state.selectedKey else { return }
-        if marks.count == 1, marks[0] != key { return overlay = SideBySide(now(marks[0]), now(key)) }
-        if state.point != .now || state.comparison != nil { return overlay = SideBySide(then(key), now(key)) }
+        if marks.count == 1, marks[0] != key { return show(now(marks[0]), beside: now(key)) }
+        if state.point != .now || state.comparison != nil { return show(then(key), beside: now(key)) }
         let versions = state.history.key == key ? state.history.versions : []
         let chosen = panel == .history && state.history.list.selection > 0 ? state.historyVersion : state.value.version ?? (versions.count > 1 ? versions[1] : nil)
         guard let chosen else { return say("one version only: mark another key with space, and both are shown", .warn) }
-        overlay = SideBySide(side(key, chosen), now(key))
+        show(side(key, chosen), beside: now(key))
+    }
+
+    private mutating func show(_ left: SideBySide.Side, beside right: SideBySide.Side) {
+        overlay = SideBySide(left, right, showsSecrets: console.showsSecrets)
     }
 
     private func side(_ key: Key, _ version: KeyVersion) -> SideBySide.Side {
-        SideBySide.Side(name: Format.text(key), moment: "rev \(Format.count(version.revision))", content: version.version == 0 ? .missing : .value(version.value))
+        SideBySide.Side(key: key, moment: "rev \(Format.count(version.revision))", content: version.version == 0 ? .missing : .value(version.value))
     }
 
     private mutating func now(_ key: Key) -> SideBySide.Side {
         guard state.point == .now, let current = state.value.current, current.path == key else { return side(key, at: .now, "now") }
-        return SideBySide.Side(name: Format.text(key), moment: "now", content: .value(current.value))
+        return SideBySide.Side(key: key, moment: "now", content: .value(current.value))
     }
 
     /// The value at the point that the tree or the comparison shows.
@@ -204,7 +233,7 @@ extension KeysScreen {
     private mutating func side(_ key: Key, at point: KeyPoint, _ moment: String) -> SideBySide.Side {
         let request = newRequest()
         ask(.loadValue(request, key: key, at: point))
-        return SideBySide.Side(name: Format.text(key), moment: moment, content: .loading(request))
+        return SideBySide.Side(key: key, moment: moment, content: .loading(request))
     }
 
     var sideBySideObstacle: String? {

@@ -34,17 +34,6 @@ extension QuestionText {
     }
 }
 
-extension ValueDocument {
-    /// Each line of an object costs memory while it is written. The editor shows longer objects.
-    private static let lineLimit = 20_000
-
-    init(_ object: StoredObject, columns: Int) {
-        let yaml = object.yaml(lines: ValueDocument.lineLimit)
-        self.init(Array(yaml.plainLines.joined(separator: "\n").utf8), mode: .yaml, limit: .max, columns: columns)
-        isCut = yaml.isCut
-    }
-}
-
 extension KeysScreen {
     package mutating func receive(_ decoded: DecodedValue) {
         guard state.value.key == decoded.key else { return }

@@ -76,6 +76,7 @@ extension KeysScreen {
         if let shown = state.value.version?.revision ?? state.value.current?.modRevision, state.history.versions.contains(where: { $0.revision == shown }) {
             state.value.former = state.history.version(before: shown)
         }
+        state.value.showsSecrets = console.showsSecrets
         state.value.fit(columns: panels(in: bodyRect).value.content.columns)
         settleListedValues()
         findAuthors(of: state.history.versions.map(\.revision))
@@ -258,7 +259,9 @@ extension KeysScreen {
         case .right: right()
         case .open: open()
         case .refresh: if panel == .tree, state.comparison != nil { compareAgain() } else { reload() }
-        case .own(let own): if let verb = own.verb as? KeysVerb { perform(verb) }
+        case .own(let own):
+            if let verb = own.verb as? KeysVerb { perform(verb) }
+            if let verb = own.verb as? ReadingVerb { perform(verb) }
         default: break
         }
     }
@@ -446,8 +449,8 @@ extension KeysScreen {
         var pattern = KeyPattern([])
         search.failure = nil
         do { pattern = try search.pattern } catch { search.failure = error.description }
-        let isEmpty = pattern.bytes.isEmpty
-        var prefix = Key([])
+        let isEmpty = pattern.bytes.isEmpty && pattern.kind != .largest
+        var prefix = Key(pattern.kind == .largest ? pattern.bytes : [])
         // A text that starts like a path is a prefix: one range request instead of a scan. Further words are searched below it.
         if pattern.kind == .words, let separator = state.separator, pattern.bytes.first == separator {
             prefix = Key(pattern.words[0])

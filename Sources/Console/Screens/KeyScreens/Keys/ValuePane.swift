@@ -3,11 +3,10 @@ import QuarterdeckKubernetes
 import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckValues
-import QuarterdeckYAML
 
 /// The ways to show a value, by their names on the screen.
 package enum ValueMode: String, Hashable, Sendable {
-    case decoded = "decoder", yaml, json, text, hex
+    case decoded = "decoder", yaml, json, protobuf, text, hex
 }
 
 package struct ValuePane: Hashable, Sendable {
@@ -33,8 +32,15 @@ package struct ValuePane: Hashable, Sendable {
     private(set) var chosenMode: ValueMode?
     /// Made once per value, mode and width, so that drawing costs only what is visible.
     private(set) var document = ValueDocument.empty
+    private var value = ShownValue([])
     /// The value as a Kubernetes object. nil: it is something else.
-    package private(set) var object: StoredObject?
+    package var object: StoredObject? { value.object }
+    var isCompressed: Bool { value.readable.isCompressed }
+    var showsSecrets = false {
+        didSet { if showsSecrets != oldValue, shownBytes != nil { layOut() } }
+    }
+    /// The shown or the former version has a secret, covered or not.
+    private(set) var hasSecret = false
     /// The output of the user's own decoder for the current value.
     var decoded: DecodedValue? {
         didSet { if decoded != oldValue { show() } }
@@ -60,22 +66,22 @@ package struct ValuePane: Hashable, Sendable {
     init(key: Key? = nil) { self.key = key }
 
     private mutating func show() {
-        let bytes = shownBytes ?? []
-        object = StoredObject(bytes)
+        value = ShownValue(shownBytes ?? [])
         let modes = modes
         mode = chosenMode.flatMap { modes.contains($0) ? $0 : nil } ?? modes[0]
         layOut()
     }
 
+    private var text: ShownValue.Text {
+        mode == .decoded ? ShownValue.Text(bytes: decodedText ?? [], mode: mode) : value.text(in: mode)
+    }
+
     private mutating func layOut() {
         guard columns > 0 else { return }
-        let old = document
-        if mode == .yaml, let object {
-            document = ValueDocument(object, columns: columns)
-        } else {
-            let bytes = (mode == .decoded ? decodedText : shownBytes) ?? []
-            document = ValueDocument(bytes, mode: mode, limit: ValuePane.previewLimit, columns: columns)
-        }
+        let (old, text) = (document, text)
+        let covered = text.covered(of: key ?? Key([]))
+        hasSecret = covered != text
+        document = (showsSecrets ? text : covered).document(columns: columns)
         document.keepFolds(of: old)
         document.search(Array(searched.utf8))
         match = min(match, max(0, document.matches.count - 1))
@@ -84,20 +90,22 @@ package struct ValuePane: Hashable, Sendable {
 
     private mutating func compare() {
         (formerDocument, newLines, oldLines) = (nil, [], [])
-        guard columns > 0, let former, max(former.value.count, shownBytes?.count ?? 0) <= ValueChange.limitBytes else {
+        guard columns > 0, let former, mode != .decoded, mode != .hex,
+            max(former.value.count, shownBytes?.count ?? 0) <= ValueChange.limitBytes,
+            !isCompressed || value.readable.content.count <= ValueChange.limitBytes
+        else { return }
+        let before = ShownValue(former.value, limitBytes: ValueChange.limitBytes)
+        let isObject = mode == .yaml && object != nil
+        guard isObject ? before.object != nil : before.readable.kind == (mode == .protobuf ? .protobuf : .text) else {
             return
         }
-        switch mode {
-        case .decoded, .hex: return
-        case .yaml where object != nil:
-            formerDocument = StoredObject(former.value).map { ValueDocument($0, columns: columns) }
-        case .json, .yaml, .text:
-            if Format.isText(former.value) {
-                formerDocument = ValueDocument(
-                    former.value, mode: mode, limit: ValuePane.previewLimit, columns: columns)
-            }
-        }
-        if let formerDocument { (newLines, oldLines) = document.differences(from: formerDocument) }
+        let formerText = before.text(in: mode)
+        let covered = formerText.covered(of: key ?? Key([]))
+        if covered != formerText { hasSecret = true }
+        // A cover keeps the lines, so a secret that has changed gets its mark.
+        let old = formerText.document(columns: columns)
+        (newLines, oldLines) = text.document(columns: columns).differences(from: old)
+        formerDocument = showsSecrets || covered == formerText ? old : covered.document(columns: columns)
     }
 
     mutating func fit(columns: Int) {
@@ -149,17 +157,7 @@ package struct ValuePane: Hashable, Sendable {
         version == nil && decoded?.modRevision == current?.modRevision ? decoded?.text : nil
     }
 
-    private var modes: [ValueMode] {
-        let special: [ValueMode] = (decodedText == nil ? [] : [.decoded]) + (object == nil ? [] : [.yaml])
-        return special + ValuePane.modes(of: shownBytes ?? [])
-    }
-
-    /// How a value can be shown, the way that fits it first.
-    static func modes(of value: [UInt8]) -> [ValueMode] {
-        if ValueDocument.isJSON(value, limit: previewLimit) { return [.json, .text, .hex] }
-        guard Format.isText(value) else { return [.hex, .text] }
-        return YAMLNode.structure(in: value) == nil ? [.text, .hex] : [.yaml, .text, .hex]
-    }
+    private var modes: [ValueMode] { (decodedText == nil ? [] : [.decoded]) + value.modes }
 
     var shownBytes: [UInt8]? { version?.value ?? current?.value }
 }

@@ -13,9 +13,13 @@ extension KeysScreen {
         }
         var facts: [Span] = []
         if let bytes = pane.shownBytes { facts = [Span(pane.mode.rawValue, .dim), Span((pane.document.endsWithCRLF ? " · CRLF" : "") + " · \(Format.bytes(bytes.count))", .dim)] }
+        if pane.isCompressed, !facts.isEmpty { facts.insert(Span("gzip · ", .dim), at: 0) }
         if let comparison = state.comparison, comparison.point != .now { facts.insert(Span("in \(Format.fitted(comparison.fromText, 20)) · ", .text), at: 0) }
         let isFocused = panel == .value, room = max(10, rect.content.columns - facts.cellWidth - 6)
-        let keys = isFocused && pane.current != nil ? [Span("m", .key, .bold), Span(" mode", .faint)] : []
+        var keys = console.secretKeys(if: pane.hasSecret)
+        if isFocused, pane.current != nil {
+            keys = [Span("m", .key, .bold), Span(keys.isEmpty ? " mode" : " mode  ", .faint)] + keys
+        }
         var inside = canvas.panel(
             rect, isFocused: isFocused, title: [Span(Format.fittedTail(Format.text(key), room), .title, .bold)],
             right: facts, keys: keys)
@@ -124,8 +128,9 @@ extension KeysScreen {
         let versions = history.failure == nil && state.value.key != nil ? history.versions : []
         let isWhole = history.isComplete && versions.last.map { $0.version <= 1 } ?? false
         let facts = versions.isEmpty ? [] : [Span((isWhole ? "" : "the newest ") + Format.plural(Int64(versions.count), "version"), .dim)]
-        let keys =
+        var keys =
             isFocused && !versions.isEmpty ? [Span("↵", .key, .bold), Span(" show  ", .faint), Span("R", mode == .readOnly ? .faint : .key, .bold), Span(" restore", .faint)] : []
+        if history.hasSecret { keys += (keys.isEmpty ? [] : [Span("  ")]) + console.secretKeys(if: true) }
         var empty: [Span] = []
         if let failure = history.failure { empty = [Span(failure, .bad)] } else if history.request != nil { empty = [Span("loading…", .faint)] }
         let revisions = versions.map { "rev " + Format.count($0.revision) }
@@ -162,11 +167,11 @@ extension KeysScreen {
         let version = history.versions[index], older = index + 1 < history.versions.count ? history.versions[index + 1] : nil
         if version.version == 0 { return [Span("deleted", .text)] }
         func value(_ remark: String) -> [Span] {
-            [Span(remark, .dim)] + history.summaries[index].spans(width: width - remark.cellWidth, now: now, .text)
+            [Span(remark, .dim)] + spans(of: history.summaries[index], width: width - remark.cellWidth, .text)
         }
         if version.version == 1 { return value(older?.version == 0 ? "created again  " : "created  ") }
         guard let older else { return value("") }
         if older.value == version.value { return value("written again  ") }
-        return history.changes[index]?.spans(width: width) ?? value("")
+        return (console.showsSecrets ? history.changes : history.coveredChanges)[index]?.spans(width: width) ?? value("")
     }
 }

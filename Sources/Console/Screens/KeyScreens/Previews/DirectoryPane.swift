@@ -2,7 +2,7 @@ import Base
 import QuarterdeckModel
 import QuarterdeckScreenKit
 
-/// The content of the selected directory: its children, or a table of its directories.
+/// The content of the selected directory: its children, or a table of its directories or documents.
 struct DirectoryPane: Hashable, Sendable {
     let prefix: Key
     private(set) var page: DirectoryPage?
@@ -16,6 +16,8 @@ struct DirectoryPane: Hashable, Sendable {
     var hasKeyboard = false
     /// Keys of the table that have changed, with their newest versions.
     private var changed: [Key: KeySummary] = [:]
+    /// The number of values in the last read.
+    private var keyCount = 0
 
     /// No panel has more rows.
     static let childLimit = 60
@@ -35,10 +37,12 @@ struct DirectoryPane: Hashable, Sendable {
         return table?.columns.filter { $0.name.containsBytes(text) } ?? []
     }
 
+    var selectedColumn: DirectoryTable.Column? { columns.dropFirst(column).first }
+
     /// The key of the selected cell, which may not exist.
     var selectedPath: Key? {
         guard let table, table.rows.indices.contains(cursor.selection) else { return nil }
-        return columns.dropFirst(column).first.map { table.key(row: cursor.selection, $0) }
+        return selectedColumn.map { table.key(row: cursor.selection, $0) }
     }
 
     /// The selected child, or the key of the selected cell.
@@ -60,9 +64,10 @@ struct DirectoryPane: Hashable, Sendable {
 
     mutating func receive(_ content: DirectoryContent, at now: Moment) {
         let (former, selected) = (table, rowPaths.dropFirst(cursor.selection).first)
-        let name = columns.dropFirst(column).first?.name
+        let name = selectedColumn?.name
         request = nil
         page = content.page
+        keyCount = content.keys.count
         changed = changed.filter { $0.value.modRevision > content.page.revision }
         table = content.page.request.separator.flatMap {
             DirectoryTable(content.keys, below: prefix, separator: $0, replacing: former)
@@ -86,7 +91,7 @@ struct DirectoryPane: Hashable, Sendable {
                 if !change.isDelete { continue }
             }
             // A larger table is read less often.
-            let pause = 500 + 2 * Int64((table?.rows.count ?? 0) * (table?.columns.count ?? 0))
+            let pause = 500 + 2 * Int64(keyCount)
             if due == nil { due = now.advanced(byMilliseconds: pause) }
         }
     }

@@ -11,15 +11,38 @@ extension KeysScreen {
     func listedValue(of key: KeySummary, width: Int) -> [Span] {
         guard key.version > 0 else { return [Span("deleted", .faint)] }
         guard let preview = state.listed[key.key] else { return [] }
-        return preview.value.spans(width: width, now: now, preview.key.modRevision < key.modRevision ? .faint : .dim)
+        return spans(of: preview.value, width: width, preview.key.modRevision < key.modRevision ? .faint : .dim)
+    }
+
+    func spans(of value: ValueSummary, width: Int, _ slot: Slot) -> [Span] {
+        value.shown(withSecrets: console.showsSecrets).spans(width: width, now: now, slot)
+    }
+
+    /// The key that uncovers, if the summary of one of these keys has a secret.
+    func secretKeys(among keys: some Sequence<KeySummary>) -> [Span] {
+        console.secretKeys(if: keys.contains { state.listed[$0.key]?.value.coveredText != nil })
+    }
+
+    private func secretKeys(in pane: DirectoryPane) -> [Span] {
+        let cursor = pane.cursor
+        guard let table = pane.table else { return secretKeys(among: pane.wanted(rows: cursor.visible)) }
+        let rows = table.rows.indices.dropFirst(cursor.first(of: cursor.visible)).prefix(cursor.visible)
+        return console.secretKeys(
+            if: pane.columns.contains { column in rows.contains { table.value(row: $0, column)?.coveredText != nil } })
     }
 
     func drawDirectory(_ canvas: inout Canvas, _ rect: Rect, _ pane: DirectoryPane) {
         var facts = pane.table.map { ["\(Format.count($0.rows.count)) alike"] } ?? []
-        if case .directory(_, let count?)? = state.listedRow?.kind { facts.append(Format.plural(count, "key")) }
+        if let table = pane.table, table.hasDocuments {
+            facts = [Format.plural(Int64(table.rows.count), "document")]
+        } else if case .directory(_, let count?)? = state.listedRow?.kind {
+            facts.append(Format.plural(count, "key"))
+        }
         let right = [Span(facts.joined(separator: ", "), .dim)]
         let path = Format.fittedTail(Format.text(pane.prefix), max(10, rect.content.columns - right.cellWidth - 6))
-        var inside = canvas.panel(rect, isFocused: panel == .value, title: [Span(path, .title, .bold)], right: right)
+        var inside = canvas.panel(
+            rect, isFocused: panel == .value, title: [Span(path, .title, .bold)], right: right,
+            keys: secretKeys(in: pane))
         if pane.cursor.showsFilter { drawFilter(&canvas, pane.cursor, inside.takeBottom(1), []) }
         guard inside.rows > 1, let page = pane.page else { return }
         if let failure = page.failure { return drawLines(failureLines(failure), &canvas, inside) }
@@ -135,7 +158,7 @@ extension KeysScreen {
         if isOdd { canvas.text("▎", place.column, place.row, .ink(.warn)) }
         var slot: Slot = isOdd ? .warn : column.hasMajority ? .dim : .text
         if let cell, pane.isOld(cell) { slot = .faint }
-        let spans = cell?.value.spans(width: place.columns - 1, now: now, slot) ?? [Span("–", slot)]
+        let spans = cell.map { self.spans(of: $0.value, width: place.columns - 1, slot) } ?? [Span("–", slot)]
         canvas.summary(spans, place.column + 1, place.row, width: place.columns - 1)
     }
 }

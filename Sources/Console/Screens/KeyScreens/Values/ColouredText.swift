@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckValues
 import QuarterdeckWidgets
 
 /// The lines of a value with a colour for each byte, and the blocks that can be folded.
@@ -32,8 +33,9 @@ struct ColouredText: Hashable, Sendable {
         lines.append(Line(range: start..<text.count))
     }
 
-    /// The lines are those of `JSON.formatted`. nil: the value is not JSON.
-    init?(json value: [UInt8]) {
+    /// The lines are those of `JSON.formatted`, with escapes decoded. nil: the value is not JSON.
+    init?(json stored: [UInt8]) {
+        let value = Escapes.reduced(stored)
         guard let tokens = try? JSON.tokens(value) else { return nil }
         hasBrackets = true
         var open: [Int] = []

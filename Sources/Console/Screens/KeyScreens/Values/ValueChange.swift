@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckKubernetes
 import QuarterdeckModel
 import QuarterdeckValues
@@ -18,15 +19,32 @@ struct ValueChange: Hashable, Sendable {
 
     /// In the order of the value. nil: the values are binary or too large. An empty list: only blanks differ.
     static func between(_ old: [UInt8], _ new: [UInt8]) -> [ValueChange]? {
-        if let old = StoredObject.lines(old), let new = StoredObject.lines(new) { return between(old, new, isYAML: true) }
-        guard max(old.count, new.count) <= limitBytes, Format.isText(old), Format.isText(new) else { return nil }
-        if let old = JSONNode(old), let new = JSONNode(new) {
-            var changes: [ValueChange] = []
-            JSONNode.compare(old, new, path: "", &changes)
-            return changes
+        between(old, new) { $0 }
+    }
+
+    /// - Parameter shown: changes each text before the comparison.
+    fileprivate static func between(_ old: [UInt8], _ new: [UInt8], shown: ([UInt8]) -> [UInt8]) -> [ValueChange]? {
+        if let old = StoredObject.lines(old), let new = StoredObject.lines(new) {
+            let lines = [old, new].map { LineDiff.rawLines(shown(Array($0.joined(separator: "\n").utf8))) }
+            return between(lines[0], lines[1], isYAML: true)
+        }
+        guard max(old.count, new.count) <= limitBytes else { return nil }
+        let values = [old, new].map { ReadableValue($0, limitBytes: limitBytes) }
+        guard values.allSatisfy({ $0.kind != .binary }) else { return nil }
+        let (old, new) = (shown(values[0].content), shown(values[1].content))
+        if let changes = between(json: Escapes.reduced(old), Escapes.reduced(new)) {
+            // If only escapes differ, they are shown.
+            return changes.isEmpty ? between(json: old, new) : changes
         }
         let isYAML = YAMLNode.structure(in: old) != nil && YAMLNode.structure(in: new) != nil
         return between(LineDiff.rawLines(old), LineDiff.rawLines(new), isYAML: isYAML)
+    }
+
+    private static func between(json old: [UInt8], _ new: [UInt8]) -> [ValueChange]? {
+        guard let old = JSONNode(old), let new = JSONNode(new) else { return nil }
+        var changes: [ValueChange] = []
+        JSONNode.compare(old, new, path: "", &changes)
+        return changes
     }
 
     private static func between(_ old: [String], _ new: [String], isYAML: Bool) -> [ValueChange] {
@@ -147,6 +165,17 @@ private indirect enum JSONNode {
 }
 
 extension [ValueChange] {
+    /// These changes between two values, without their secrets. A secret that has changed is still listed.
+    func covered(_ old: [UInt8], _ new: [UInt8], of key: Key) -> [ValueChange] {
+        let visible = ValueChange.between(old, new) { Secrets.covered($0, of: key) } ?? []
+        let paths = Set(visible.map(\.path))
+        let cover = Secrets.cover
+        return visible
+            + filter { !paths.contains($0.path) }.map {
+                ValueChange(path: $0.path, old: $0.old == nil ? nil : cover, new: $0.new == nil ? nil : cover)
+            }
+    }
+
     /// As many changes as fit, or their number. Old texts are quiet, and new ones are bright.
     package func spans(width: Int) -> [Span] {
         guard let first else { return [Span("only blanks differ", .dim)] }

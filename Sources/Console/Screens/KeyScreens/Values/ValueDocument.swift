@@ -1,5 +1,6 @@
 import Algorithms
 import QuarterdeckModel
+import QuarterdeckValues
 import QuarterdeckWidgets
 
 /// A value laid out in the rows of a panel. Only the rows in sight are turned into text.
@@ -30,9 +31,8 @@ struct ValueDocument: Hashable, Sendable {
     private var hex: HexRows?
     /// The lines whose children are hidden, counted from 0.
     private var folded: Set<Int> = []
-    /// The offsets at which the searched text begins, ascending.
-    private(set) var matches: [Int] = []
-    private var matchLength = 0
+    /// The places of the searched text, ascending.
+    private(set) var matches: [Range<Int>] = []
     /// Only the beginning was laid out.
     var isCut = false
 
@@ -48,7 +48,7 @@ struct ValueDocument: Hashable, Sendable {
         switch mode {
         case .hex where !shown.isEmpty: hex = HexRows(shown, columns: columns)
         case .json: text = ColouredText(json: shown) ?? ColouredText(text: shown)
-        case .yaml: text = ColouredText(yaml: shown)
+        case .yaml, .protobuf: text = ColouredText(yaml: shown)
         case .text, .decoded, .hex: text = ColouredText(text: shown)
         }
         layOut()
@@ -176,31 +176,17 @@ struct ValueDocument: Hashable, Sendable {
 
     // MARK: Search
 
-    /// ASCII letters match in either case unless the text has a capital.
-    mutating func search(_ needle: [UInt8]) {
-        let bytes = hex?.bytes ?? text.bytes
-        let isExact = needle.contains { (0x41...0x5a).contains($0) }
-        func isSame(_ byte: UInt8, _ wanted: UInt8) -> Bool {
-            byte == wanted || !isExact && byte &- 0x41 < 26 && byte | 0x20 == wanted
-        }
-        matches = []
-        matchLength = needle.count
-        var start = 0
-        while !needle.isEmpty, start + needle.count <= bytes.count {
-            let isMatch = needle.indices.allSatisfy { isSame(bytes[start + $0], needle[$0]) }
-            if isMatch { matches.append(start) }
-            start += isMatch ? needle.count : 1
-        }
-    }
+    /// Letters match in either case unless the text has a capital.
+    mutating func search(_ needle: [UInt8]) { matches = TextSearch(needle).ranges(in: hex?.bytes ?? text.bytes) }
 
     private func isMatch(_ offset: Int) -> Bool {
-        let next = matches.partitioningIndex { $0 > offset }
-        return next > 0 && offset < matches[next - 1] + matchLength
+        let next = matches.partitioningIndex { $0.lowerBound > offset }
+        return next > 0 && matches[next - 1].contains(offset)
     }
 
     /// Unfolds the blocks around a match, and returns its row.
     mutating func reveal(match: Int) -> Int {
-        let offset = matches[match]
+        let offset = matches[match].lowerBound
         let line = text.lines.partitioningIndex { $0.range.lowerBound > offset } - 1
         let hiding = folded.filter { $0 < line && line <= $0 + text.lines[$0].children }
         if !hiding.isEmpty {

@@ -31,6 +31,7 @@ extension WatchScreen {
             if panel == .watchList {
                 if !state.sessions.isEmpty { panel = .stream }
             } else { openEventKey() }
+        case .own(OwnVerb(ReadingVerb.uncover)): toggleSecrets()
         case .own(let own): if let verb = own.verb as? WatchVerb { perform(verb) }
         default: break
         }

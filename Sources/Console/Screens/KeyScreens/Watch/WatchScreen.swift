@@ -31,12 +31,13 @@ package struct WatchScreen: Screen {
         WatchVerb.row(.freeze, "freeze", .watch, " ", "freeze", "hold the stream still, or follow it again; all is counted and kept", rank: 11),
         WatchVerb.row(.clear, "clear-stream", .watch, "c", "clear", "forget the events so far", rank: 20),
         WatchVerb.row(.save, "save-stream", .watch, "o", "save", "save the events to a JSON-lines file", rank: 21),
+        ReadingVerb.uncoverRow(in: .watch),
     ]
 
     package func obstacle(to verb: Verb) -> String? {
         let needsWatch =
             switch verb {
-            case .own(let own): own.verb as? WatchVerb != .add
+            case .own(let own): own.verb is WatchVerb && own.verb as? WatchVerb != .add
             case .filter: true
             default: false
             }
@@ -59,9 +60,10 @@ package struct WatchScreen: Screen {
         guard let index = state.index else { return }
         let session = state.sessions[index]
         state.sessions[index].lines.step = session.lines.isHeld ? 1 : session.oneIn(visibleRows: session.lines.cursor.visible)
-        guard clients.hasLedger else { return }
         let (rows, cursor) = (state.sessions[index].lines.rows, session.lines.cursor)
-        findAuthors(of: rows.dropFirst(cursor.top).prefix(cursor.visible).compactMap(\.event?.revision))
+        let visible = rows.dropFirst(cursor.top).prefix(cursor.visible).compactMap(\.event)
+        state.decode(visible)
+        if clients.hasLedger { findAuthors(of: visible.map(\.revision)) }
     }
 }
 

@@ -1,5 +1,6 @@
 import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckValues
 
 /// One watch and what came of it.
 package struct WatchSession: Hashable, Sendable {
@@ -120,18 +121,26 @@ extension WatchSession.Line {
 package struct EventFilter: Hashable, Sendable {
     package let text: [UInt8]
     /// A key is typed as it is drawn.
-    private let name: [UInt8]
+    private let name: TextSearch
+    private let part: TextSearch
+    private let forms: SearchedForms
+
+    /// Each key press filters all events again, so only the beginning of a value is searched.
+    private static let limitBytes = 4_096
 
     init(_ text: String) {
         self.text = Array(text.utf8)
-        name = (try? KeyNotation.read(text, isPart: true)) ?? self.text
+        name = TextSearch((try? KeyNotation.read(text, isPart: true)) ?? self.text)
+        part = TextSearch(self.text)
+        forms = SearchedForms(for: self.text, limitBytes: Self.limitBytes)
     }
 
     package func passes(_ line: WatchSession.Line) -> Bool {
         guard case .event(let event) = line else { return false }
         if text == Array("put".utf8) { return !event.isDelete || event.key.bytes.containsBytes(text) }
         if text == Array("del".utf8) { return event.isDelete || event.key.bytes.containsBytes(text) }
-        return event.key.bytes.containsBytes(name) || event.kv.value.prefix(4_096).containsBytes(text)
+        return name.occurs(in: event.key.bytes)
+            || forms.any(of: Array(event.kv.value.prefix(Self.limitBytes)), passes: part.occurs)
     }
 }
 
@@ -140,6 +149,8 @@ package struct WatchState: Hashable, Sendable {
     package var sessions: [WatchSession] = [] { didSet { if sessions.count != list.rows.count { list.show(sessions.map(\.id)) } } }
     package var list = ListPanel<WatchID>()
     private var lastID = 0
+    /// The values of the events in sight, so that a frame does not decode them again.
+    private(set) var decoded: [EventValues.ID: EventValues] = [:]
 
     /// The place of the selected watch in `sessions`. nil: no watch is open.
     package var index: Int? { list.selected.flatMap { id in sessions.firstIndex { $0.id == id } } }
@@ -150,6 +161,12 @@ package struct WatchState: Hashable, Sendable {
         set { if let index { sessions[index].lines.cursor = newValue } }
     }
 
+    func values(of event: ReceivedEvent) -> EventValues { decoded[EventValues.ID(event)] ?? EventValues(event) }
+
+    mutating func decode(_ visible: [ReceivedEvent]) {
+        decoded = Dictionary(visible.map { (EventValues.ID($0), values(of: $0)) }) { first, _ in first }
+    }
+
     mutating func newID() -> WatchID {
         lastID += 1
         return WatchID(number: lastID)
@@ -157,26 +174,6 @@ package struct WatchState: Hashable, Sendable {
 }
 
 extension Collection<UInt8> {
-    /// Whether `needle` occurs; ASCII letters of either case match when the needle is all lower case.
-    package func containsBytes(_ needle: [UInt8]) -> Bool {
-        guard let head = needle.first else { return true }
-        guard needle.count <= count else { return false }
-        let foldsCase = !needle.contains { $0 >= 0x41 && $0 <= 0x5a }
-        func same(_ a: UInt8, _ b: UInt8) -> Bool { a == b || (foldsCase && a >= 0x41 && a <= 0x5a && a + 32 == b) }
-        var start = startIndex
-        let last = index(startIndex, offsetBy: count - needle.count)
-        while start <= last {
-            if same(self[start], head) {
-                var a = start
-                var isMatch = true
-                for b in needle {
-                    if !same(self[a], b) { isMatch = false; break }
-                    a = index(after: a)
-                }
-                if isMatch { return true }
-            }
-            start = index(after: start)
-        }
-        return false
-    }
+    /// Whether `needle` occurs. Letters match in either case unless the needle has a capital.
+    package func containsBytes(_ needle: [UInt8]) -> Bool { TextSearch(needle).occurs(in: Array(self)) }
 }

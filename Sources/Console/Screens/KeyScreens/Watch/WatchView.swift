@@ -121,6 +121,9 @@ extension WatchScreen {
         } else if lines.cursor.isFiltering, !lines.cursor.isFiltered {
             keys = [Span("a part of a key or value, put, or del", .dim)]
         }
+        if !lines.cursor.isFiltering, state.decoded.values.contains(where: \.hasSecret) {
+            keys += (keys.isEmpty ? [] : [Span("  ")]) + console.secretKeys(if: true)
+        }
         drawList(
             &canvas, rect, .stream, title: [Span(Format.fittedTail(session.title, max(10, rect.columns / 2)), .title, .bold)], right: rate(session, step: lines.step) + kept, keys: keys,
             table(lines.rows, of: session, rect.content.columns))
@@ -171,14 +174,7 @@ extension WatchScreen {
     }
 
     private func change(_ event: ReceivedEvent, room: Int) -> [Span] {
-        let new = Span(ValueText.plain(event.kv.value, limit: 200), .text)
-        guard let previous = event.previousValue else { return event.isDelete ? [Span("deleted", .dim)] : [new] }
-        if event.isDelete { return [Span("was ", .dim), Span(ValueText.plain(previous, limit: 200), .dim)] }
-        if previous == event.kv.value { return [Span("same value written again", .dim)] }
-        // Many rows are compared for each frame.
-        if max(previous.count, event.kv.value.count) < 512, let changes = ValueChange.between(previous, event.kv.value) { return changes.spans(width: room) }
-        let old = ValueText.plain(previous, limit: 200)
-        return [Span(Format.fitted(old, max(8, (room - 3) / 2)), .dim), Span(" → ", .faint), new]
+        state.values(of: event).spans(width: room, now: now, showsSecrets: console.showsSecrets)
     }
 
     /// The selected event, or the newest one.
@@ -190,14 +186,20 @@ extension WatchScreen {
             return
         }
         let title = Format.fittedTail(Format.text(event.key), rect.content.columns - 16)
-        let inside = canvas.panel(rect, title: [Span(title, .title, .bold)], right: event.isDelete ? [Span("deleted", .delete)] : [Span(Format.bytes(event.kv.value.count), .dim)])
+        // A deleted key has the value that it had.
+        let stored = event.isDelete ? event.previousValue ?? [] : event.kv.value
+        let value = EventValues.head(of: stored)
+        let shown = ShownValue(value, limitBytes: EventValues.limitBytes)
+        let text = shown.text(in: shown.modes[0], limitBytes: EventValues.limitBytes)
+        let covered = text.covered(of: event.key)
+        let size = event.isDelete ? Span("deleted", .delete) : Span(Format.bytes(event.kv.value.count), .dim)
+        let inside = canvas.panel(
+            rect, title: [Span(title, .title, .bold)], right: [size], keys: console.secretKeys(if: covered != text))
         let lease = event.kv.lease == 0 ? "no lease" : "lease \(Format.hex(event.kv.lease))"
         let version = event.isDelete ? "deleted" : event.kv.version == 1 ? "created" : "version \(event.kv.version)"
         canvas.text("\(version) at revision \(Format.count(event.revision))" + (event.isDelete ? "" : "; \(lease)"), inside.column, inside.row, width: inside.columns, .ink(.dim))
-        // A deleted key has the value that it had.
-        let value = Array((event.isDelete ? event.previousValue ?? [] : event.kv.value).prefix(8_192))
         guard !value.isEmpty || !event.isDelete else { return }
-        let document = ValueDocument(value, mode: ValuePane.modes(of: value)[0], limit: value.count, columns: inside.columns)
+        let document = (console.showsSecrets ? text : covered).document(columns: inside.columns)
         for (line, row) in document.rows.prefix(max(0, inside.rows - 2)).enumerated() { canvas.spans(row.spans, inside.column, inside.row + 2 + line, width: inside.columns) }
     }
 }

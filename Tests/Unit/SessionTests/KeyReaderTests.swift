@@ -1,0 +1,99 @@
+import Base
+import Client
+import QuarterdeckSystem
+import Synchronization
+import Testing
+
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
+
+@Suite struct KeyReaderTests {
+    private final class Keys: KeySource {
+        let all: [KeyValue]
+        /// The bytes of the values in each answer.
+        let answers = Mutex<[Int]>([])
+
+        init(_ values: [(key: String, value: String)]) {
+            all = values.sorted { $0.key < $1.key }.map {
+                KeyValue(key: Array($0.key.utf8), value: Array($0.value.utf8))
+            }
+        }
+
+        func range(_ query: RangeQuery) async throws -> Client.RangeResult {
+            let found = all.filter { kv in
+                switch query.range {
+                case .single(let key): kv.path == key
+                case .from(let start): kv.path >= start
+                case .bounded(let start, let end): kv.path >= start && kv.path < end
+                }
+            }
+            var result = Client.RangeResult()
+            result.header.revision = 1
+            result.count = Int64(found.count)
+            result.kvs = found.prefix(query.countOnly ? 0 : Int(query.limit)).map {
+                query.keysOnly ? KeyValue(key: $0.key, value: []) : $0
+            }
+            result.more = result.kvs.count < found.count
+            answers.withLock { $0.append(result.kvs.reduce(0) { $0 + $1.value.count }) }
+            return result
+        }
+
+        func events(of read: (KeyReader) async -> Void) async -> [DataEvent] {
+            let mailbox = Mailbox()
+            await read(KeyReader(self, scope: nil, mailbox: mailbox, in: TaskTree()))
+            return mailbox.take()
+        }
+
+        func search(_ pattern: KeyPattern, limit: Int = 10) async -> [KeySummary] {
+            let events = await events { await $0.search(RequestID(number: 1), Key([]), pattern, limit, revision: 0) }
+            var found: [KeySummary] = []
+            for case .searchResults(_, let keys, _, _, nil) in events { found += keys }
+            return found
+        }
+
+        func table() async -> [KeyPreview]? {
+            let request = DirectoryRequest(prefix: Key("/d/"), separator: UInt8(ascii: "/"), limit: 60)
+            let events = await events { await $0.load(.directory(RequestID(number: 1), request)) }
+            return if case .preview(.directory(_, let content))? = events.first { content.keys } else { nil }
+        }
+    }
+
+    @Test(arguments: 1...3 as ClosedRange<UInt64>) func theLargestKeysAreFoundPageByPage(seed: UInt64) async {
+        var random = SeededGenerator(seed: seed)
+        let sizes = (0..<400).map { _ in Int.random(in: 0...60_000, using: &random) }
+        let keys = Keys(sizes.enumerated().map { ("/\($0)", String(repeating: "x", count: $1)) })
+        let found = await keys.search(KeyPattern([], kind: .largest, isInValues: true))
+        #expect(found.compactMap(\.valueSizeBytes).sorted().suffix(10) == sizes.sorted().suffix(10))
+        #expect(found.count < 100 && keys.answers.withLock { $0.allSatisfy { $0 < 3 << 20 } })
+    }
+
+    @Test(arguments: ["/api/orders", "北京", "a=1&b", "привет", "\"status\": 0"])
+    func valuesAreSearchedDecoded(text: String) async {
+        let json = #"{"uri":"\/api\/orders?a=1\u0026b","city":"\u5317\u4eac Привет","status":0}"#
+        let keys = Keys([("/a", json), ("/b", #"{"status":1}"#)])
+        for kind in [KeyPattern.Kind.part, .expression] where kind == .part || text != "привет" {
+            let found = await keys.search(KeyPattern(Array(text.utf8), kind: kind, isInValues: true))
+            #expect(found.map(\.key) == [Key("/a")])
+        }
+    }
+
+    @Test func aPartOfAKeyMatchesInEitherCaseUnlessItHasACapital() async {
+        let keys = Keys([("/Über/Web", ""), ("/über/web", "")])
+        let counts = [
+            await keys.search(KeyPattern(Array("über/web".utf8))).count,
+            await keys.search(KeyPattern(Array("Über".utf8))).count,
+            await keys.search(KeyPattern(Array("Web".utf8))).count,
+        ]
+        #expect(counts == [2, 1, 1])
+    }
+
+    @Test func aDirectoryIsReadWholeOnlyIfItsDocumentsAreAlike() async {
+        let alike = await Keys((0..<300).map { ("/d/\($0)", #"{"id":\#($0)}"#) }).table()
+        #expect(alike?.count == 300)
+        for format in [#"{"fieldN":1}"#, "plain text N"] {
+            let keys = Keys((100..<400).map { ("/d/\($0)", format.replacing("N", with: "\($0)")) })
+            let table = await keys.table()
+            #expect(table == [] && keys.answers.withLock { $0.reduce(0, +) } < 100 * 14)
+        }
+    }
+}
