@@ -393,7 +393,7 @@ let suites = [
     tests(
         "UITests",
         [
-            "Auth", "Base", "ClusterScreens", "FailoverScreens", "KeyScreens", "Ledger", "Model", "ScreenKit",
+            "Auth", "Base", "Client", "ClusterScreens", "FailoverScreens", "KeyScreens", "Ledger", "Model", "ScreenKit",
             "TestLedger", "UI", "Values", "Widgets", "Wire", "YAML",
         ], exclude: ["Goldens"]),
 ]

@@ -13,8 +13,6 @@ public enum ClusterCommand: Hashable, Sendable {
     case loadHistory(RequestID, key: Key, modRevision: Revision, limit: Int)
     /// Answer: `.lease`.
     case loadLease(LeaseID)
-    /// Count the keys under a prefix and give up to `samples` of them. Answer: `.count`.
-    case countPrefix(RequestID, prefix: Key, samples: Int)
     /// Scan for keys under `prefix` that match the pattern (an empty one matches all), as of `revision` (0: now), in pages of bounded size, until `limit` keys
     /// are found or the prefix ends. Answers: `.searchResults`, any number, the last with `isFinished`. A new search cancels the running one.
     /// A search for words reads all keys, and reports each one that is among the best `limit` so far.
@@ -29,23 +27,8 @@ public enum ClusterCommand: Hashable, Sendable {
 
     case past(PastCommand)
 
-    // MARK: Writes to the cluster
-    /// Answer to each: `.finished` with the same id.
-    case put(RequestID, key: Key, value: [UInt8], lease: LeaseID, expecting: Expectation)
-    case delete(RequestID, key: Key, expecting: Expectation)
-    /// One transaction: `to` must not exist, `from` unchanged; put and delete together, lease kept.
-    case rename(RequestID, from: Key, to: Key, value: [UInt8], lease: LeaseID, modRevision: Revision)
-    /// Answer: `.finished`, with the number of keys.
-    case move(RequestID, KeyMove)
-    /// Deletes the marked keys, each with its guard. The answer carries the deleted keys.
-    case deleteKeys(RequestID, [KeySummary])
-    /// For a cluster without space for transactions: each key is read, compared and deleted in separate requests. A write by another client in between is
-    /// deleted, too. Answer: as for `deleteKeys`.
-    case deleteUnguarded(RequestID, [KeySummary])
-    /// The answer carries the deleted keys if there are at most `undoLimit`.
-    case deletePrefix(RequestID, prefix: Key, undoLimit: Int)
-    /// Undo of deletes: write these keys again, each only if it still does not exist. Leases that have ended are not restored.
-    case restore(RequestID, [KeyValue])
+    // MARK: Writes of keys
+    case keys(WriteCommand)
 
     // MARK: Leases, users and roles
     /// Answers: `.leases`, and `.finished` to each write.
@@ -91,10 +74,8 @@ public enum ClusterCommand: Hashable, Sendable {
     /// Read `/metrics` of every member each second from now on, or stop that. Answers: `.metrics`.
     case scrapeMetrics(Bool)
 
-    /// Keys to a file or from one. Answer: `.finished`.
+    /// Keys to a file. Answer: `.finished`.
     case transfer(TransferCommand)
-    /// Several keys as one text. Answer: `.finished`, with `keyText`.
-    case keyText(KeyTextCommand)
     /// Answer: `.bookmarks`.
     case bookmarks(BookmarkCommand)
 
@@ -131,29 +112,23 @@ public struct Change: Sendable {
 extension ClusterCommand {
     public var changesCluster: Bool { change != nil }
 
-    /// The first key that the command changes. nil: it changes none, or its title names them.
-    package var changedKey: Key? {
+    /// Whether it changes keys, leases, users or roles. A renewal does not.
+    package var changesData: Bool {
         switch self {
-        case .put(_, let key, _, _, _), .delete(_, let key, _), .rename(_, let key, _, _, _, _), .deletePrefix(_, let key, _): key
-        case .deleteKeys(_, let keys), .deleteUnguarded(_, let keys): keys.first?.key
-        case .restore(_, let keys): keys.first?.path
-        default: nil
+        case .leases(.renew), .leases(.keepRenewing): false
+        case .keys, .leases, .access: changesCluster
+        default: false
         }
     }
+
+    /// The key or directory that the command changes.
+    package var changedKey: Key? { if case .keys(.write(_, let set)) = self { set.subject } else { nil } }
 
     /// nil: the command changes nothing.
     public var change: Change? {
         switch self {
-        case .put(let id, let key, let value, let lease, let expecting):
-            Change(request: id, title: "put") { EtcdctlText.put(key, value, lease, expecting, revision: $0) }
-        case .delete(let id, let key, let expecting): Change(request: id, title: "delete") { _ in EtcdctlText.delete(key, expecting) }
-        case .rename(let id, let from, let to, let value, let lease, let modRevision):
-            Change(request: id, title: "rename") { _ in EtcdctlText.rename(from, to, value, lease, modRevision) }
-        case .move(let id, let move): Change(request: id, title: "\(move.keepsOld ? "copy" : "rename") \(EtcdctlText.quoted(move.from.bytes))")
-        case .deleteKeys(let id, let keys): Change(request: id, title: "delete \(keys.count) keys") { _ in EtcdctlText.delete(keys, "each if unchanged") }
-        case .deleteUnguarded(let id, let keys): Change(request: id, title: keys.count == 1 ? "delete" : "delete \(keys.count) keys") { _ in EtcdctlText.delete(keys) }
-        case .deletePrefix(let id, let prefix, _): Change(request: id, title: "delete prefix") { _ in EtcdctlText.delete(prefix: prefix) }
-        case .restore(let id, let keys): Change(request: id, title: "restore \(keys.count) keys") { _ in EtcdctlText.restore(keys) }
+        case .keys(.write(let id, let set)):
+            Change(request: id, title: set.verb) { EtcdctlText.write(set, revision: $0) }
         case .addFault(let id, .client, _): Change(request: id, title: "fault")
         case .healFault(let id, .client): Change(request: id, title: "heal")
         case .addFault(let id, _, _): Change(request: id, title: "fault", disturbsNodes: true)
@@ -165,14 +140,11 @@ extension ClusterCommand {
         case .runScenario(let id, _): Change(request: id, disturbsNodes: true)
         case .stopScenario(let id), .setCanary(let id, _): Change(request: id)
         case .setWorkload(let id, let settings): Change(request: id, title: settings == nil ? "workload off" : "workload on")
-        case .past(let command): command.change
-        case .transfer(let command): command.change
-        case .keyText(let command): command.change
         case .leases(let command): command.change
         case .access(let command): command.change
-        case .loadDirectory, .loadValue, .loadHistory, .loadLease, .countPrefix, .search, .cancelSearch, .followKeys, .tryAccess, .readOld, .openWatch, .closeWatch,
+        case .loadDirectory, .loadValue, .loadHistory, .loadLease, .search, .cancelSearch, .followKeys, .tryAccess, .readOld, .openWatch, .closeWatch,
             .saveEvents, .scrapeMetrics, .registry, .bookmarks, .record, .readLog, .endLog, .replay, .report,
-            .refresh, .lesson, .preview,
+            .refresh, .lesson, .preview, .keys, .past, .transfer,
             .clients:
             nil
         }

@@ -13,16 +13,6 @@ public struct WatchID: Hashable, Comparable, Sendable {
     public static func < (a: WatchID, b: WatchID) -> Bool { a.number < b.number }
 }
 
-/// The guard of a write: the write succeeds only if the key is still as the person saw it.
-public enum Expectation: Hashable, Sendable {
-    /// The key's mod revision is exactly this.
-    case modRevision(Revision)
-    /// The key does not exist.
-    case absent
-    /// No guard. Only after the person has confirmed that the write may overwrite.
-    case none
-}
-
 /// A job for the runtime. The UI does nothing but return these. Answers arrive as `DataEvent`s.
 public enum Command: Hashable, Sendable {
     /// Carried out by the console's own thread.
@@ -81,8 +71,8 @@ public struct CommandResult: Hashable, Sendable {
     public enum Outcome: Hashable, Sendable {
         /// `revision` for writes. `detail` is a short text to show ("saved to ~/x.jsonl", "n1 killed").
         case done(revision: Revision?, detail: String?)
-        /// The guard failed. `current` is the key as it is now, nil if it does not exist (or, for `.absent`, the one that exists).
-        case conflict(current: KeyValue?)
+        /// A condition of the write did not hold.
+        case conflict
         /// The servers have no space left for a transaction, so that a guard is not possible. A plain deletion may succeed.
         case noSpaceForGuard
         /// Nothing was changed, apart from what the text names.
@@ -94,23 +84,17 @@ public struct CommandResult: Hashable, Sendable {
     public var request: RequestID
     public var outcome: Outcome
     public var durationMicroseconds: Int
-    /// The keys that the write replaced or removed, for undo. Empty if there were none, or too many.
-    public var removed: [KeyValue]
-    /// Number of keys the write removed.
-    public var removedCount: Int64
-    /// Of `TransferCommand.Act.compare`.
-    public var preview: TransferPreview?
-    /// Of `KeyTextCommand`.
-    public var keyText: KeyTextAnswer?
-    /// Of commands that write keys in several transactions.
+    /// The answer to `WriteCommand.readText`.
+    public var keyText: KeyText?
+    /// The answer to `WriteCommand.plan`.
+    public var changeSet: ChangeSet?
+    /// The keys that a write or a revocation has changed, whatever its outcome is.
     public var written: WrittenKeys?
 
-    public init(request: RequestID, outcome: Outcome, durationMicroseconds: Int = 0, removed: [KeyValue] = [], removedCount: Int64 = 0) {
+    public init(request: RequestID, outcome: Outcome, durationMicroseconds: Int = 0) {
         self.request = request
         self.outcome = outcome
         self.durationMicroseconds = durationMicroseconds
-        self.removed = removed
-        self.removedCount = removedCount
     }
 }
 
@@ -183,7 +167,6 @@ public enum DataEvent: Sendable {
     case lease(LeaseState)
     case leases(LeaseNews)
     case accounts(AccountNews)
-    case count(RequestID, prefix: Key, count: Int64, samples: [Key], leased: Int?, failure: String?)
     case past(PastNews)
     case differences(RequestID, DifferenceNews)
     /// The bookmarks of this cluster, in key order.
@@ -205,6 +188,8 @@ public enum DataEvent: Sendable {
     case clients(ClientNews)
     /// A write got no answer in time, and may still be carried out. `.finished` follows when the cluster shows the result.
     case unanswered(RequestID, reason: String)
+    /// A write of several transactions has changed so many keys.
+    case progress(RequestID, keyCount: Int)
     case finished(CommandResult)
     /// `content` nil: the editor failed or was closed without saving. `message` then has the reason.
     case editorClosed(RequestID, content: [UInt8]?, message: String?)

@@ -8,19 +8,6 @@ extension EtcdctlText {
     /// The line that reads a lease and its keys.
     package static func timeToLive(_ id: LeaseID) -> String { "etcdctl lease timetolive --keys \(lease(id))" }
 
-    static func attach(_ key: Key, _ target: LeaseTarget, insteadOf former: LeaseID?) -> String {
-        let condition = former.map { $0 == 0 ? "if it has no lease" : "if its lease is \(lease($0))" }
-        func put(_ id: String) -> String { call("put", ["--ignore-value", "--lease=\(id)"], [key.bytes]) }
-        switch target {
-        case .none: return put("0") + comment([condition])
-        case .lease(let id): return put(lease(id)) + comment([condition])
-        // "lease 694d71ddacfda227 granted with TTL(30s)"
-        case .new(let seconds):
-            if key.bytes.contains(0) { return "# etcdctl lease grant \(seconds), then put --ignore-value with its id" }
-            return #"id=$(etcdctl lease grant \#(seconds) | cut -d " " -f 2) && "# + put("$id") + comment([condition])
-        }
-    }
-
     // MARK: Users and roles
 
     /// Passwords are never part of a line: etcdctl asks for them.

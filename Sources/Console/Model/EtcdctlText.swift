@@ -3,7 +3,7 @@ import Base
 /// The etcdctl line that does the same as the console, quoted for bash. People learn from it, and it works when pasted, whatever the bytes are.
 public enum EtcdctlText {
     /// A longer value would hide the line. The line reads it by its revision in place of showing it.
-    private static let valueLimitBytes = 400
+    package static let valueLimitBytes = 400
     private static let keyLimit = 3
 
     /// The line that reads a key, or with `--prefix` the keys below it.
@@ -37,69 +37,59 @@ public enum EtcdctlText {
 
     // MARK: Writes
 
-    package static func put(_ key: Key, _ value: [UInt8], _ lease: LeaseID, _ guarded: Expectation, revision: Revision?) -> String {
-        guard let line = put(key, value, lease, copy: revision.map { Copy(key: key, revision: $0) }) else { return missing(value, key) }
-        return line + comment([guardText(guarded)])
+    package static func put(_ key: Key, _ value: [UInt8]) -> String {
+        put(key, value, [], revision: nil) ?? missing(value, key)
     }
 
-    package static func delete(_ key: Key, _ guarded: Expectation) -> String { call("del", [], [key.bytes]) + comment([guardText(guarded)]) }
+    /// The line for the first keys of a write. It writes always, and names the conditions in a comment.
+    /// - Parameter revision: of the completed write. A long value is read from it.
+    package static func write(_ set: ChangeSet, revision: Revision?) -> String {
+        if let directory = set.directory, directory.isDeleted {
+            return call("del", ["--prefix"], [directory.prefix.bytes])
+                + comment(["if no key changed after revision \(directory.revision)"])
+        }
+        // A rename deletes only after its put has worked.
+        let edits = set.edits.first?.partner == nil ? set.edits.prefix(keyLimit) : set.edits.prefix(2)
+        let lines = (edits.filter { $0.value != nil } + edits.filter { $0.value == nil }).map { line($0, revision) }
+        guard let first = set.edits.first else { return "# etcdctl cannot grant a lease with a chosen ID" }
+        guard !lines.contains(nil) else {
+            if edits.contains(where: \.hasSecret) { return "# the etcdctl line would show a secret" }
+            return missing(edits.compactMap(\.value).max { $0.count < $1.count } ?? [], first.key)
+        }
+        // "lease 694d71ddacfda227 granted with TTL(30s)"
+        let grant = set.grant.map { [#"id=$(etcdctl lease grant \#($0.seconds) | cut -d " " -f 2)"#] } ?? []
+        let one = first.seen.map { "if mod_revision is \($0.modRevision)" } ?? "if it does not exist"
+        let more = set.keyCount - edits.keyCount
+        let facts = [set.edits.count == 1 ? one : "if none changed", more > 0 ? "and \(more) more" : nil]
+        return (grant + lines.compactMap(\.self)).joined(separator: " && ") + comment(facts)
 
-    package static func delete(_ keys: [KeySummary], _ condition: String? = nil) -> String { list(keys, condition) { call("del", [], [$0.key.bytes]) } }
-
-    package static func delete(prefix: Key) -> String { call("del", ["--prefix"], [prefix.bytes]) }
-
-    package static func rename(_ from: Key, _ to: Key, _ value: [UInt8], _ lease: LeaseID, _ modRevision: Revision) -> String {
-        guard let line = put(to, value, lease, copy: Copy(key: from, revision: modRevision)) else { return missing(value, to) }
-        return line + " && " + call("del", [], [from.bytes]) + comment(["one transaction, if mod_revision is \(modRevision) and the new key does not exist"])
-    }
-
-    package static func restore(_ keys: [KeyValue]) -> String {
-        list(keys, "each if it does not exist") { put($0.path, $0.value, $0.lease, copy: Copy(key: $0.path, revision: $0.modRevision)) }
-    }
-
-    package static func edits(_ edits: [KeyEdit]) -> String {
-        list(edits, "if none changed") { edit in
+        func line(_ edit: KeyEdit, _ revision: Revision?) -> String? {
             guard let value = edit.value else { return call("del", [], [edit.key.bytes]) }
-            return put(edit.key, value, edit.lease, copy: nil)
+            let flags = edit.lease == set.grant?.id ? ["--lease=$id"] : ["--lease=\(Format.hex(edit.lease))"]
+            // A key with a zero byte needs `etcdctl txn`, in whose text the shell replaces no variable.
+            if edit.lease == set.grant?.id, (edit.key.bytes + value).contains(0) { return nil }
+            if value == edit.seen?.value { return call("put", ["--ignore-value"] + flags, [edit.key.bytes]) }
+            return put(edit.key, edit.hasSecret ? nil : value, edit.lease == 0 ? [] : flags, revision: revision)
         }
     }
 
-    /// The key and revision from which a value can be read that is too long for a line.
-    private struct Copy {
-        var key: Key
-        var revision: Revision
-    }
-
-    /// nil: the value is too long, and cannot be read from the cluster.
-    private static func put(_ key: Key, _ value: [UInt8], _ lease: LeaseID, copy: Copy?) -> String? {
-        let flags = lease == 0 ? [] : ["--lease=\(Format.hex(lease))"]
-        guard value.count > valueLimitBytes else { return call("put", flags, [key.bytes, value]) }
-        guard let copy, !copy.key.bytes.contains(0), !key.bytes.contains(0) else { return nil }
+    /// - Parameter value: nil if the line must not show it.
+    /// - Returns: nil if the value is not shown, and cannot be read from the cluster.
+    private static func put(_ key: Key, _ value: [UInt8]?, _ flags: [String], revision: Revision?) -> String? {
+        if let value, value.count <= valueLimitBytes { return call("put", flags, [key.bytes, value]) }
+        guard let revision, !key.bytes.contains(0) else { return nil }
         // etcdctl prints a line end after the value, and nothing for a missing key. In that case the line must not write anything.
-        let get = call("get", ["--rev=\(copy.revision)", "--print-value-only"], [copy.key.bytes])
+        let get = call("get", ["--rev=\(revision)", "--print-value-only"], [key.bytes])
         return #"v=$(\#(get) | base64) && [ "$v" ] && base64 -d <<< "$v" | head -c -1 | "# + call("put", flags, [key.bytes])
     }
 
     /// The whole text is a comment, so that it does nothing when pasted.
     private static func missing(_ value: [UInt8], _ key: Key) -> String {
-        "# put \(quoted(key.bytes)): the value of \(Format.bytes(value.count)) is too long for a line"
-    }
-
-    private static func list<Item>(_ items: [Item], _ condition: String? = nil, _ line: (Item) -> String?) -> String {
-        let lines = items.prefix(keyLimit).compactMap(line)
-        return lines.joined(separator: "; ") + comment([condition, items.count > lines.count ? "and \(items.count - lines.count) more" : nil])
+        "# put \(quoted(key.bytes)): a line cannot hold a value of \(Format.bytes(value.count))"
     }
 
     static func comment(_ facts: [String?]) -> String {
         let facts = facts.compactMap { $0 }
         return facts.isEmpty ? "" : "  # " + facts.joined(separator: "; ")
-    }
-
-    private static func guardText(_ guarded: Expectation) -> String? {
-        switch guarded {
-        case .modRevision(let revision): "if mod_revision is \(revision)"
-        case .absent: "if it does not exist"
-        case .none: nil
-        }
     }
 }

@@ -6,6 +6,8 @@ public enum KeyPoint: Hashable, Sendable {
     case revision(Revision)
     /// A snapshot file, or a cluster by its name or endpoints, as the person typed it.
     case place(String)
+    /// The present keys of another directory, under the names that they would have below `asIfAt`.
+    case directory(Key, asIfAt: Key)
 
     public static let now = KeyPoint.revision(0)
 }
@@ -85,14 +87,6 @@ public enum PastCommand: Hashable, Sendable {
     /// All keys below `prefix` that differ between the two points, `limit` of them by name. Answers: `.differences`. A new comparison cancels the running one.
     case compare(RequestID, prefix: Key, from: KeyPoint, to: KeyPoint, limit: Int)
     case endComparison
-    /// Write keys as they are at a point. Keys that exist only now stay. Answer: `.finished`.
-    case bringBack(RequestID, KeyChoice, from: KeyPoint)
-
-    /// nil: the command changes nothing.
-    var change: Change? {
-        guard case .bringBack(let id, let choice, _) = self else { return nil }
-        return Change(request: id, title: "bring back \(choice.text)")
-    }
 }
 
 /// The keys that a command applies to.
@@ -100,13 +94,6 @@ public enum KeyChoice: Hashable, Sendable {
     /// All keys with this prefix.
     case folder(Key)
     case keys([Key])
-
-    var text: String {
-        switch self {
-        case .folder(let prefix): EtcdctlText.quoted(prefix.bytes)
-        case .keys(let keys): keys.count == 1 ? EtcdctlText.quoted(keys[0].bytes) : "\(keys.count) keys"
-        }
-    }
 }
 
 public enum PastNews: Hashable, Sendable {

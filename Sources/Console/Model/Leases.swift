@@ -15,13 +15,8 @@ public enum LeaseCommand: Hashable, Sendable {
     case renew(RequestID, LeaseID)
     /// Renew the lease as long as the console runs, or stop that. Answers also: `.renewing`, whenever that list changes.
     case keepRenewing(RequestID, LeaseID, isOn: Bool)
-    /// The answer carries the deleted keys if there are at most `undoLimit`.
+    /// The answer can be undone if the lease has at most `undoLimit` keys.
     case revoke(RequestID, LeaseID, undoLimit: Int)
-    /// Grant a revoked lease again with the same ID, and write those of its keys that do not exist.
-    case revive(RequestID, RevokedLease)
-    /// Attach a key to another lease without changing its value. With `insteadOf`, only if the key has that lease (0: none). The answer carries the key as it
-    /// was.
-    case attach(RequestID, key: Key, to: LeaseTarget, insteadOf: LeaseID?)
 }
 
 /// The new lease of a key.
@@ -107,19 +102,6 @@ public struct LeaseList: Hashable, Sendable {
     }
 }
 
-/// A lease that was revoked here, with everything that is needed to grant it again.
-public struct RevokedLease: Hashable, Sendable {
-    public var id: LeaseID
-    public var grantedSeconds: Int64
-    public var keys: [KeyValue]
-
-    public init(id: LeaseID, grantedSeconds: Int64, keys: [KeyValue]) {
-        self.id = id
-        self.grantedSeconds = grantedSeconds
-        self.keys = keys
-    }
-}
-
 /// Reports of the runtime about leases.
 public enum LeaseNews: Hashable, Sendable {
     case list(LeaseList)
@@ -144,11 +126,6 @@ extension LeaseCommand {
                 isOn ? "etcdctl lease keep-alive \(EtcdctlText.lease(lease))" : "# lease \(EtcdctlText.lease(lease)) expires unless another client renews it"
             }
         case .revoke(let id, let lease, _): Change(request: id, title: "revoke lease") { _ in "etcdctl lease revoke \(EtcdctlText.lease(lease))" }
-        case .revive(let id, let lease):
-            Change(request: id, title: "grant lease again") { _ in
-                "etcdctl lease grant \(lease.grantedSeconds)  # etcdctl cannot choose the id \(EtcdctlText.lease(lease.id)); then \(Format.plural(Int64(lease.keys.count), "put")) with --lease"
-            }
-        case .attach(let id, let key, let target, let former): Change(request: id, title: "attach key") { _ in EtcdctlText.attach(key, target, insteadOf: former) }
         }
     }
 }

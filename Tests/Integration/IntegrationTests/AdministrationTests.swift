@@ -96,7 +96,9 @@ extension Integration.AdministrationTests {
             // A key more.
             console.type("L")
             console.type("free\n")
-            // The form takes all keys until the console has the answer, too.
+            try await console.wait("the review") { $0.screen.contains("only the lease changes") }
+            console.type("y")
+            // The review takes all keys until the console has the answer, too.
             try await console.wait("the key attached") { try await client.get("free")?.lease == short && $0.model.overlay == nil }
             #expect(try await client.get("free")?.valueText == "x", "its value stays")
 
@@ -110,8 +112,10 @@ extension Integration.AdministrationTests {
             try await console.wait("that nothing is kept any more") { !$0.screen.contains("RENEWS") }
 
             // Back with the lease.
-            console.type("Ul")
-            try await console.wait("the keys again") { $0.screen.contains("3 keys written again with the lease") }
+            console.type("U")
+            try await console.wait("the review") { $0.screen.contains("is granted again") }
+            console.type("y")
+            try await console.wait("the keys again") { $0.screen.contains("undone: revoke lease, 3 keys") }
             let back = try await client.get("svc/a")
             #expect(back?.valueText == "value of svc/a" && back?.lease == short)
 
@@ -124,8 +128,10 @@ extension Integration.AdministrationTests {
             try await console.wait("the question") { $0.screen.contains("These 3 keys") }
             console.type("\(name.suffix(4))\n")
             try await console.wait("the receipt") { $0.screen.contains("3 keys deleted") }
-            console.type("Uw")
-            try await console.wait("the keys again") { $0.screen.contains("3 keys written again without a lease") }
+            console.type("U")
+            try await console.wait("the review") { $0.screen.contains("is granted again") }
+            console.type("wy")
+            try await console.wait("the keys again") { $0.screen.contains("undone: revoke lease, 3 keys") }
             #expect(try await client.get("svc/b")?.lease == LeaseID.none)
             // Lines of the log come in batches.
             try await console.wait("the journal") { $0.journal.contains { $0.hasPrefix("revoke lease: 3 keys") && $0.hasSuffix("etcdctl lease revoke \(name)") } }

@@ -17,6 +17,10 @@ final class ConsoleBench {
     var model: Model
     private(set) var copied: [String] = []
     private(set) var journal: [String] = []
+    /// The text that $EDITOR has. The test is the editor, and sends `.editorClosed`.
+    var editor: (request: RequestID, content: [UInt8])?
+    /// Commands are delayed while this is not nil, as by a slow network.
+    private var delayed: [ClusterCommand]?
 
     /// - Parameter timeout: for each command; nil: as for people.
     convenience init(_ endpoints: [String], user: String? = nil, mode: WriteMode = .ask, timeout: Duration? = nil) throws {
@@ -46,16 +50,19 @@ final class ConsoleBench {
     private func carryOut(_ commands: [Command]) {
         for command in commands {
             switch command {
-            case .cluster(let command): runner.perform(command)
+            case .cluster(let command): if delayed == nil { runner.perform(command) } else { delayed?.append(command) }
             case .console(.copyToClipboard(let id, let text)):
                 copied.append(text)
                 act(.data(.finished(CommandResult(request: id, outcome: .done(revision: nil, detail: nil)))))
-            // The test is the editor: it answers by `tell`.
+            case .console(.openEditor(let request, let content, _)): editor = (request, content)
             case .console: break
             }
         }
     }
 
+    func delayCommands() { delayed = delayed ?? [] }
+    func sendDelayedCommands() { for command in delayed.take() ?? [] { runner.perform(command) } }
+    func resize(to size: Size) { act(.resized(size)) }
     func press(_ keys: KeyPress...) { for key in keys { act(.key(key)) } }
     func tell(_ event: DataEvent) { act(.data(event)) }
     func type(_ text: String) { for character in text { act(.key(character == "\n" ? KeyPress(.enter) : KeyPress(character))) } }
@@ -68,6 +75,11 @@ final class ConsoleBench {
             pump()
             return condition()
         }
+    }
+
+    /// Waits until a review has read its keys.
+    func waitForReview() async throws {
+        try await wait("the review") { model.console.pending.isEmpty && screen.contains("Review: ") }
     }
 
     /// Gives the console all answers that have arrived.

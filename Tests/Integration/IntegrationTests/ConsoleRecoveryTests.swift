@@ -196,8 +196,8 @@ extension Integration {
                 try terminal.wait("the question") { $0.text.contains("Undo needs space first.") }
                 terminal.send("a\r")
                 // 3.5.1 takes no transaction now.
-                try terminal.wait("what it means to go on") { $0.text.contains("refuses deletes that check for changes") }
-                terminal.send("y")
+                try terminal.wait("what it means to go on") { $0.text.contains("refuses a deletion with a condition") }
+                terminal.send("a\r")
                 try terminal.wait(for: "delete ok")
                 #expect(try await cluster.etcdctl("get", "a") == "")
                 try end(terminal)
@@ -221,7 +221,7 @@ extension Integration {
                         $0.text.contains("short-value") && $0.text.contains("no lease")
                     }
                     terminal.send("v")
-                    try terminal.wait("the question", seconds: 60) { $0.text.contains("Write this change?") }
+                    try terminal.wait("the question", seconds: 60) { $0.text.contains("y write 1 key") }
                     terminal.send("y")
                     if let refusal {
                         try terminal.wait("the server's own words", seconds: 60) {

@@ -226,10 +226,10 @@ extension Integration.ConsoleTests {
             // On a cluster of others every write is asked about.
             // One condition: a frame may arrive in pieces.
             try terminal.wait("the question with the change") {
-                $0.text.contains("Write this change?") && $0.text.contains("- text") && $0.text.contains("+ text more")
+                $0.text.contains("Review: put") && $0.text.contains("− text") && $0.text.contains("+ text more")
             }
             terminal.send("y")
-            try terminal.wait(untilGone: "Edit plain")
+            try terminal.wait(for: "put ok")
             #expect(try await ctl("get", "plain", "--print-value-only") == "text more\n")
 
             // A stream of what happens.

@@ -50,18 +50,19 @@ extension Integration.EtcdctlLineTests {
             "tab\t", "$HOME `id` $(id) !! !1 * ? ~", "a;b|c&d>e<f # g", "日本é", "hid\u{200b}den", "\u{1b}[2J", "%s\\n", "{\"a\":[1,null]}",
         ].map { Array($0.utf8) } + [[0xff, 0xfe], [0x62, 0x00, 0xff], [0x00], [0x2d, 0x00, 0x27, 0x22, 0x5c, 0x21], Array(UInt8.min...UInt8.max)]
 
-    private static let id = RequestID(number: 1)
+    private static func line(_ edits: [KeyEdit], revision: Int64? = nil) -> String {
+        EtcdctlText.write(ChangeSet("put", edits), revision: revision.map { Revision($0) })
+    }
 
-    private static func line(_ command: ClusterCommand, revision: Int64? = nil) throws -> String {
-        try #require(command.change?.etcdctl(revision.map { Revision($0) }))
+    private static func line(_ intent: KeyIntent, _ keys: [KeyValue] = []) throws -> String {
+        EtcdctlText.write(try intent.draft(from: KeyListing(keys)), revision: nil)
     }
 
     @Test(arguments: EtcdRelease.allCases) func everyKeyAndValueArrives(release: EtcdRelease) async throws {
         try await Shell.run(release) { shell in
             // Every word as a key and as a value, and a value of nothing.
             let pairs = Self.words.enumerated().map { ($1, $0 == 0 ? [] : Self.words[($0 * 7 + 3) % Self.words.count]) }
-            let puts = pairs.map { ClusterCommand.put(Self.id, key: Key($0), value: $1, lease: 0, expecting: .modRevision(7)) }
-            _ = try await shell.paste(try puts.map { try Self.line($0) })
+            _ = try await shell.paste(pairs.map { Self.line([.put(Key($0), $1, over: nil)]) })
             #expect(try await shell.content() == Dictionary(uniqueKeysWithValues: pairs))
 
             // What `y` copies reads it again.
@@ -76,18 +77,18 @@ extension Integration.EtcdctlLineTests {
             // Deleted one by one, by prefix, and several at once with a word about the rest.
             let before = try await shell.content().count
             _ = try await shell.paste([
-                try Self.line(.delete(Self.id, key: Key([0x62, 0x00, 0xff]), expecting: .none)),
-                try Self.line(.deletePrefix(Self.id, prefix: Key("--"), undoLimit: 1)),
+                Self.line([.delete(KeyValue(key: [0x62, 0x00, 0xff]))]),
+                try Self.line(.delete(.folder(Key("--")))),
             ])
             #expect(try await shell.content().count == before - 3)
             let marked = ["-x", "it's", " blanks ", "plain", "two words"].map {
-                KeySummary(key: Key($0), createRevision: 1, modRevision: 1, version: 1)
+                KeyEdit.delete(KeyValue(key: Array($0.utf8)))
             }
-            let line = try Self.line(.deleteKeys(Self.id, marked))
-            #expect(line.hasSuffix("# each if unchanged; and 2 more"))
+            let line = Self.line(marked)
+            #expect(line.hasSuffix("# if none changed; and 2 more"))
             _ = try await shell.paste([line])
             #expect(try await shell.content().count == before - 6)
-            _ = try await shell.paste([try Self.line(.deletePrefix(Self.id, prefix: Key([]), undoLimit: 1))])
+            _ = try await shell.paste([try Self.line(.delete(.folder(Key([]))))])
             #expect(try await shell.content().isEmpty)
         }
     }
@@ -97,26 +98,24 @@ extension Integration.EtcdctlLineTests {
         try await Shell.run(.v3_5) { shell in
             let long: [UInt8] = (0..<10_241).map { UInt8(truncatingIfNeeded: $0) } + [0x0a]
             let key = Key("-it's"), other = Key("to/other ")
-            let put = ClusterCommand.put(Self.id, key: key, value: long, lease: 0, expecting: .none)
+            let put = [KeyEdit.put(key, long, over: nil)]
             let written = try await shell.client.put(key.bytes, long).header.revision.rawValue
             try await shell.client.put(key.bytes, [])
-            _ = try await shell.paste([try Self.line(put, revision: written)])
+            _ = try await shell.paste([Self.line(put, revision: written)])
             #expect(try await shell.content() == [key.bytes: long])
 
             let now = try #require(try await shell.client.get(key.bytes)).modRevision.rawValue
-            _ = try await shell.paste([try Self.line(.rename(Self.id, from: key, to: other, value: long, lease: 0, modRevision: Revision(now)))])
-            #expect(try await shell.content() == [other.bytes: long])
-
-            let lost = KeyValue(summary: KeySummary(key: key, createRevision: Revision(now), modRevision: Revision(now), version: 1), value: long)
-            _ = try await shell.paste([try Self.line(.restore(Self.id, [lost]))])
-            #expect(try await shell.content() == [key.bytes: long, other.bytes: long])
+            try await shell.client.put("short", "1")
+            let rename = KeyIntent.move(.keys([Key("short")]), to: other, keepsOld: false)
+            _ = try await shell.paste([try Self.line(rename, [KeyValue(key: Array("short".utf8), value: [0x31])])])
+            #expect(try await shell.content() == [key.bytes: long, other.bytes: [0x31]])
 
             // A write that was refused has no revision: its line does nothing.
-            _ = try await shell.paste([try Self.line(put)])
+            _ = try await shell.paste([Self.line(put)])
             // A revision that is compacted has no value any more: nothing is written in its place.
             _ = try await shell.paste(["etcdctl compact \(now)"])
-            _ = try await shell.paste([try Self.line(put, revision: written)], complains: true)
-            #expect(try await shell.content() == [key.bytes: long, other.bytes: long])
+            _ = try await shell.paste([Self.line(put, revision: written)], complains: true)
+            #expect(try await shell.content() == [key.bytes: long, other.bytes: [0x31]])
         }
     }
 }

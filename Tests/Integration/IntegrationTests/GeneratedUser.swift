@@ -1,211 +1,213 @@
 import Base
 import Client
+import Foundation
 
-@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckScreenKit
 @testable import QuarterdeckWidgets
 
-/// Changes keys through the console while another client writes. A plain model says what the cluster must hold.
+/// Changes keys through the console while a rival writes the same keys. It decides by the text on the screen alone.
+///
+/// Its commands are often delayed, and it types ahead while they are. Its window has any size.
 final class GeneratedUser {
-    /// Names are below the user's prefix. A step whose key is missing does nothing.
-    enum Step: Sendable {
-        /// `isOvertaken`: the other client changes another field of the value while the editor is open.
-        case edit(String, isOvertaken: Bool)
-        case delete(String)
-        case move(String, to: String, keepsOld: Bool)
-        case undo
-        case otherPuts(String)
-        case otherDeletes(String)
+    private enum Task: CaseIterable { case type, edit, editMany, delete, move, set, copyAcross, undo }
 
-        init(_ random: inout SeededGenerator) {
-            let directory = "d\(Int.random(in: 0..<3, using: &random))/"
-            let key = directory + "k\(Int.random(in: 0..<3, using: &random))"
-            let isKey = Bool.random(using: &random)
-            let target = "d\(Int.random(in: 0..<4, using: &random))/" + (isKey ? "k1" : "")
-            self =
-                switch Int.random(in: 0..<20, using: &random) {
-                case 0..<5: .edit(key, isOvertaken: Int.random(in: 0..<4, using: &random) == 0)
-                case 5..<7: .delete(isKey ? key : directory)
-                case 7..<11: .move(isKey ? key : directory, to: target, keepsOld: Bool.random(using: &random))
-                case 11..<17: .undo
-                case 17..<19: .otherPuts(key)
-                default: .otherDeletes(key)
-                }
-        }
-    }
-
-    struct Mismatch: Error, CustomStringConvertible {
-        var description: String
-    }
-
-    /// One version of a key. A copy has the same fields and another `write`.
-    private struct Version: Equatable {
-        var mine: Int
-        var theirs: Int
-        var write: Int
-
-        var text: String { #"{"mine":\#(mine),"theirs":\#(theirs)}"# }
-    }
-
-    private typealias Keys = [String: Version]
-
+    /// How often each thing happened, so that a test can see that the runs reach the hard cases.
+    private(set) var tally: [String: Int] = [:]
     private let bench: ConsoleBench
-    private let other: EtcdClient
-    private let prefix: String
-    private var keys: Keys = [:]
-    private var history: [(before: Keys, after: Keys)] = []
-    private var writes = 0
+    private let rival: Rival
+    private var judge = WriteJudge()
+    private var random: SeededGenerator
+    private var story: [String] = []
+    /// The keys that the present task is about. The rival prefers them.
+    private var place = ""
+    private var hasGivenUpLease = false
 
-    private var screen: KeysState { bench.model.screens[KeysScreen.self] }
-
-    private init(endpoint: String, prefix: String) throws {
-        bench = try ConsoleBench([endpoint], mode: .readWrite)
-        other = try EtcdClient(endpoints: [endpoint])
-        self.prefix = prefix
+    init(seed: UInt64, endpoint: String) throws {
+        random = SeededGenerator(seed: seed)
+        bench = try ConsoleBench([endpoint], mode: seed % 4 == 0 ? .ask : .readWrite)
+        rival = try Rival(endpoint: endpoint, prefix: "/u\(seed)/")
     }
 
-    /// - Parameter prefix: a directory that no other run has used.
-    /// - Returns: the first difference between the cluster and the model, or nil.
-    static func play(_ steps: [Step], endpoint: String, prefix: String) async throws -> Mismatch? {
-        let user = try GeneratedUser(endpoint: endpoint, prefix: prefix)
-        var mismatch: Mismatch?
+    /// - Returns: the first fault, with the steps that led to it.
+    func play(tasks: Int) async -> String? {
+        var fault: String?
         do {
-            for name in ["d0/k0", "d0/k1", "d0/k2", "d1/k0", "d1/k2", "d2/k1"] { try await user.otherPuts(name) }
-            for step in steps { try await user.take(step) }
+            try await judge.check(rival)
+            for _ in 0..<tasks {
+                while judge.keys.count < 5 { try await rivalActs(on: Rival.name(&random)) }
+                try await perform(pick(Task.allCases + [.undo, .edit]))
+            }
         } catch {
-            mismatch = Mismatch(description: "\(error)")
+            fault = "\(error)\n\(story.suffix(25).joined(separator: "\n"))\n\(bench.screen)"
         }
-        await user.bench.end()
-        await user.other.close()
-        return mismatch
+        await bench.end()
+        await rival.client.close()
+        return fault
     }
 
-    private func take(_ step: Step) async throws {
-        switch step {
-        case .edit(let name, let isOvertaken): try await edit(name, isOvertaken: isOvertaken)
-        case .delete(let name): try await delete(name)
-        case .move(let name, let target, let keepsOld): try await move(name, to: target, keepsOld: keepsOld)
-        case .undo: try await undo()
-        case .otherPuts(let name): try await otherPuts(name)
-        case .otherDeletes(let name):
-            _ = try await other.delete(DeleteCommand(.single(Key(prefix + name))))
-            keys[name] = nil
-        }
-        let found = try await stored()
-        let expected = keys.mapValues(\.text)
-        if found != expected {
-            throw Mismatch(description: "after \(step): \(found), not \(expected)\n\(bench.screen)")
-        }
-    }
+    private func pick<Item>(_ items: [Item]) -> Item { items.randomElement(using: &random)! }
 
-    private func stored() async throws -> [String: String] {
-        let kvs = try await other.range(RangeQuery(.prefix(Key(prefix)))).kvs
-        return Dictionary(uniqueKeysWithValues: kvs.map { (String($0.keyText.dropFirst(prefix.count)), $0.valueText) })
-    }
+    // MARK: Tasks
 
-    private func nextWrite() -> Int {
-        writes += 1
-        return writes
-    }
-
-    private func otherPuts(_ name: String) async throws {
-        let write = nextWrite()
-        let version = Version(mine: keys[name]?.mine ?? 0, theirs: write, write: write)
-        try await other.put(prefix + name, version.text)
-        keys[name] = version
-    }
-
-    // MARK: The user's steps
-
-    /// Selects a key or a directory. Returns the keys that it stands for.
-    private func select(_ name: String) async throws -> [String] {
-        let names = keys.keys.filter { $0.hasPrefix(name) }.sorted()
-        guard !names.isEmpty else { return [] }
-        let revision = try await other.get(prefix + name)?.modRevision
-        bench.type(":go \(prefix)\(name)\n")
-        try await bench.wait("\(name) on the screen", seconds: 20) {
-            // A change that arrives late can remove the selected row. A user would then go there again.
-            if screen.reveal == nil, screen.selectedRow?.path != Key(prefix + name) {
-                bench.type(":go \(prefix)\(name)\n")
+    private func perform(_ task: Task) async throws {
+        let key = String(pick(judge.keys.keys.sorted()).dropFirst(rival.prefix.count))
+        let directory = String(key.prefix(3))
+        let size = pick([(40, 10), (60, 16), (80, 24), (80, 24), (120, 36)])
+        bench.resize(to: Size(columns: size.0, rows: size.1))
+        story.append("— \(task) at \(key), \(size)")
+        (place, hasGivenUpLease) = (key, false)
+        judge.beginTask()
+        let before = judge
+        switch task {
+        case .type where !key.hasSuffix("list"):
+            // No wait: the key, its value and the editor all come late.
+            bench.delayCommands()
+            type(":go \(rival.prefix)\(key)\neUDy" + rival.token())
+            try await settle()
+            if bench.screen.contains("Edit ") { bench.press(.control("s")) }
+        case .type, .edit, .editMany:
+            try await go(to: task == .editMany ? directory : key, then: task == .editMany ? "E" : "v")
+            try await editInEditor()
+        case .delete: try await go(to: pick([key, directory]), then: "D")
+        case .move:
+            let (old, new) = pick([
+                (key, Rival.directory(&random) + key.dropFirst(3)), (directory, Rival.directory(&random)),
+            ])
+            try await go(to: old, then: pick(["R", "C"]))
+            if bench.screen.contains("Esc") && !isIdle {
+                for _ in old { bench.press(KeyPress(.backspace)) }
+                type(new + "\n")
             }
-            return screen.reveal == nil && screen.selectedRow?.path == Key(prefix + name)
-                && (revision == nil || screen.value.current?.modRevision == revision)
+        case .set:
+            type("/\(rival.prefix) \(pick(["k0", "k1"]))\naS\(rival.token())\n")
+        case .copyAcross:
+            try await go(to: directory, then: "=")
+            if !isIdle { type(rival.prefix + Rival.directory(&random) + "\n") }
+            try await settle()
+            if isIdle, bench.screen.contains("differ") { type("aB") }
+        case .undo: type("U")
         }
-        return names
-    }
-
-    private func waitForAnswers() async throws {
-        try await bench.wait("the answer", seconds: 20) { bench.model.console.pending.isEmpty }
-    }
-
-    private func record(_ change: (inout Keys) -> Void) {
-        let before = keys
-        change(&keys)
-        if keys != before { history.append((before, keys)) }
-    }
-
-    private func edit(_ name: String, isOvertaken: Bool) async throws {
-        guard try await !select(name).isEmpty, var version = keys[name] else { return }
-        bench.type("v")
-        guard let request = screen.external?.request else { throw Mismatch(description: bench.screen) }
-        if isOvertaken { try await otherPuts(name) }
-        let write = nextWrite()
-        version.mine = write
-        bench.tell(.editorClosed(request, content: Array(version.text.utf8), message: nil))
-        try await waitForAnswers()
-        if isOvertaken {
-            bench.press(KeyPress("m"), .control("s"))
-            try await waitForAnswers()
+        try await finishTask()
+        if task == .type, !judge.written.isSubset(of: [rival.prefix + key]) {
+            throw WriteJudge.Fault(description: "typed text changed \(judge.written)")
         }
-        record { $0[name] = Version(mine: write, theirs: $0[name]?.theirs ?? 0, write: write) }
-    }
-
-    private func delete(_ name: String) async throws {
-        let names = try await select(name)
-        guard !names.isEmpty else { return }
-        bench.type("D")
-        try await bench.wait("the count", seconds: 20) {
-            (bench.model.overlay as? Confirmation)?.question.waitsFor == nil
+        if task == .undo, !hasGivenUpLease, let name = judge.madePermanent(since: before).first {
+            throw WriteJudge.Fault(description: "undo made \(name) permanent without asking")
         }
-        bench.type(name.hasSuffix("/") ? name.dropLast() + "\n" : "y")
-        try await waitForAnswers()
-        record { for name in names { $0[name] = nil } }
+        if !judge.written.isEmpty { tally["written by \(task)", default: 0] += 1 }
     }
 
-    private func move(_ name: String, to target: String, keepsOld: Bool) async throws {
-        guard name != target else { return }
-        let names = try await select(name)
-        guard !names.isEmpty else { return }
-        bench.type(keepsOld ? "C" : "R")
-        for _ in name { bench.press(KeyPress(.backspace)) }
-        bench.type(target + "\n")
-        if bench.model.overlay is Confirmation { bench.type("y") }
-        try await waitForAnswers()
-        // The form stays open if the name is taken.
-        if bench.model.overlay != nil { bench.press(KeyPress(.escape)) }
-        let write = nextWrite()
-        record { keys in
-            for old in names where keys[target + old.dropFirst(name.count)] == nil {
-                let version = keys[old].map { Version(mine: $0.mine, theirs: $0.theirs, write: write) }
-                keys[target + old.dropFirst(name.count)] = version
-                if !keepsOld { keys[old] = nil }
+    private func go(to name: String, then keys: String) async throws {
+        type(":go \(rival.prefix)\(name)\n" + keys)
+        try await settle()
+    }
+
+    /// Replaces some of the tokens in the text, and keeps their owners.
+    private func editInEditor() async throws {
+        guard let (request, content) = bench.editor.take() else { return }
+        var text = String(decoding: content, as: UTF8.self)
+        judge.see(text)
+        for token in WriteJudge.tokens(in: text).sorted().shuffled(using: &random).prefix(pick([1, 3])) {
+            text = text.replacingOccurrences(of: token, with: rival.token(""))
+        }
+        judge.see(text)
+        try await maybeRival()
+        bench.tell(.editorClosed(request, content: Array(text.utf8), message: nil))
+    }
+
+    /// Answers whatever the screen asks, until it shows the keys again.
+    private func finishTask() async throws {
+        for _ in 0..<60 {
+            try await settle()
+            let (screen, hints) = (bench.screen, hints)
+            if screen.contains("Review: ") && !screen.contains("y yes") {
+                try await answerReview()
+            } else if screen.contains("y yes") {
+                type("y")
+            } else if hints.contains("^S") && bench.model.overlay == nil {
+                judge.review = nil
+                for _ in 0..<4 { try look(pressing: .control(pick(["y", "t"]))) }
+                for _ in 0..<8 { try look(pressing: KeyPress(.pageDown)) }
+                bench.press(pick([.control("s"), .control("s"), .control("s"), KeyPress(.escape)]))
+            } else if !isIdle {
+                bench.press(KeyPress(.escape))
+            } else {
+                // Leave a search or a comparison, and take the marks off.
+                type("*")
+                bench.press(KeyPress(.escape))
+                return type("2")
             }
         }
+        throw WriteJudge.Fault(description: "the task does not end")
     }
 
-    /// If a key is not as the write left it, it stays. The write's other keys may then stay, too.
-    private func undo() async throws {
-        let entry = bench.model.console.undo.last?.id
-        bench.type("U")
-        try await waitForAnswers()
-        guard let (before, after) = history.popLast() else { return }
-        let names = Set(before.keys).union(after.keys).filter { before[$0] != after[$0] }
-        let untouched = names.filter { keys[$0] == after[$0] }
-        let found = try await stored()
-        for name in untouched where untouched == names || found[name] == before[name]?.text {
-            keys[name] = before[name]
+    private func answerReview() async throws {
+        var text = ""
+        for _ in 0..<500 {
+            let lines = bench.screen.split(separator: "\n", omittingEmptySubsequences: false)
+            let body = lines.drop { !$0.contains("Review: ") }.dropFirst().dropLast(bench.model.isSmall ? 2 : 3)
+            text += body.filter { !$0.contains("and ↵:") }.joined(separator: "\n") + "\n"
+            guard bench.screen.contains("▼") else { break }
+            bench.press(KeyPress(.pageDown))
         }
-        if untouched != names, bench.model.console.undo.last?.id == entry { bench.type("Uy") }
+        judge.see(text)
+        let offered = ["m merge", "t keep", "o overwrite", "w without", "t leave"].filter(hints.contains)
+        try await maybeRival()
+        if pick(Array(0..<10)) == 0 || hints.contains("Esc close") || hints.contains("r try") {
+            return bench.press(KeyPress(.escape))
+        }
+        guard offered.isEmpty else {
+            let choice = pick(offered)
+            tally[choice, default: 0] += 1
+            if choice == "w without" { hasGivenUpLease = true }
+            return type(String(choice.prefix(1)))
+        }
+        judge.review = text
+        type(bench.screen.firstMatch(of: /type (\S+) and ↵/).map { $0.1 + "\n" } ?? "y")
+    }
+
+    // MARK: The keyboard, the network and the rival
+
+    private var hints: String { String(bench.screen.split(separator: "\n").last ?? "") }
+    /// Only the driver looks at the model, to know when to stop waiting.
+    private var isIdle: Bool { bench.model.overlay == nil && bench.model.console.typeAhead == nil }
+
+    private func type(_ text: String) {
+        story.append("types \(text.debugDescription)")
+        judge.see(text)
+        bench.type(text)
+    }
+
+    private func look(pressing key: KeyPress) throws {
+        judge.see(bench.screen)
+        bench.press(key)
+    }
+
+    /// Sends the delayed commands, waits for their answers, and judges what was written.
+    private func settle() async throws {
+        bench.sendDelayedCommands()
+        try await bench.wait("the answers") {
+            switch bench.model.console.typeAhead?.wait {
+            case nil, .escape: bench.model.console.pending.isEmpty
+            case .data, .answer, .pause: false
+            }
+        }
+        try await judge.check(rival)
+        judge.see(bench.screen)
+    }
+
+    /// The console does not learn of it before the user's next key.
+    private func maybeRival() async throws {
+        guard pick([true, false]) else { return }
+        try await rivalActs(on: pick([place, place, place.prefix(3) + "k1", place.prefix(3) + "k2"]))
+    }
+
+    private func rivalActs(on name: String) async throws {
+        try await rival.act(on: name, &random)
+        try await judge.check(rival)
+        story.append(
+            "the rival leaves \(name) as \(judge.keys[rival.prefix + name].map { "\($0.valueText) \($0.lease)" } ?? "deleted")"
+        )
     }
 }

@@ -14,27 +14,16 @@ extension Integration.GeneratedUserTests {
         return ends[0]...ends[1]
     }
 
-    @Test func writesAndTheirUndoChangeOnlyWhatTheModelSays() async throws {
+    @Test func everyWriteWasOnTheScreen() async throws {
         try await withRealEtcd { endpoint, _ in
-            var runs = 0
-            func play(_ steps: [GeneratedUser.Step]) async throws -> GeneratedUser.Mismatch? {
-                runs += 1
-                return try await GeneratedUser.play(steps, endpoint: endpoint, prefix: "/run\(runs)/")
-            }
+            var tally: [String: Int] = [:]
             for seed in Self.seeds {
-                var random = SeededGenerator(seed: seed)
-                var steps = (0..<50).map { _ in GeneratedUser.Step(&random) }
-                guard var mismatch = try await play(steps) else { continue }
-                // Drop each step that the failure does not need, for as long as the time allows.
-                let deadline = ContinuousClock.now + .seconds(60)
-                for index in steps.indices.reversed() where ContinuousClock.now < deadline {
-                    var shorter = steps
-                    shorter.remove(at: index)
-                    if let again = try await play(shorter) { (steps, mismatch) = (shorter, again) }
-                }
-                Issue.record("seed \(seed): \(steps)\n\(mismatch)")
-                return
+                let user = try GeneratedUser(seed: seed, endpoint: endpoint)
+                if let fault = await user.play(tasks: 30) { Issue.record("seed \(seed): \(fault)") }
+                tally.merge(user.tally, uniquingKeysWith: +)
             }
+            print("generated user:", tally.sorted { $0.key < $1.key }.map { "\($0) \($1)" }.joined(separator: ", "))
+            #expect(tally.keys.count { $0.hasPrefix("written") } >= 4, "the user hardly wrote: \(tally)")
         }
     }
 }

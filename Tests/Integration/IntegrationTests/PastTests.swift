@@ -44,7 +44,9 @@ extension Integration.PastTests {
             let keys = { bench.model.screens[KeysScreen.self] }
             try await bench.wait("the comparison") { keys().comparison?.isFinished == true }
             #expect(keys().comparison?.counts == counts(added: 1, changed: 1, removed: 61), "\(bench.screen)")
-            bench.press(.init("B"), .init("y"))
+            bench.press(.init("B"))
+            try await bench.waitForReview()
+            bench.press(.init("y"))
             try await bench.wait("what is left") { keys().comparison?.isFinished == true && keys().comparison?.counts.removed == 0 }
             #expect(try await cluster.etcdctl("get", "/app/50", "--print-value-only") == "old 50\n")
             #expect(try await cluster.etcdctl("get", "/app/since", "--print-value-only") == "new\n")
@@ -56,7 +58,9 @@ extension Integration.PastTests {
             bench.type("\(file)\n")
             try await bench.wait("the comparison with the file") { keys().comparison?.isFinished == true }
             #expect(keys().comparison?.counts == counts(added: 0, changed: 0, removed: 150), "\(bench.screen)")
-            bench.press(.init("B"), .init("y"))
+            bench.press(.init("B"))
+            try await bench.waitForReview()
+            bench.press(.init("y"))
             try await bench.wait("nothing that differs") { keys().comparison?.isFinished == true && keys().comparison?.counts.sum == 0 }
             #expect(try await cluster.etcdctl("get", "/app/1", "--print-value-only") == "old 1\n")
             await bench.end()
@@ -132,19 +136,23 @@ extension Integration.PastTests {
             // Somebody else is there, too: what this text does not touch stays theirs.
             try await cluster.etcdctl("put", "/app/101", "theirs")
             try await cluster.etcdctl("put", "/app/102", "theirs")
-            var text = String(decoding: edited.text, as: UTF8.self)
+            var text = String(decoding: edited.content.text, as: UTF8.self)
             for number in 102..<240 { text = text.replacing("old \(number)\n", with: "new \(number)\n") }
             text = text.replacing("/app/249: old 249\n", with: "/app/new: 8080\n")
             bench.tell(.editorClosed(edited.request!, content: Array(text.utf8), message: nil))
-            try await bench.wait("what changes") { bench.model.overlay is EditedKeysPage }
-            #expect(bench.screen.contains("138 changed 1 added 1 left out stay") && bench.screen.contains("changed since: this overwrites the change"), "\(bench.screen)")
-            bench.press(.init("y"))
-            try await bench.wait("the receipt") { bench.screen.contains("139 keys written") }
+            try await bench.waitForReview()
+            for text in ["138 keys will be changed", "1 conflict", "2 transactions"] {
+                #expect(bench.screen.contains(text), "\(bench.screen)")
+            }
+            bench.type("o139\n")
+            try await bench.wait("the receipt") { bench.screen.contains("edit ok: 139 keys") }
             for (key, value) in ["/app/101": "theirs", "/app/102": "new 102", "/app/239": "new 239", "/app/249": "old 249", "/app/new": "8080"] {
                 #expect(try await cluster.etcdctl("get", key, "--print-value-only") == value + "\n")
             }
             bench.press(.init("U"))
-            try await bench.wait("the undo") { bench.screen.contains("undone: edit 139 keys") }
+            try await bench.waitForReview()
+            bench.type("139\n")
+            try await bench.wait("the undo") { bench.screen.contains("undone: edit /app/, 139 keys") }
             #expect(try await cluster.etcdctl("get", "/app/102", "--print-value-only") == "theirs\n")
             #expect(try await cluster.etcdctl("get", "/app/new") == "")
             await bench.end()

@@ -60,6 +60,11 @@ private final class Desk {
         return result!
     }
 
+    func plan(_ intent: KeyIntent) async throws -> ChangeSet {
+        let keys = KeyReader(ClientKeys(client: client), scope: session.scope, mailbox: mailbox, in: session.tasks) { _ in nil }
+        return try await Planner(client: client, keys: keys).plan(intent)
+    }
+
     func end() async {
         await session.stop()
         await client.close()
@@ -127,35 +132,29 @@ extension Integration.UnansweredWriteTests {
         try await withRealEtcd { endpoint, _ in
             let desk = try Desk(endpoint)
             func keys() async throws -> [String] { try await desk.client.range(RangeQuery(.prefix(Key("/")))).kvs.map(\.keyText) }
-            func summary(_ key: String) async throws -> KeySummary { KeySummary(try #require(try await desk.client.get(key)), valueSize: nil) }
-
-            var result = try await desk.run(losing: .answers) { .put($0, key: Key("/a"), value: Array("1".utf8), lease: 0, expecting: .absent) }
-            #expect(isDone(result) && result.removed.isEmpty)
-            let first = try await summary("/a")
-            result = try await desk.run(losing: .answers) { .put($0, key: Key("/a"), value: Array("2".utf8), lease: 0, expecting: .modRevision(first.modRevision)) }
-            let second = try await summary("/a")
-            #expect(second.modRevision > first.modRevision && result.outcome == .done(revision: second.modRevision, detail: nil))
-            #expect(result.removed.map(\.value) == [Array("1".utf8)], "so that it can be undone")
-
-            result = try await desk.run(losing: .answers) {
-                .rename($0, from: Key("/a"), to: Key("/b"), value: Array("2".utf8), lease: 0, modRevision: second.modRevision)
+            func write(_ intent: KeyIntent) async throws -> CommandResult {
+                let set = try await desk.plan(intent)
+                let result = try await desk.run(losing: .answers) { .keys(.write($0, set)) }
+                #expect(isDone(result), "\(set.title): \(result.outcome)")
+                return result
             }
-            #expect(isDone(result))
-            #expect(try await keys() == ["/b"])
-            result = try await desk.run(losing: .answers, after: 1) { .move($0, KeyMove(from: Key("/b"), to: Key("/c"), isPrefix: true, keepsOld: true)) }
-            let copy = try await summary("/c")
-            #expect(result.outcome == .done(revision: copy.modRevision, detail: "1 copied"))
 
-            let both = [try await summary("/b"), copy]
-            result = try await desk.run(losing: .answers) { .deleteKeys($0, both) }
-            #expect(isDone(result) && result.removed.count == 2)
-            #expect(try await keys() == [])
-            let removed = result.removed
-            result = try await desk.run(losing: .answers) { .restore($0, [removed[0]]) }
-            #expect(isDone(result))
+            var result = try await write(.set([Key("/a")], field: nil, to: "1"))
+            #expect(result.written?.undo?.map(\.value) == [nil])
+            result = try await write(.set([Key("/a")], field: nil, to: "2"))
+            let second = try #require(try await desk.client.get("/a"))
+            #expect(result.outcome == .done(revision: second.modRevision, detail: nil))
+            #expect(result.written?.undo?.map(\.value) == [Array("1".utf8)], "so that it can be undone")
+
+            _ = try await write(.move(.keys([Key("/a")]), to: Key("/b"), keepsOld: false))
             #expect(try await keys() == ["/b"])
-            result = try await desk.run(losing: .answers, after: 1) { .deletePrefix($0, prefix: Key("/"), undoLimit: 10) }
-            #expect(isDone(result) && result.removedCount == 1 && result.removed.count == 1)
+            _ = try await write(.move(.folder(Key("/b")), to: Key("/c"), keepsOld: true))
+            result = try await write(.delete(.keys([Key("/b"), Key("/c")])))
+            #expect(try await keys() == [])
+            _ = try await write(.edits(ChangeSet("undo", try #require(result.written?.undo))))
+            #expect(try await keys() == ["/b", "/c"])
+            result = try await write(.delete(.folder(Key("/"))))
+            #expect(result.written?.undo?.count == 2)
             #expect(try await keys() == [])
             await desk.end()
         }
@@ -196,16 +195,16 @@ extension Integration.UnansweredWriteTests {
     @Test func aWriteThatNeverArrivedIsRefusedAndOneThatWasOvertakenIsAConflict() async throws {
         try await withRealEtcd { endpoint, _ in
             let desk = try Desk(endpoint)
-            let old = try await desk.client.put("/a", "old").header.revision.rawValue
-            let put: (RequestID) -> ClusterCommand = { .put($0, key: Key("/a"), value: Array("new".utf8), lease: 0, expecting: .modRevision(Revision(old))) }
+            try await desk.client.put("/a", "old")
+            let set = try await desk.plan(.set([Key("/a")], field: nil, to: "new"))
+            let put: (RequestID) -> ClusterCommand = { .keys(.write($0, set)) }
             let lost = try await desk.run(losing: .requests, put)
             guard case .failed(let reason) = lost.outcome else { throw Late(description: "\(lost.outcome)") }
             #expect(reason.hasSuffix("nothing has changed") && reason.hasPrefix("no answer"), "\(reason)")
             #expect(try await desk.client.get("/a")?.valueText == "old")
 
-            let theirs = try await desk.client.put("/a", "theirs").header.revision.rawValue
-            guard case .conflict(let current?) = try await desk.run(losing: .answers, put).outcome else { throw Late(description: "no conflict") }
-            #expect(current.value == Array("theirs".utf8) && current.summary.modRevision.rawValue == theirs)
+            try await desk.client.put("/a", "theirs")
+            #expect(try await desk.run(losing: .answers, put).outcome == .conflict)
             await desk.end()
         }
     }

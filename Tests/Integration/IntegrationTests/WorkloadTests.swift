@@ -255,11 +255,6 @@ extension Integration.WorkloadTests {
             }
             return found!
         }
-        // Up to its limit a deletion can be undone.
-        for key in ["d/1", "d/2"] { try await nodes.client.put(key, "x") }
-        session.perform(.deletePrefix(RequestID(number: 7), prefix: Key("d/"), undoLimit: 2))
-        _ = try await outcome(7)
-        for case .finished(let result) in events where result.request.number == 7 { #expect(result.removed.count == 2 && result.removedCount == 2) }
         // A new file, never one that is there.
         let scratch = try Scratch()
         FileExport.write(Array("a,b\n".utf8), to: scratch.file("a.csv"), answering: RequestID(number: 1), mailbox)

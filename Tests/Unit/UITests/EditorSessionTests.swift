@@ -129,8 +129,8 @@ import Testing
             session.press(KeyPress("e"), KeyPress(.down), KeyPress(.end))
             session.type(",")
             session.press(.control("s"))
-            #expect(session.screen.contains("It was JSON and is no longer valid") && session.screen.contains("line 3"))
-            #expect(session.screen.contains(#"+   "rps": 250,"#))
+            #expect(session.screen.contains("It was JSON and is no longer valid"))
+            #expect(session.screen.contains(#"+ {"rps":250,}"#))
             #expect(SessionTests.value(session, "/app/web/cfg/limits") == #"{"rps":250}"#)
             session.press(KeyPress("n"))
             #expect(session.model.keys.editor != nil)
@@ -143,7 +143,7 @@ import Testing
     @Test func aChangeOfBlanksAloneIsShownToo() {
         var session = SessionTests.at("/app/web/cfg/motd", mode: .ask)
         session.press(KeyPress("e"), KeyPress(.tab), .control("s"))
-        #expect(session.screen.contains("- Welcome aboard.") && session.screen.contains("+ →   Welcome aboard."))
+        #expect(session.screen.contains("− Welcome aboard.") && session.screen.contains("+ →   Welcome aboard."))
     }
 
     @Test func theEditorSaysThatTheKeyChangedMeanwhile() {

@@ -14,6 +14,8 @@ struct FakeLeases {
 
     var all: [Lease] = []
     var renewing: [LeaseID] = []
+    /// Any other lease counts as alive when a key is written with it.
+    var ended: Set<LeaseID> = []
     /// Why the list of all is refused.
     var refusal: String?
     var source = LeaseList.Source.leader
@@ -32,8 +34,11 @@ struct FakeLeases {
 }
 
 extension FakeCluster {
-    private func done(_ id: RequestID, revision: Revision? = nil, detail: String? = nil, removed: [KeyValue] = []) -> DataEvent {
-        .finished(CommandResult(request: id, outcome: .done(revision: revision, detail: detail), durationMicroseconds: 1_900, removed: removed, removedCount: Int64(removed.count)))
+    private func done(_ id: RequestID, revision: Revision? = nil, detail: String? = nil, removed: [KeyValue]? = nil) -> DataEvent {
+        var result = CommandResult(request: id, outcome: .done(revision: revision, detail: detail), durationMicroseconds: 1_900)
+        result.written = removed.map { _ in WrittenKeys() }
+        result.written?.add((removed ?? []).map(KeyEdit.delete), at: revision ?? 0)
+        return .finished(result)
     }
 
     func keys(of lease: LeaseID) -> [KeyValue] { entries.filter { $0.summary.lease == lease }.map { KeyValue(summary: $0.summary, value: $0.value) } }
@@ -76,21 +81,8 @@ extension FakeCluster {
             let removed = keys(of: lease)
             for item in removed { delete(item.summary.key) }
             leases.all.removeAll { $0.id == lease }
+            leases.ended.insert(lease)
             return [done(id, revision: removed.isEmpty ? nil : revision, removed: removed)]
-        case .revive(let id, let lease):
-            _ = leases.grant(lease.grantedSeconds, id: lease.id, since: now)
-            for item in lease.keys where entry(item.path) == nil { put(item.path, item.value, lease: lease.id) }
-            return [done(id, revision: revision)]
-        case .attach(let id, let key, let target, let former):
-            guard let old = entry(key), former.map({ $0 == old.summary.lease }) ?? true else { return [.finished(CommandResult(request: id, outcome: .conflict(current: nil)))] }
-            let lease: LeaseID =
-                switch target {
-                case .none: 0
-                case .lease(let id): id
-                case .new(let seconds): leases.grant(seconds, since: now)
-                }
-            put(key, old.value, lease: lease)
-            return [done(id, revision: revision, removed: [KeyValue(summary: old.summary, value: old.value)])]
         }
     }
 }

@@ -36,8 +36,10 @@ struct FakeCluster {
     /// What was before is compacted.
     var keptFrom: Revision = 1
     var bookmarks: Set<Key> = []
-    /// Writes of several keys at once are carried out. Otherwise a test answers them.
-    var writesEdits = false
+    /// The keys that the next import finds, or that the next edited text has. nil: the test answers.
+    var imported: [KeyValue]?
+    /// Writes of keys get no answer: the test gives it.
+    var holdsWrites = false
 
     func position(_ key: Key) -> Int {
         var low = 0, high = entries.count
@@ -122,96 +124,26 @@ struct FakeCluster {
         }
     }
 
-    /// The session lists the keys of a write with several transactions.
     private mutating func carryOut(_ command: ClusterCommand) -> [DataEvent] {
-        let (before, known) = (self, changes.count)
-        return perform(command).map { event in
-            guard case .finished(var result) = event else { return event }
-            switch command {
-            case .move, .restore, .past, .leases(.revive): break
-            default: return event
-            }
-            result.written = WrittenKeys(
-                changes[known...].map { change in
-                    let key = change.summary.key
-                    let old = before.entry(key).map { KeyValue(summary: $0.summary, value: $0.value) }
-                    return .init(key, before: old, revision: change.isDelete ? nil : change.summary.modRevision)
-                })
-            return .finished(result)
-        }
-    }
-
-    private mutating func perform(_ command: ClusterCommand) -> [DataEvent] {
         seen.append(command)
-        func done(_ id: RequestID, removed: [KeyValue] = [], count: Int64 = 0, detail: String? = nil) -> [DataEvent] {
-            [.finished(CommandResult(request: id, outcome: .done(revision: revision, detail: detail), durationMicroseconds: 1_900, removed: removed, removedCount: count))]
+        func done(_ id: RequestID, detail: String? = nil) -> [DataEvent] {
+            [.finished(CommandResult(request: id, outcome: .done(revision: revision, detail: detail), durationMicroseconds: 1_900))]
         }
-        func refuse(_ id: RequestID, _ key: Key) -> [DataEvent] {
-            [.finished(CommandResult(request: id, outcome: .conflict(current: entry(key).map { KeyValue(summary: $0.summary, value: $0.value) }), durationMicroseconds: 1_500))]
-        }
-        func holds(_ expectation: QuarterdeckModel.Expectation, _ key: Key) -> Bool {
-            switch expectation {
-            case .modRevision(let revision): entry(key)?.summary.modRevision == revision
-            case .absent: entry(key) == nil
-            case .none: true
-            }
-        }
-        func old(_ key: Key) -> [KeyValue] { entry(key).map { [KeyValue(summary: $0.summary, value: $0.value)] } ?? [] }
         switch command {
         case .lesson: return []
         case .loadDirectory(let request): return [.directory(at(request.revision).directory(request))]
         case .preview(let command): return [.preview(preview(command))]
         case .loadValue(let id, let key, let point):
             if let failure { return [.value(id, key: key, value: nil, failure: failure)] }
-            let then = if case .revision(let revision) = point { at(revision) } else { self }
+            let then = self.point(point) ?? self
             return [.value(id, key: key, value: then.entry(key).map { KeyValue(summary: $0.summary, value: $0.value) }, failure: nil)]
         case .loadHistory(let id, let key, _, let limit):
             let all = past[key] ?? [], versions = isCompacted ? Array(all.prefix(1)) : all
             let compacted = isCompacted ? versions.first.map { $0.revision - 1 } : nil
             return [.history(id, key: key, versions: Array(versions.prefix(limit)), isComplete: versions.count <= limit, compactRevision: compacted, failure: nil)]
         case .loadLease(let id): return [.lease(LeaseState(id: id, grantedSeconds: 30, leftSeconds: 27, sampledAt: now))]
-        case .countPrefix(let id, let prefix, let samples):
-            let list = entries.filter { $0.summary.key.hasPrefix(prefix) }
-            return [.count(id, prefix: prefix, count: Int64(list.count), samples: list.prefix(samples).map(\.summary.key), leased: list.count { $0.summary.lease != 0 }, failure: nil)]
         case .search(let id, let prefix, let pattern, let limit, _): return [search(id, prefix, pattern, limit: limit)]
-        case .put(let id, let key, let value, let lease, let expecting):
-            guard holds(expecting, key) else { return refuse(id, key) }
-            let removed = old(key)
-            put(key, value, lease: lease)
-            return done(id, removed: removed)
-        case .delete(let id, let key, let expecting):
-            guard holds(expecting, key) else { return refuse(id, key) }
-            let removed = old(key)
-            delete(key)
-            return done(id, removed: removed, count: Int64(removed.count))
-        case .rename(let id, let from, let to, let value, let lease, let modRevision):
-            guard entry(to) == nil, entry(from)?.summary.modRevision == modRevision else { return refuse(id, from) }
-            let removed = old(from)
-            delete(from)
-            put(to, value, lease: lease)
-            return done(id, removed: removed)
-        case .move(let id, let move):
-            let list = entries.filter { move.isPrefix ? $0.summary.key.hasPrefix(move.from) : $0.summary.key == move.from }
-            for item in list {
-                if !move.keepsOld { delete(item.summary.key) }
-                put(Key(move.to.bytes + item.summary.key.bytes.dropFirst(move.from.bytes.count)), item.value, lease: item.summary.lease)
-            }
-            return done(id, detail: "\(list.count) moved")
-        case .deleteKeys(let id, let list):
-            let removed = list.flatMap { old($0.key) }
-            for summary in list { delete(summary.key) }
-            return done(id, removed: removed, count: Int64(removed.count))
-        case .deleteUnguarded(let id, let list):
-            let removed = list.flatMap { old($0.key) }
-            for summary in list { delete(summary.key) }
-            return done(id, removed: removed, count: Int64(removed.count))
-        case .deletePrefix(let id, let prefix, let undoLimit):
-            let list = entries.filter { $0.summary.key.hasPrefix(prefix) }.map { KeyValue(summary: $0.summary, value: $0.value) }
-            for item in list { delete(item.path) }
-            return done(id, removed: list.count <= undoLimit ? list : [], count: Int64(list.count))
-        case .restore(let id, let list):
-            for item in list where entry(item.path) == nil { put(item.path, item.value, lease: item.summary.lease) }
-            return done(id, detail: "\(list.count) back")
+        case .keys(let command): return carryOut(command)
         case .leases(let command): return carryOut(command)
         case .access(let command): return carryOut(command)
         case .openWatch(let id, _, _): return [.watch(id, .live(revision: revision))]
@@ -222,12 +154,8 @@ struct FakeCluster {
             return done(id)
         case .registry, .report, .clients: return []
         case .past(let command): return carryOut(command)
-        case .keyText(let command) where writesEdits:
-            guard case .write(let edits) = command.act else { return [] }
-            for edit in edits { if let value = edit.value { put(edit.key, value) } else { delete(edit.key) } }
-            return done(command.request)
         // Its answers are the test's.
-        case .transfer, .keyText: return []
+        case .transfer: return []
         case .bookmarks(let command):
             switch command {
             case .list: break

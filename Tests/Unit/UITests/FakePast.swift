@@ -15,38 +15,43 @@ extension FakeCluster {
         return then
     }
 
-    func differences(_ from: FakeCluster, _ to: FakeCluster, _ prefix: Key) -> [KeyDifference] {
+    func point(_ point: KeyPoint) -> FakeCluster? {
+        switch point {
+        case .revision(let revision): return at(revision)
+        case .place: return nil
+        case .directory(let real, let shown):
+            var renamed = self
+            renamed.entries = entries.filter { $0.summary.key.hasPrefix(real) }
+            for index in renamed.entries.indices {
+                renamed.entries[index].summary.key.bytes.replaceSubrange(0..<real.bytes.count, with: shown.bytes)
+            }
+            return renamed
+        }
+    }
+
+    func differences(_ from: FakeCluster, _ to: FakeCluster, _ prefix: Key, byValue: Bool = false) -> [KeyDifference] {
         let keys = Set((from.entries + to.entries).map(\.summary.key)).filter { $0.hasPrefix(prefix) }.sorted()
         return keys.compactMap { key in
             let old = from.entry(key)?.summary, new = to.entry(key)?.summary
+            if byValue, from.entry(key)?.value == to.entry(key)?.value { return nil }
             return old?.modRevision == new?.modRevision ? nil : KeyDifference(old: old, new: new)
         }
     }
 
     mutating func carryOut(_ command: PastCommand) -> [DataEvent] {
-        func point(_ point: KeyPoint) -> FakeCluster? { if case .revision(let revision) = point { at(revision) } else { nil } }
         switch command {
         case .survey: return [.past(.kept(from: keptFrom))]
         case .find(let id, _): return [.finished(CommandResult(request: id, outcome: .done(revision: keptFrom, detail: nil)))]
         case .endComparison: return []
         case .compare(let id, let prefix, let from, let to, let limit):
+            let byValue = if case .directory = from { true } else { false }
             guard let from = point(from), let to = point(to) else {
                 return [.differences(id, DifferenceNews(found: [], counts: DifferenceCounts(), scanned: 0, isFinished: true, failure: "there is no file"))]
             }
-            let found = differences(from, to, prefix)
+            let found = differences(from, to, prefix, byValue: byValue)
             var counts = DifferenceCounts()
             for difference in found { counts.count(difference.kind) }
             return [.differences(id, DifferenceNews(found: Array(found.prefix(limit)), counts: counts, scanned: Int64(entries.count), isFinished: true))]
-        case .bringBack(let id, let choice, let from):
-            guard let then = point(from) else { return [] }
-            let wanted = then.entries.filter { entry in
-                switch choice {
-                case .folder(let prefix): entry.summary.key.hasPrefix(prefix)
-                case .keys(let keys): keys.contains(entry.summary.key)
-                }
-            }
-            for old in wanted where entry(old.summary.key)?.value != old.value { put(old.summary.key, old.value, lease: 0) }
-            return [.finished(CommandResult(request: id, outcome: .done(revision: revision, detail: "\(wanted.count) brought back")))]
         }
     }
 }

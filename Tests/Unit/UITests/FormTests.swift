@@ -170,6 +170,7 @@ import Testing
         session.tell(.finished(CommandResult(request: request, outcome: .failed("etcdserver: too many requests"))))
         #expect(session.screen.contains("! etcdserver: too many requests") && session.screen.contains("anna"))
         #expect(try Self.content(session).password.text.isEmpty)
+        session.wait(1_000)
         session.type("again\n")
         #expect(session.model.overlay == nil)
     }

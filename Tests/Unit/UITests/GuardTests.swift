@@ -2,6 +2,7 @@ import Base
 import Testing
 @testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets
 
@@ -25,18 +26,16 @@ import Testing
         #expect(session.screen.contains("Undo needs space first.") && !session.screen.contains("undoes"))
         session.press(KeyPress("y"))
         #expect(SessionTests.value(session, "/app/web/cfg/motd") == nil)
-        #expect(!session.commands.contains { if case .deleteUnguarded = $0 { true } else { false } }, "releases that take the guard keep it")
+        #expect(session.writes.map(\.isUnguarded) == [false], "releases that take the guard keep it")
     }
 
-    @Test func aGuardRefusedForSpaceIsAskedAboutBeforeItGoes() {
+    @Test func aGuardRefusedForSpaceIsAskedAboutBeforeItGoes() throws {
         var session = SessionTests.at("/app/web/cfg/motd")
-        let summary = session.model.keys.value.current!.summary
-        session.model.send(DeleteKeys(list: [summary], isOne: true))
-        let commands = session.model.console.takeCommands()
-        guard case .cluster(.delete(let request, _, .modRevision(summary.modRevision)))? = commands.last else { Issue.record("\(commands)"); return }
-        Self.answer(&session, request, .noSpaceForGuard)
-        #expect(
-            session.screen.contains("Delete all the same?") && session.screen.contains("refuses deletes that check for changes") && session.screen.contains("/app/web/cfg/motd"))
+        session.cluster.holdsWrites = true
+        session.type("Dy")
+        session.cluster.holdsWrites = false
+        Self.answer(&session, try #require(session.model.console.pending.last).id, .noSpaceForGuard)
+        #expect(session.screen.contains("A write in between is deleted, too."), "\(session.screen)")
         #expect(SessionTests.value(session, "/app/web/cfg/motd") != nil, "nothing goes without an answer")
         session.press(KeyPress("y"))
         #expect(SessionTests.value(session, "/app/web/cfg/motd") == nil)
@@ -47,7 +46,7 @@ import Testing
         let large = [UInt8](repeating: UInt8(ascii: "x"), count: 2_100_000)
         session.model.keys.editor = EditorState(key: Key("/app/web/cfg/motd"), base: session.model.keys.value.current, value: large)
         let commands = update(&session.model, .key(.control("s")), at: session.model.now)
-        guard case .cluster(.put(let request, _, large, _, _))? = commands.first else { Issue.record("not sent"); return }
+        guard case .cluster(.keys(.write(let request, let set)))? = commands.first, set.edits[0].value == large else { Issue.record("not sent"); return }
         Self.answer(&session, request, .failed("etcdserver: request is too large (the value has 2100000 bytes)"))
         #expect(session.screen.contains("put failed: etcdserver: request is too large"))
         #expect(session.model.keys.editor?.bytes == large && session.model.keys.editor?.savingRequest == nil, "the text stays, to be shortened or sent again")
@@ -59,7 +58,7 @@ import Testing
         session.type("!")
         session.press(.control("s"))
         #expect(session.screen.contains("put ok"))
-        session.model.send(PutKey(key: Key("a"), value: [], lease: 0, expecting: .none))
+        session.model.start(KeyWrite(.put(Key("a"), [], over: nil)))
         let commands = session.model.console.takeCommands()
         #expect(commands.count == 1 && !session.screen.contains("put ok"))
     }
@@ -67,14 +66,12 @@ import Testing
     @Test func overwritingIsGuardedByWhatWasShown() {
         var session = Scene.play(.conflict, Size(columns: 120, rows: 36))
         let key = Key("/app/web/cfg/flags")
-        let shown = session.cluster.entry(key)!.summary.modRevision
         session.press(KeyPress("o"))
-        #expect(session.screen.contains("only if the key is still at rev \(shown)"))
         // A third person, in between.
         session.meanwhile { $0.put(key, Array("third".utf8)) }
         session.press(KeyPress("y"))
         #expect(SessionTests.value(session, "/app/web/cfg/flags") == "third", "unseen, it must not be lost")
-        #expect(session.screen.contains("Changed while you were editing"))
+        #expect(session.screen.contains("1 conflict"))
         session.press(KeyPress("o"), KeyPress("y"))
         #expect(SessionTests.value(session, "/app/web/cfg/flags")?.contains("60") == true)
     }

@@ -143,7 +143,7 @@ import Testing
         var session = Self.at(Key("/app/web/cfg/motd"), mode: .ask)
         session.press(KeyPress("R"))
         session.type("2\n")
-        #expect(session.screen.contains("Rename this key?") && session.screen.contains("/app/web/cfg/motd2"))
+        #expect(session.screen.contains("1 key will be renamed") && session.screen.contains("/app/web/cfg/motd2"))
         session.press(KeyPress("n"))
         #expect(session.cluster.entry(Key("/app/web/cfg/motd2")) == nil)
         session.type("0\n")

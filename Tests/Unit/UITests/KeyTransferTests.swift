@@ -15,10 +15,6 @@ import Testing
 
     private static func acts(_ session: Session) -> [TransferCommand.Act] { session.commands.compactMap { if case .transfer(let command) = $0 { command.act } else { nil } } }
 
-    private static func request(_ session: Session) throws -> RequestID {
-        try #require(session.commands.reversed().lazy.compactMap { if case .transfer(let command) = $0 { command.request } else { nil } }.first)
-    }
-
     @Test func selectedDirectoryIsExported() throws {
         var session = Self.session()
         session.press(KeyPress("x"), KeyPress(.enter))
@@ -31,18 +27,14 @@ import Testing
 
     @Test func nothingIsImportedUnseen() throws {
         var session = Self.session()
-        session.press(KeyPress("I"))
-        for character in "a.jsonl" { session.press(KeyPress(character)) }
-        session.press(KeyPress(.enter))
-        #expect(Self.acts(session) == [.compare(path: "~/a.jsonl")])
-        var result = CommandResult(request: try Self.request(session), outcome: .done(revision: nil, detail: nil))
-        var preview = TransferPreview()
-        (preview.added, preview.same, preview.examples) = (2, 1, [Key("/app/new")])
-        result.preview = preview
-        session.tell(.finished(result))
-        #expect(session.screen.contains("2 keys will be added") && session.screen.contains("/app/new"))
-        session.press(KeyPress("y"))
-        #expect(Self.acts(session).last == .load(path: "~/a.jsonl"))
+        session.cluster.imported = ["/app/a", "/app/new"].map { KeyValue(key: Array($0.utf8), value: Array("2".utf8)) }
+        session.type("Ia.jsonl\n")
+        #expect(session.screen.contains("1 key will be changed and 1 key will be added"), "\(session.screen)")
+        #expect(session.writes.isEmpty)
+        session.type("y")
+        #expect(SessionTests.value(session, "/app/a") == "2")
+        session.type("U")
+        #expect(SessionTests.value(session, "/app/a") == "1" && SessionTests.value(session, "/app/new") == nil)
     }
 
     @Test func readOnlyExportsOnly() {

@@ -61,14 +61,14 @@ import Testing
         try Self.replaceReplicas(&session, with: "5")
         #expect(session.screen.contains("valid Deployment · apps/v1 · stored as protobuf"))
         session.press(.control("s"))
-        #expect(session.screen.contains("this goes past the API server") && session.screen.contains("-   replicas: 3") && session.screen.contains("+   replicas: 5"))
+        #expect(session.screen.contains("this goes past the Kubernetes API server") && session.screen.contains("−   replicas: 3") && session.screen.contains("+   replicas: 5"))
         #expect(session.cluster.entry(Key(Self.web))?.value == original, "nothing is written before the answer")
         session.press(KeyPress("y"))
         let written = try #require(session.cluster.entry(Key(Self.web))).value
         #expect(written.count == original.count && written != original && written.starts(with: Array("k8s\0".utf8)))
         session.wait(400)
         #expect(session.screen.contains("spec.replicas  3 → 5"), "the history says what changed")
-        session.press(KeyPress("U"))
+        session.type("Uy")
         #expect(session.cluster.entry(Key(Self.web))?.value == original)
     }
 
@@ -82,12 +82,12 @@ import Testing
         session.press(.control("s"), KeyPress("y"))
         session.wait(400)
         session.press(KeyPress("t"), KeyPress("j"), KeyPress("R"))
-        #expect(session.screen.contains("this goes past the API server") && session.cluster.entry(Key(Self.web))?.value != original)
+        #expect(session.screen.contains("this goes past the Kubernetes API server") && session.cluster.entry(Key(Self.web))?.value != original)
         session.press(KeyPress("y"))
         #expect(session.cluster.entry(Key(Self.web))?.value == original)
         var other = SessionTests.at("/app/web/cfg/motd")
         other.press(KeyPress("D"))
-        #expect(other.screen.contains("Delete key?") && !other.screen.contains("API server"))
+        #expect(other.screen.contains("1 key will be deleted") && !other.screen.contains("API server"))
     }
 
     @Test func aWrongEditIsRefusedWithItsLine() throws {
@@ -112,8 +112,8 @@ import Testing
         session.press(.end)
         session.type("2")
         session.meanwhile { $0.put(Key(Self.web), theirs) }
-        session.press(.control("s"), KeyPress("y"))
-        #expect(session.screen.contains("Changed while you were editing") && session.screen.contains("No conflict"))
+        session.press(.control("s"))
+        #expect(session.screen.contains("1 conflict") && session.screen.contains("The changes merge cleanly."))
         session.press(KeyPress("m"))
         session.press(.control("s"), KeyPress("y"))
         session.wait(400)
@@ -127,7 +127,7 @@ import Testing
         guard case .openEditor(let id, let content, "yaml")? = session.consoleCommands.last else { Issue.record("\(String(describing: session.consoleCommands.last))"); return }
         let text = String(decoding: content, as: UTF8.self)
         session.tell(.editorClosed(id, content: Array(text.replacing("replicas: 3", with: "replicas: 4").utf8), message: nil))
-        #expect(session.screen.contains("this goes past the API server"))
+        #expect(session.screen.contains("this goes past the Kubernetes API server"))
         session.press(KeyPress("y"))
         session.wait(400)
         #expect(try #require(session.model.keys.value.object).yaml.text == text.replacing("replicas: 3", with: "replicas: 4"))

@@ -155,7 +155,7 @@ import Testing
     // MARK: Writes
 
     @Test func revokingNamesTheKeysAndCanBeTakenBackInTwoWays() {
-        for (key, isWithLease) in [("l", true), ("w", false)] {
+        for (key, isWithLease) in [("y", true), ("wy", false)] {
             var session = Self.play(.few)
             let lease = session.model.leases.selected!
             #expect(session.cluster.keys(of: lease).count == 2, "what ends next is selected")
@@ -168,7 +168,7 @@ import Testing
             #expect(session.cluster.entry(Key("/locks/build/7a31")) == nil)
             #expect(session.screen.contains("2 keys deleted"))
             session.press(KeyPress("U"))
-            #expect(session.screen.contains("without a lease: they stay until they are deleted"))
+            #expect(session.screen.contains("w writes the keys without a lease, so that they stay"))
             session.type(key)
             #expect(session.cluster.entry(Key("/locks/build/7a31"))?.value == Array("runner-12".utf8))
             #expect(session.cluster.keys(of: lease).count == (isWithLease ? 2 : 0))
@@ -206,9 +206,9 @@ import Testing
         var session = Self.play(.few)
         let lease = session.model.leases.selected!
         session.press(KeyPress("L"))
-        session.type("/app/web/cfg/motd\n")
+        session.type("/app/web/cfg/motd\ny")
         #expect(session.cluster.entry(Key("/app/web/cfg/motd"))?.summary.lease == lease)
-        session.press(KeyPress("U"))
+        session.type("Uy")
         #expect(session.cluster.entry(Key("/app/web/cfg/motd"))?.summary.lease == 0)
 
         var keys = SessionTests.at("/app/web/cfg/motd")
@@ -216,8 +216,8 @@ import Testing
         keys.type("30s\n")
         let given = keys.cluster.entry(Key("/app/web/cfg/motd"))!
         #expect(given.summary.lease != 0 && given.value == Array("Welcome aboard.\nMind the step.".utf8))
-        #expect(keys.screen.contains("goes in 30 s unless its new lease is renewed"))
-        keys.press(KeyPress("U"))
+        #expect(keys.screen.contains("the lease ends in 30 s unless it is renewed"))
+        keys.type("Uy")
         #expect(keys.cluster.entry(Key("/app/web/cfg/motd"))?.summary.lease == 0)
     }
 

@@ -181,7 +181,7 @@ import Testing
     @Test func undoingAMergeDoesNotOverwriteTheirChange() {
         var session = Self.conflicting(Array("a\nb".utf8), typing: "1", theirs: Array("a\nb2".utf8))
         session.press(.control("u"), .control("s"))
-        #expect(session.model.overlay is ConflictPage)
+        #expect(session.model.overlay is Review)
         #expect(SessionTests.value(session, "/app/web/cfg/motd") == "a\nb2")
     }
 

@@ -105,7 +105,7 @@ import Testing
         #expect(session.model.keys.value.current?.value == Array("one".utf8))
         session.press(KeyPress("k"))
         session.press(KeyPress("B"))
-        #expect(session.screen.contains("1 that are gone, 1 that changed; 1 that came since stay"))
+        #expect(session.screen.contains("1 key will be changed and 1 key will be added"))
         session.press(KeyPress("y"))
         session.wait()
         #expect(session.cluster.entry(Key("/app/b"))?.value == Array("one".utf8) && session.cluster.entry(Key("/app/new")) != nil)
@@ -124,7 +124,7 @@ import Testing
         session.wait()
         while case .directory? = session.model.keys.selectedRow?.kind { session.press(KeyPress(.enter), KeyPress("j")) }
         session.press(KeyPress(" "), KeyPress(" "), KeyPress("B"))
-        #expect(session.screen.contains("Bring 2 marked keys back?") && session.screen.contains("/zz/b"), "\(session.screen)")
+        #expect(session.screen.contains("Review: bring back") && session.screen.contains("/zz/b"), "\(session.screen)")
         session.press(KeyPress("y"))
         session.wait()
         #expect(["a", "b", "c"].map { session.cluster.entry(Key("/zz/\($0)")) != nil } == [true, true, false])
@@ -220,12 +220,11 @@ import Testing
 
     @Test func aDirectoryIsRenamedCopiedAndRenamedBack() {
         var session = SessionTests.at("/app/web/cfg/limits")
-        session.cluster.writesEdits = true
         session.press(KeyPress("h"), KeyPress("R"))
         for _ in 0..<5 { session.press(.backspace) }
         session.type("/old")
         session.press(.enter)
-        #expect(session.screen.contains("Rename the directory?"))
+        #expect(session.screen.contains("3 keys will be renamed"))
         session.press(KeyPress("y"))
         #expect(SessionTests.value(session, "/app/web/old/limits") != nil && SessionTests.value(session, "/app/web/cfg/limits") == nil)
         session.press(KeyPress("U"))

@@ -14,7 +14,7 @@ import Testing
         session.press(KeyPress(":"))
         session.type("go /app/web/cfg/motd\n")
         session.wait(2_000)
-        #expect(session.screen.contains("Bring this key back?") && session.screen.contains("Welcome aboard."))
+        #expect(session.screen.contains("This was its last value.") && session.screen.contains("Welcome aboard."))
         session.press(KeyPress("y"))
         #expect(SessionTests.value(session, "/app/web/cfg/motd") == "Welcome aboard.\nMind the step.")
         session.press(KeyPress(":"))

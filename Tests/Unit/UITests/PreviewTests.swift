@@ -134,7 +134,7 @@ import Testing
         var session = SessionTests.at("/app/api/quota/eu")
         session.type("e")
         session.press(KeyPress(.end), KeyPress(.enter), .control("s"))
-        #expect(session.screen.contains("Enter added a line end"))
+        #expect(session.screen.contains("This one-line value gets a line end"))
         #expect(SessionTests.value(session, "/app/api/quota/eu") == "12")
     }
 }

@@ -83,7 +83,7 @@ import Testing
         session.press(KeyPress("e"), KeyPress(.end))
         session.type("!")
         session.press(.control("s"))
-        #expect(session.commands.contains { if case .put(_, Key("/app/web/cfg/motd"), _, 0, .modRevision(revision)) = $0 { true } else { false } })
+        #expect(session.writes.flatMap(\.edits).map(\.seen?.modRevision) == [revision])
         #expect(Self.value(session, "/app/web/cfg/motd") == "Welcome aboard.!\nMind the step.")
         #expect(session.model.keys.editor == nil)
         #expect(session.screen.contains("put ok 1.9 ms rev"))
@@ -104,8 +104,8 @@ import Testing
         var session = Scene.play(.conflict, Size(columns: 120, rows: 36))
         let theirs = #"{"beta":true,"ttl":45,"regions":["eu"],"owner":null}"#
         #expect(Self.value(session, "/app/web/cfg/flags") == theirs)
-        #expect(session.screen.contains("Changed while you were editing"))
-        #expect(session.screen.contains(#"+ "ttl": 60"#) && session.screen.contains(#"+ "ttl": 45"#))
+        #expect(session.screen.contains("1 conflict"))
+        #expect(session.screen.contains(#"+   "ttl": 60"#) && session.screen.contains(#"+   "ttl": 45"#))
         session.press(KeyPress("m"))
         #expect(Self.value(session, "/app/web/cfg/flags") == theirs, "merge is reviewed before it is written")
         session.press(.control("s"))
@@ -123,7 +123,7 @@ import Testing
         #expect(Self.value(take, "/app/web/cfg/flags")?.contains("45") == true)
         var over = Scene.play(.conflict, Size(columns: 80, rows: 24))
         over.press(KeyPress("o"))
-        #expect(over.screen.contains("Overwrite theirs?"))
+        #expect(over.screen.contains(#"−   "ttl": 45"#))
         over.press(KeyPress("y"))
         #expect(Self.value(over, "/app/web/cfg/flags")?.contains("60") == true)
         var back = Scene.play(.conflict, Size(columns: 80, rows: 24))
@@ -139,7 +139,7 @@ import Testing
         #expect(session.cluster.entry(Key("/app/batch/job/1")) != nil)
         session.type("h\n")
         #expect(session.cluster.entry(Key("/app/batch/job/1")) == nil)
-        #expect(session.screen.contains("deleted 40 keys"))
+        #expect(session.screen.contains("delete ok: 40 keys"))
         #expect(!session.screen.contains("batch/  "))
         session.press(KeyPress("U"))
         session.wait()
@@ -154,7 +154,7 @@ import Testing
         for character in "batch" { _ = update(&session.model, .key(KeyPress(character)), at: session.model.now) }
         let commands = update(&session.model, .key(KeyPress(.enter)), at: session.model.now)
         #expect(commands.isEmpty)
-        #expect(session.screen.contains("counting…"))
+        #expect(session.screen.contains("wait until the keys are read"))
     }
 
     @Test func oneKeyIsDeletedWithYesAndOnAnAskingClusterByName() {
@@ -176,7 +176,7 @@ import Testing
         session.press(KeyPress(" "), KeyPress(" "))
         #expect(session.screen.contains("2 marked"))
         session.press(KeyPress("D"))
-        #expect(session.screen.contains("Delete 2 marked keys?"))
+        #expect(session.screen.contains("2 keys will be deleted"))
         session.press(KeyPress("y"))
         #expect(Self.value(session, "/app/web/cfg/flags") == nil && Self.value(session, "/app/web/cfg/limits") == nil)
         #expect(session.model.keys.marks.isEmpty)
@@ -195,7 +195,7 @@ import Testing
         #expect(session.model.keys.selectedKey == Key("/locks/build/8b"), "the selection follows")
         session.press(KeyPress("R"), .control("u"))
         session.type("registry\n")
-        #expect(session.screen.contains("not renamed"))
+        #expect(session.screen.contains("! registry  exists"))
         #expect(Self.value(session, "registry") == "plain key without a separator")
     }
 
@@ -351,7 +351,7 @@ import Testing
         session.meanwhile { $0.put("/app/web/cfg/raced", "theirs") }
         session.press(.control("s"))
         #expect(Self.value(session, "/app/web/cfg/raced") == "theirs")
-        #expect(session.screen.contains("Changed while you were editing"))
+        #expect(session.screen.contains("1 conflict"))
     }
 
     @Test func askModeShowsTheChangeBeforeItWritesIt() {
@@ -359,7 +359,7 @@ import Testing
         session.press(KeyPress("e"), KeyPress(.down), KeyPress(.end))
         session.type("9")
         session.press(.control("s"))
-        #expect(session.screen.contains("Write this change?"))
+        #expect(session.screen.contains("Review: put"))
         #expect(session.screen.contains(#"+   "rps": 2509"#))
         #expect(Self.value(session, "/app/web/cfg/limits") == #"{"rps":250}"#)
         session.press(KeyPress("y"))

@@ -41,6 +41,55 @@ import Testing
         }
     }
 
+    @Test func anActionWaitsForTheKeyThatTheUserIsGoingTo() {
+        var session = SessionTests.at("/app/web/cfg/limits")
+        let keys = ":go /app/api/quota/us\neUDy".map { Action.key($0 == "\n" ? KeyPress(.enter) : KeyPress($0)) }
+        answer(typeUnanswered(keys + [.key(.control("s"))], in: &session), in: &session)
+        session.wait(400)
+        #expect(session.writes.map(\.title) == ["put /app/api/quota/us"], "\(session.screen)")
+        #expect(SessionTests.value(session, "/app/api/quota/us") == "UDy88")
+    }
+
+    /// The answer to a save arrives between two letters of the next value.
+    @Test(arguments: [0, 2_000] as [Int64]) func textDuringASaveNeverRunsAsCommands(delay: Int64) {
+        var session = SessionTests.at("/app/web/cfg/limits")
+        session.type("e ")
+        session.press(.backspace)
+        session.press(KeyPress(.down), KeyPress(.end))
+        session.type("0")
+        let saving = update(&session.model, .key(.control("s")), at: session.model.now)
+        session.type("j")
+        if delay > 0 { session.wait(delay) }
+        session.type("e")
+        answer(saving, in: &session)
+        session.type("UDy")
+        #expect(session.writes.count == 1, "\(session.screen)")
+        #expect(
+            delay == 0
+                ? session.model.keys.editor?.text.text.hasPrefix("UDy") == true : session.screen.contains("dropped"))
+        session.wait(1_000)
+        #expect(session.model.console.typeAhead == nil)
+    }
+
+    @Test func aPasswordThatIsTypedBeforeTheUsersAreReadReachesItsForm() {
+        var session = Session(kind: .attached)
+        session.cluster.accounts.control.users = [AccessControl.User(name: "ann", roles: [])]
+        let waiting = "8PqUD2".flatMap { update(&session.model, .key(KeyPress($0)), at: session.model.now) }
+        answer(waiting, in: &session)
+        #expect((session.model.overlay as? Form)?.content.values.first?.text == "qUD2", "\(session.screen)")
+    }
+
+    @Test func aLateRefusalDoesNotTakeTheKeyboard() {
+        var session = SessionTests.at("/app/api/quota/eu")
+        session.type("e1")
+        session.press(.control("s"))
+        session.meanwhile { $0.put("/app/api/quota/eu", "theirs") }
+        let undoing = update(&session.model, .key(KeyPress("U")), at: session.model.now)
+        session.type("Anew")
+        answer(undoing, in: &session)
+        #expect(session.model.overlay is Form && session.screen.contains("undo refused"), "\(session.screen)")
+    }
+
     @Test func aFailedReadKeepsTheKeyboardUntilEscape() {
         var session = SessionTests.at("/app/web/cfg/limits")
         let waiting = typeUnanswered([.key(KeyPress("e"))], in: &session)

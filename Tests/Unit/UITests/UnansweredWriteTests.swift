@@ -20,7 +20,7 @@ import Testing
         session.type("very ")
         // The fake cluster answers at once, so this one is carried out by hand.
         let commands = update(&session.model, .key(.control("s")), at: session.model.now)
-        guard case .cluster(.put(let id, _, _, _, _))? = commands.first else { throw Missing() }
+        guard case .cluster(.keys(.write(let id, _)))? = commands.first else { throw Missing() }
         session.tell(.unanswered(id, reason: "time limit passed"))
         session.wait(400)
         return (session, id)

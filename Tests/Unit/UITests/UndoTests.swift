@@ -23,12 +23,6 @@ import Testing
         session.tell(.finished(CommandResult(request: request.id, outcome: outcome)))
     }
 
-    /// The fake cluster does not answer an import.
-    private static func startImport(_ session: inout Session) {
-        session.model.send(ImportKeys(path: "keys.yaml", preview: TransferPreview()))
-        session.wait()
-    }
-
     @Test func aCopyIsUndoneBeforeAnOlderEdit() {
         var session = SessionTests.at(Self.key)
         Self.edit(&session, "a")
@@ -53,12 +47,10 @@ import Testing
         Self.edit(&session, "a")
         session.meanwhile { $0.put(Self.key, "theirs") }
         Self.edit(&session, "b")
-        session.type("UUU")
-        #expect(session.screen.contains("Another client has changed it since."), "\(session.screen)")
-        session.type("r")
-        #expect(SessionTests.value(session, Self.key) == "theirs")
-        session.type("Uy")
-        #expect(session.model.console.undo.last == nil)
+        session.type("UUUy")
+        #expect(session.screen.contains("1 conflict"), "\(session.screen)")
+        session.type("t")
+        #expect(SessionTests.value(session, Self.key) == "theirs" && session.model.console.undo.last == nil)
     }
 
     @Test func theCursorGoesToTheKeyThatCameBack() {
@@ -71,15 +63,17 @@ import Testing
         #expect(session.model.keys.selectedKey == Key(Self.key))
     }
 
-    @Test(arguments: [CommandResult.Outcome.done(revision: 9, detail: nil), .unknown("timeout"), .failed("stopped")])
-    func aWriteWithoutUndoIsNotSkipped(outcome: CommandResult.Outcome) throws {
+    @Test func aWriteWithoutUndoIsNotSkipped() throws {
         var session = SessionTests.at(Self.key)
         Self.edit(&session, "a")
-        Self.startImport(&session)
+        session.cluster.holdsWrites = true
+        session.model.start(KeyWrite(.put(Key("other"), [], over: nil)))
+        session.wait()
         session.type("U")
-        #expect(session.screen.contains("wait for the answer to import"))
-        try Self.answer(&session, outcome)
-        #expect(session.screen.contains("U cannot undo import keys"), "\(session.screen)")
+        #expect(session.screen.contains("wait for the answer to put"))
+        try Self.answer(&session, .unknown("timeout"))
+        session.cluster.holdsWrites = false
+        #expect(session.screen.contains("U cannot undo put other"), "\(session.screen)")
         session.type("UUUn")
         #expect(SessionTests.value(session, Self.key) == "a12")
         session.type("UyU")
@@ -93,17 +87,5 @@ import Testing
         #expect(session.model.screen == .keys && SessionTests.value(session, Self.key) == "a12")
         session.type("U")
         #expect(SessionTests.value(session, Self.key) == "12")
-    }
-
-    @Test func aPutWhoseEarlierVersionIsUnknownIsNotUndoneByADeletion() {
-        let id = RequestID(number: 1)
-        let put = ClusterCommand.put(id, key: Key("k"), value: [], lease: 0, expecting: .modRevision(3))
-        #expect(put.writtenKeys(by: CommandResult(request: id, outcome: .done(revision: 9, detail: nil))) == nil)
-    }
-
-    @Test func aWriteThatIsTooLargeKeepsOnlyItsCount() {
-        let value = KeyValue(value: [UInt8](repeating: 0, count: 1 << 20))
-        let written = WrittenKeys((0..<40).map { .init(Key("k\($0)"), before: value, revision: nil) })
-        #expect(written.count == 40 && written.items.isEmpty && !written.isComplete)
     }
 }

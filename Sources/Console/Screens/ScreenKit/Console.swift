@@ -23,6 +23,9 @@ package struct Console: Sendable {
     package var undo = UndoHistory()
     /// Passwords and private keys in values are drawn. Otherwise they are covered.
     package var showsSecrets = false
+    package var typeAhead: TypeAhead?
+    /// Counts key presses and pastes. An answer may take the keyboard only if none came since its request.
+    package var inputCount = 0
     var authorRequests = AuthorRequests()
     var requests: Set<RequestID> { Set(pending.map(\.id)) }
     /// The commands for the runtime, in order.

@@ -5,16 +5,12 @@ import QuarterdeckWidgets
 package protocol Request: Sendable {
     /// Names it while it is under way, and in its failure: `put`.
     var verb: String { get }
-    /// Shown if the guard refused the write.
-    var conflictText: String { get }
     /// The entry of the undo history that this request takes back.
     var reverts: RequestID? { get }
     func command(_ id: RequestID) -> Command
     func done(_ answer: Answer, in model: inout Model)
-    /// The guard refused the write, since another client changed the key. `current` is its present value.
-    func conflicted(with current: KeyValue?, in model: inout Model)
-    /// The servers have no space left for a transaction, and so for a guard.
-    func lackedSpace(in model: inout Model)
+    /// Handles every outcome. The default calls `done`, `failed` or `unknown`.
+    func ended(_ result: CommandResult, wasUnanswered: Bool, in model: inout Model)
     func failed(_ message: String, in model: inout Model)
     /// No answer yet. The write may still be carried out, and one of the other functions is called later.
     func unanswered(_ reason: String, in model: inout Model)
@@ -24,9 +20,16 @@ package protocol Request: Sendable {
 
 extension Request {
     package var reverts: RequestID? { nil }
-    package var conflictText: String { "\(verb) refused: another client changed the keys" }
-    package func conflicted(with current: KeyValue?, in model: inout Model) { model.say(conflictText, .warn) }
-    package func lackedSpace(in model: inout Model) { model.say("\(verb) refused: the cluster has no space left", .bad) }
+
+    package func ended(_ result: CommandResult, wasUnanswered: Bool, in model: inout Model) {
+        switch result.outcome {
+        case .done(let revision, let detail):
+            done(Answer(result: result, revision: revision, detail: detail, isFound: wasUnanswered), in: &model)
+        case .unknown(let message): unknown(message, in: &model)
+        case .failed, .conflict, .noSpaceForGuard: failed(result.outcome.refusal ?? "", in: &model)
+        }
+    }
+
     package func failed(_ message: String, in model: inout Model) { model.say("\(verb) failed: \(message)", .bad) }
     package func unanswered(_ reason: String, in model: inout Model) {}
     package func unknown(_ message: String, in model: inout Model) { model.say("\(verb): may or may not have happened: \(message)", .bad) }
@@ -39,6 +42,10 @@ package struct Answer: Sendable {
     package var detail: String?
     /// The answer was lost, and the cluster shows that it was carried out.
     var isFound = false
+
+    package init(result: CommandResult, revision: Revision?, detail: String?, isFound: Bool = false) {
+        (self.result, self.revision, self.detail, self.isFound) = (result, revision, detail, isFound)
+    }
 
     /// `1.9ms`
     package var took: String { isFound ? "after all" : Format.milliseconds(result.durationMicroseconds) + " ms" }
@@ -56,9 +63,12 @@ package struct PendingRequest: Sendable {
     package var dataCommand: ClusterCommand?
     /// The runtime is finding out whether it was carried out.
     package var isUnanswered = false
+    /// The number of keys that a write of several transactions has changed so far.
+    package var keyCount = 0
 
     package func text(at now: Moment) -> (text: String, slot: Slot) {
         let age = Format.age(milliseconds: now - since)
+        if keyCount > 0, !isUnanswered { return ("\(request.verb)… \(Format.count(keyCount)) keys so far", .dim) }
         return isUnanswered ? ("\(request.verb): no answer yet, it may still happen · looking for \(age)", .warn) : ("\(request.verb)… \(age)", .dim)
     }
 }
@@ -112,14 +122,7 @@ extension Model {
         if isOfForm { console.toast = nil }
         // First, so that an overlay that the answer opens stays.
         if var top = overlay { overlay = top.hear(result) ? top : nil }
-        switch result.outcome {
-        case .done(let revision, let detail):
-            request.done(Answer(result: result, revision: revision, detail: detail, isFound: pending.isUnanswered), in: &self)
-        case .conflict(let current): request.conflicted(with: current, in: &self)
-        case .noSpaceForGuard: request.lackedSpace(in: &self)
-        case .failed(let message): request.failed(message, in: &self)
-        case .unknown(let message): request.unknown(message, in: &self)
-        }
+        request.ended(result, wasUnanswered: pending.isUnanswered, in: &self)
         // The request explains a refusal better than the server.
         if isOfForm, result.outcome.refusal != nil, var form = overlay as? Form, let reason = console.toast?.text {
             let start = "\(request.verb) failed: "
@@ -127,6 +130,11 @@ extension Model {
             overlay = form
         }
         followUp()
+    }
+
+    package mutating func receive(progress id: RequestID, keyCount: Int) {
+        guard let index = console.pending.firstIndex(where: { $0.id == id }) else { return }
+        console.pending[index].keyCount = keyCount
     }
 
     package mutating func receive(unanswered id: RequestID, _ reason: String) {

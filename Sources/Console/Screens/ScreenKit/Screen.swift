@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckWidgets
 
@@ -36,6 +37,12 @@ package protocol Screen: ConsoleUser, Sendable {
     mutating func perform(_ verb: Verb)
     /// Why an action cannot be done now; nil: it can.
     func obstacle(to verb: Verb) -> String?
+    /// The data that an action needs and that are still on their way, such as `the value`. The action then takes the
+    /// keyboard at once, and starts when they are there.
+    func awaited(by verb: Verb) -> String?
+    /// The key that an action applies to. An action that waits is given up if this changes.
+    func subject(of verb: Verb) -> Key?
+    var keyboard: KeyboardUse { get }
     /// The contexts that the next key is looked up in. Earlier ones take precedence.
     var activeContexts: [Context] { get }
     /// A key while something other than a filter is typed into; false: it is one for the list.
@@ -79,6 +86,9 @@ extension Screen {
     package var activeContexts: [Context] { Self.contexts.filter { $0.panels.isEmpty || $0.panels.contains(panel) } + [.everywhere] }
     package func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] { [(Self.panels[0], body)] }
     package func listPart(of panel: Panel, _ inside: Rect) -> Rect { inside }
+    package func awaited(by verb: Verb) -> String? { nil }
+    package func subject(of verb: Verb) -> Key? { nil }
+    package var keyboard: KeyboardUse { .commands }
     package mutating func moved(in panel: Panel) {}
     package mutating func filtered(_ panel: Panel) {}
     package mutating func type(_ key: KeyPress) -> Bool { false }
@@ -138,6 +148,9 @@ extension Screen {
         let screen = seen(in: model)
         return { screen.listObstacle(to: $0) ?? screen.obstacle(to: $0) }
     }
+    package static func awaited(by verb: Verb, in model: Model) -> String? { seen(in: model).awaited(by: verb) }
+    package static func subject(of verb: Verb, in model: Model) -> Key? { seen(in: model).subject(of: verb) }
+    package static func keyboard(in model: Model) -> KeyboardUse { seen(in: model).keyboard }
     package static func activeContexts(in model: Model) -> [Context] { seen(in: model).activeContexts }
     package static func sentence(in model: Model) -> Sentence { seen(in: model).sentence }
     package static func hints(in model: Model) -> (Verb) -> String? { seen(in: model).hint(of:) }

@@ -4,9 +4,7 @@ import QuarterdeckModel
 /// One write to keys, leases, users or roles, and the way to take it back.
 package struct UndoEntry: Sendable {
     package enum Reversal: Sendable {
-        /// Write the earlier versions again.
-        case keys([WrittenKeys.Item])
-        case lease(RevokedLease)
+        case keys(KeyReversal)
         /// `redo` is the inverse of `steps` just after the write. It differs if another client has changed the same.
         case access(steps: [AccessStep], redo: [AccessStep]?)
     }
@@ -21,20 +19,37 @@ package struct UndoEntry: Sendable {
     /// Why it cannot be undone, or why the last attempt failed.
     package var obstacle: String?
 
-    /// The earlier versions of the keys that the write replaced or deleted.
-    fileprivate var versions: [KeyValue] {
-        switch reversal {
-        case .keys(let items): items.compactMap(\.before)
-        case .lease(let lease): lease.keys
-        case .access, nil: []
-        }
+    fileprivate var keys: KeyReversal? { if case .keys(let keys) = reversal { keys } else { nil } }
+}
+
+/// The change set that takes a write back, and the facts about it that every frame shows.
+package struct KeyReversal: Sendable {
+    package fileprivate(set) var set: ChangeSet
+    /// `restore`, `rename back`.
+    package let verb: String
+    /// The key or directory that undo brings back or changes.
+    package let path: Key?
+    package let keyCount: Int
+    fileprivate let sizeBytes: Int
+
+    package init(_ edits: [KeyEdit], grant: ChangeSet.Grant? = nil) {
+        set = ChangeSet("undo", edits)
+        set.grant = grant
+        verb =
+            edits.first?.partner != nil
+            ? "rename back"
+            : edits.allSatisfy { $0.seen == nil } ? "restore" : edits.allSatisfy { $0.value == nil } ? "delete" : "revert"
+        path = edits.filter { $0.partner == nil || $0.value != nil }.map(\.key).sharedPath
+        keyCount = edits.keyCount
+        sizeBytes = edits.reduce(0) { $0 + $1.key.bytes.count + ($1.value?.count ?? 0) + ($1.seen?.value.count ?? 0) }
     }
 }
 
 /// The writes of this session, newest last. `Model.receive` reports the end of every write, so none is missing.
 package struct UndoHistory: Sendable {
     package static let entryLimit = 100
-    static let sizeLimitBytes = 64 << 20
+    /// The newest entry is kept in any case. The limits of a change set bound it.
+    static let sizeLimitBytes = 2 * ChangeSet.sizeLimitBytes
 
     package private(set) var entries: [UndoEntry] = []
 
@@ -50,14 +65,15 @@ package struct UndoHistory: Sendable {
 
     mutating func ended(_ pending: PendingRequest, with result: CommandResult) {
         guard let command = pending.dataCommand else { return }
-        if let id = pending.request.reverts { return undoEnded(id, command, result) }
+        if let id = pending.request.reverts { return undoEnded(id, result) }
         var entry = UndoEntry(id: pending.id, title: command.undoTitle, screen: pending.screen)
-        switch (result.outcome, command.writtenKeys(by: result)) {
-        case (.unknown, _):
+        switch (result.outcome, result.written) {
+        case (.unknown, let written):
             entry.obstacle = "No answer came, so it may or may not have happened."
+            entry.reversal = written?.undo.flatMap { $0.isEmpty ? nil : .keys(KeyReversal($0)) }
         case (_, let written?) where written.count > 0:
-            entry.reversal = written.isComplete ? .keys(written.items) : nil
-            entry.obstacle = written.isComplete ? nil : "Its \(Format.count(written.count)) keys were not kept."
+            entry.reversal = written.undo.map { .keys(KeyReversal($0)) }
+            entry.obstacle = written.undo == nil ? "Its \(Format.count(written.count)) keys were not kept." : nil
         case (.done, _?):
             // No key has changed. But a lease without keys can be granted again.
             guard case .leases(.revoke) = command else { return }
@@ -76,65 +92,51 @@ package struct UndoHistory: Sendable {
     private mutating func trim() {
         var sizeBytes = 0
         let kept = entries.reversed().prefix(Self.entryLimit).prefix { entry in
-            sizeBytes += entry.versions.reduce(0) { $0 + $1.key.count + $1.value.count }
+            sizeBytes += entry.keys?.sizeBytes ?? 0
             return sizeBytes <= Self.sizeLimitBytes
         }
-        entries.removeFirst(entries.count - kept.count)
+        entries.removeFirst(entries.count - max(1, kept.count))
     }
 
-    private mutating func undoEnded(_ id: RequestID, _ command: ClusterCommand, _ result: CommandResult) {
-        guard let entry = entries.last(where: { $0.id == id }) else { return }
-        let written = command.writtenKeys(by: result)?.items ?? []
-        rebase(entry.versions, on: written)
-        let obstacle: String
-        switch (result.outcome, command) {
-        case (.done(_, let reason?), .keyText): obstacle = "Only a part was undone: \(reason)."
-        case (.done, _): return passOver(id)
-        case (.conflict, _): obstacle = "Another client has changed it since."
-        case (.noSpaceForGuard, _): obstacle = "The cluster has no space left."
-        case (.failed(let reason), _): obstacle = "The undo failed: \(reason)."
-        // A second attempt is safe, since its guards fail if the first one was carried out.
-        case (.unknown, _): obstacle = "No answer came, so the undo may or may not have happened."
-        }
+    private mutating func undoEnded(_ id: RequestID, _ result: CommandResult) {
+        let written = result.written?.undo ?? []
+        if case .done = result.outcome { passOver(id) }
         let undone = Set(written.map(\.key))
         amend(id) { entry in
-            entry.obstacle = obstacle
-            guard case .keys(let items) = entry.reversal else { return }
-            entry.reversal = .keys(items.filter { !undone.contains($0.key) })
+            entry.obstacle =
+                switch result.outcome {
+                // The review shows these, and `U` leads there again.
+                case .done, .conflict, .noSpaceForGuard: nil
+                case .failed(let reason): "The undo failed: \(reason)."
+                // A second attempt is safe, since its conditions fail if the first one was carried out.
+                case .unknown: "No answer came, so the undo may or may not have happened."
+                }
+            guard let set = entry.keys?.set, !undone.isEmpty else { return }
+            entry.reversal = .keys(KeyReversal(set.edits.filter { !undone.contains($0.key) }, grant: set.grant))
         }
+        rebase(on: written.compactMap(\.seen))
     }
 
     /// An undo writes an old version under a new revision. Older entries that expect the version get that revision.
-    private mutating func rebase(_ versions: [KeyValue], on written: [WrittenKeys.Item]) {
-        let old = Dictionary(versions.map { ($0.path, $0.modRevision) }) { first, _ in first }
-        let new = Dictionary(written.map { ($0.key, $0.revision) }) { _, last in last }
-        for index in entries.indices {
-            guard case .keys(var items) = entries[index].reversal else { continue }
-            for (place, item) in items.enumerated() where item.revision != nil && item.revision == old[item.key] {
-                if case let revision?? = new[item.key] { items[place].revision = revision }
+    private mutating func rebase(on written: [KeyValue]) {
+        let written = Dictionary(written.map { ($0.path, $0) }) { _, last in last }
+        for index in entries.indices where !written.isEmpty {
+            guard var keys = entries[index].keys else { continue }
+            for (place, edit) in keys.set.edits.enumerated() {
+                if let new = written[edit.key], edit.seen.hasSameContent(as: new) { keys.set.edits[place].seen = new }
             }
-            entries[index].reversal = .keys(items)
+            entries[index].reversal = .keys(keys)
         }
     }
 }
 
 extension ClusterCommand {
     fileprivate var undoTitle: String {
-        switch self {
-        case .put(_, let key, _, _, _): "put \(Format.text(key))"
-        case .delete(_, let key, _), .deletePrefix(_, let key, _): "delete \(Format.text(key))"
-        case .rename(_, let key, _, _, _, _): "rename \(Format.text(key))"
-        case .move(_, let move): "\(move.keepsOld ? "copy" : "rename") \(Format.text(move.from))"
-        case .deleteKeys(_, let keys), .deleteUnguarded(_, let keys):
-            "delete \(Format.plural(Int64(keys.count), "key"))"
-        case .leases(.attach(_, let key, _, _)): "lease of \(Format.text(key))"
-        default: change?.title ?? "write"
-        }
+        if case .keys(.write(_, let set)) = self { set.title } else { change?.title ?? "write" }
     }
 
     fileprivate var whyNoUndo: String {
         switch self {
-        case .transfer: "An import does not keep the values that it replaces. In Keys, b shows them."
         case .leases(.grant): "Other clients may use the lease by now. In Leases, D revokes it."
         case .access(.change): "The console does not know the earlier state, such as a password."
         case .access: "Switch authentication again in Access."
@@ -144,10 +146,6 @@ extension ClusterCommand {
 
     /// The command has several steps, and its result does not list those that were taken.
     fileprivate var mayStopHalfway: Bool {
-        switch self {
-        case .transfer: true
-        case .access(.change(_, let steps)): steps.count > 1
-        default: false
-        }
+        if case .access(.change(_, let steps)) = self { steps.count > 1 } else { false }
     }
 }

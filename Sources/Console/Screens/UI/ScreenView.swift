@@ -199,6 +199,13 @@ extension Model {
     func drawHints(_ canvas: inout Canvas, _ rect: Rect) {
         let freshness = freshnessSpans
         let room = rect.columns - freshness.cellWidth - 2 - 2 * Rect.marginColumns
+        if let own = typeAheadHints ?? overlay?.hints {
+            // These keys matter more than the state of the connection.
+            let end = rect.endColumn - Rect.marginColumns
+            canvas.spans(own, rect.column + Rect.marginColumns, rect.row, width: rect.columns - Rect.marginColumns)
+            if own.cellWidth <= room { canvas.spans(freshness, end - freshness.cellWidth, rect.row) }
+            return
+        }
         struct Hint { var spans: [Span]; var rank: Int; var group: Int; var width: Int }
         var hints: [Hint] = []
         var seen: Set<Verb> = [], taken: Set<KeyPress> = [], screens = ScreenObstacles()

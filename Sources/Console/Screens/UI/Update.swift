@@ -9,9 +9,9 @@ import QuarterdeckWidgets
 public func update(_ model: inout Model, _ action: Action, at now: Moment) -> [Command] {
     model.move(to: now)
     switch action {
-    case .key(let key): model.press(key)
+    case .key(let key): model.take(.key(key))
     case .mouse(let event): model.handle(event)
-    case .paste(let text): model.paste(text)
+    case .paste(let text): model.take(.paste(text))
     case .refusedPaste(let reason): model.say("nothing was pasted: \(reason) · v in Keys opens $EDITOR", .warn)
     case .resized(let size): model.world.resize(to: size)
     case .focused(let isFocused): model.isFocused = isFocused
@@ -23,7 +23,7 @@ public func update(_ model: inout Model, _ action: Action, at now: Moment) -> [C
     }
     model.advance()
     model.settle()
-    if model.screens[KeysScreen.self].awaited != nil { model.resumeAwaitedAction() }
+    model.resumeTypeAhead()
     var commands = model.console.takeCommands()
     if model.mode == .readOnly {
         // Obstacles have refused such commands before, so this drops one only if an obstacle was forgotten.
@@ -63,19 +63,9 @@ extension Model {
         console.members.show(cluster.members.map(\.id), at: now)
         console.events.resize(to: events.count)
         shownScreen.settle(in: &self)
-    }
-
-    /// Gives an editor or form that has just opened the input that was typed while it waited for its value.
-    mutating func resumeAwaitedAction() {
-        var typed: [AwaitedAction.Input] = []
-        KeysScreen.act(in: &self) { typed = $0.resumeAwaited() }
-        settle()
-        for input in typed {
-            switch input {
-            case .key(let key): press(key)
-            case .paste(let text): paste(text)
-            }
-            settle()
+        if var top = overlay.take() {
+            top.settle(in: self)
+            overlay = top
         }
     }
 
@@ -105,6 +95,7 @@ extension Model {
 
     /// Carries out an action of a key, the palette or the mouse, or shows why it cannot.
     mutating func perform(_ entry: CatalogueEntry) {
+        if awaitData(for: entry) { return }
         if let reason = obstacle(to: entry) { return say(reason, .warn) }
         switch entry.verb {
         case .view(let view): enter(view)
@@ -202,7 +193,7 @@ extension Model {
     mutating func handle(_ event: MouseEvent) {
         var layout = ScreenLayout(size)
         if !layout.tabs.isEmpty { layout.tabs.columns += world.lessonColumns }
-        if isTooSmall { return }
+        if isTooSmall || console.typeAhead != nil { return }
         if overlay != nil {
             switch event.kind {
             case .wheelUp: handleOverlay(KeyPress(.up))
@@ -222,6 +213,7 @@ extension Model {
         case .leftPress: step = 0
         default: return
         }
+        console.inputCount += 1
         if step == 0, layout.tabs.contains(event.position) {
             if let tab = tabPlaces(layout.tabs).first(where: { $0.rect.contains(event.position) }), !contexts.contains(.editor), let entry = Catalogue.entry(for: tab.view) { perform(entry) }
             return

@@ -50,6 +50,7 @@ extension Model {
             if let index = leases.firstIndex(where: { $0.id == lease.id }) { world.leases[index] = lease } else { world.leases.append(lease) }
             if leases.count > 64 { world.leases.removeFirst() }
         case .finished(let result): receive(result)
+        case .progress(let id, let keyCount): receive(progress: id, keyCount: keyCount)
         case .unanswered(let id, let reason): receive(unanswered: id, reason)
         case .notice(let text, let isBad): say(text, isBad ? .bad : .dim)
         default:

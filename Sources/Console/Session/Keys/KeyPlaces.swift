@@ -21,6 +21,7 @@ actor KeyPlaces {
     {
         switch point {
         case .revision(let revision): return (own, revision)
+        case .directory(let real, let shown): return (RenamedKeys(source: own, real: real, shown: shown), .zero)
         case .place(let text):
             let source = try await source(at: text, progress)
             return (source, .zero)

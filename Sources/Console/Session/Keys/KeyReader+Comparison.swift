@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckModel
+import QuarterdeckSystem
 
 /// Compares the keys at two points. Both lists ascend, so that one pass finds all differences, whatever the size.
 extension KeyReader {
@@ -38,6 +39,12 @@ extension KeyReader {
                 let isOneHistory = if case (.revision, .revision) = (from, to) { true } else { false }
                 let (old, oldRevision) = try await self.places.source(of: from, own: self.source, progress: prepare)
                 let (new, newRevision) = try await self.places.source(of: to, own: self.source, progress: prepare)
+                // A mistyped name must not look like a directory from which all keys were deleted.
+                if case .directory(let other, _) = from,
+                    try await old.range(RangeQuery(.prefix(prefix), limit: 1, keysOnly: true)).kvs.isEmpty
+                {
+                    throw CommandFailure(description: "there is no key below \(Format.text(other))")
+                }
                 var counts = DifferenceCounts()
                 var listed = 0, scanned: Int64 = 0
                 for part in access.parts(from: prefix, to: prefix.prefixEnd) {

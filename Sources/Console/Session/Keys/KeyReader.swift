@@ -257,19 +257,6 @@ final class KeyReader: Sendable {
 
     // MARK: Many keys
 
-    func countPrefix(_ id: RequestID, _ prefix: Key, _ samples: Int) async {
-        do {
-            let result = try await source.range(RangeQuery(.prefix(prefix), limit: Self.pageLimit, keysOnly: true))
-            // Exact only if one page contains all keys.
-            let leased = result.more ? nil : result.kvs.count { $0.lease != .none }
-            mailbox.post(.count(id, prefix: prefix, count: result.count, samples: result.kvs.prefix(samples).map { Key($0.key) }, leased: leased, failure: nil))
-        } catch is CancellationError {
-            return
-        } catch {
-            mailbox.post(.count(id, prefix: prefix, count: 0, samples: [], leased: nil, failure: ClusterSession.text(of: error)))
-        }
-    }
-
     /// The limit for the values in a page.
     private static let pageBytes = 1 << 20
 

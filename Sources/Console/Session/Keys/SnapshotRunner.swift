@@ -90,7 +90,6 @@ package final class SnapshotRunner: CommandRunner {
         case .loadValue(let id, let key, let point): tasks.add { await keys.loadValue(id, key, point) }
         case .loadHistory(let id, let key, let modRevision, let limit): tasks.add { await keys.loadHistory(id, key, modRevision, limit) }
         case .preview(let command): tasks.add { await keys.load(command) }
-        case .countPrefix(let id, let prefix, let samples): tasks.add { await keys.countPrefix(id, prefix, samples) }
         case .search(let id, let prefix, let pattern, let limit, let revision): search { await keys.search(id, prefix, pattern, limit, revision: revision) }
         case .past(.compare(let id, let prefix, let from, let to, let limit)): search { await keys.compare(id, prefix, from, to, limit) }
         case .registry(.count(let prefix)): search { await keys.countRegistry(prefix) }
@@ -106,7 +105,8 @@ package final class SnapshotRunner: CommandRunner {
             control.failure = "users and roles of a snapshot are not shown"
             mailbox.post(.accounts(.read(control)))
         case .bookmarks(let command): Bookmarks(cluster: path).perform(command, telling: mailbox)
-        case .keyText(let command): answer(command.request, "this is a snapshot: nothing is written to it")
+        case .keys(let command):
+            if let id = command.request { answer(id, "this is a snapshot: nothing is written to it") }
         case .transfer(let command): answer(command.request, "quarterdeck dump reads clusters: attach, and compare with this file")
         default: refuse(command)
         }

@@ -119,17 +119,16 @@ package final class ReplayRunner: CommandRunner {
             mailbox.post(.directory(DirectoryPage(request: request, entries: [], isComplete: true, revision: 0, failure: "keys are not part of a recording")))
         case .loadValue(let id, let key, _): mailbox.post(.value(id, key: key, value: nil, failure: "values are not part of a recording"))
         case .loadHistory(let id, let key, _, _): mailbox.post(.history(id, key: key, versions: [], isComplete: true, compactRevision: nil, failure: "values are not part of a recording"))
-        case .countPrefix(let id, let prefix, _): mailbox.post(.count(id, prefix: prefix, count: 0, samples: [], leased: nil, failure: "keys are not part of a recording"))
         case .search(let id, _, _, _, _): mailbox.post(.searchResults(id, keys: [], scanned: 0, isFinished: true, failure: "keys are not part of a recording"))
         case .openWatch(let id, _, _): mailbox.post(.watch(id, .failed("watches are not part of a recording")))
         case .saveEvents(let id, _, _): answer(id, "watches are not part of a recording")
         case .record(let id, _): answer(id, "this is a recording already")
         case .readLog(let id, _), .endLog(let id, _): answer(id, "this is a recording: it has the log lines of that time")
-        case .past(.find(let id, _)), .past(.bringBack(let id, _, _)): answer(id, "keys are not part of a recording")
+        case .past(.find(let id, _)): answer(id, "keys are not part of a recording")
         case .past(.compare(let id, _, _, _, _)):
             mailbox.post(.differences(id, DifferenceNews(found: [], counts: DifferenceCounts(), scanned: 0, isFinished: true, failure: "keys are not part of a recording")))
         case .transfer(let command): answer(command.request, "keys are not part of a recording")
-        case .keyText(let command): answer(command.request, "keys are not part of a recording")
+        case .keys(let command): if let id = command.request { answer(id, "keys are not part of a recording") }
         case .registry(.count):
             var count = RegistryCount()
             count.failure = "keys are not part of a recording"

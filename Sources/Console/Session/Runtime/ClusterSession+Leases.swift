@@ -27,8 +27,6 @@ extension ClusterSession {
         case .renew(let id, let lease): tasks.add { await self.renewLease(id, lease) }
         case .keepRenewing(let id, let lease, let isOn): tasks.add { await self.keepRenewing(id, lease, isOn) }
         case .revoke(let id, let lease, let undoLimit): tasks.add { await self.revokeLease(id, lease, undoLimit) }
-        case .revive(let id, let lease): tasks.add { await self.reviveLease(id, lease) }
-        case .attach(let id, let key, let target, let former): tasks.add { await self.attach(id, key, target, insteadOf: former) }
         }
     }
 
@@ -142,28 +140,27 @@ extension ClusterSession {
     private func grantLease(_ id: RequestID, _ seconds: Int64) async {
         let start = Clock.monotonicNanoseconds()
         do {
-            let grant = try await newLease(id, seconds)
+            let grant = try await grant(id, seconds, Self.newLeaseID())
             finish(id, .done(revision: nil, detail: "lease \(EtcdctlText.lease(grant.id)) granted for \(grant.grantedSeconds) s"), since: start)
         } catch {
             finish(id, Self.outcome(of: error), since: start)
         }
     }
 
-    private func newLease(_ id: RequestID, _ seconds: Int64) async throws -> LeaseState {
-        // The console picks the ID, so that the lease can be found when the answer is lost.
-        let state = try await grant(id, seconds, LeaseID(Int64.random(in: 1 ... .max)))
-        tell(.granted(state))
-        return state
-    }
+    /// The console picks the ID, so that the lease can be found when the answer is lost.
+    static func newLeaseID() -> LeaseID { LeaseID(Int64.random(in: 1 ... .max)) }
 
-    private func grant(_ id: RequestID, _ seconds: Int64, _ lease: LeaseID) async throws -> LeaseState {
-        try await write(id) {
+    @discardableResult
+    func grant(_ id: RequestID, _ seconds: Int64, _ lease: LeaseID) async throws -> LeaseState {
+        let state = try await write(id) {
             let grant = try await client.grantLease(ttlSeconds: seconds, id: lease)
             return LeaseState(id: grant.id, grantedSeconds: grant.ttlSeconds, leftSeconds: grant.ttlSeconds, sampledAt: Clock.now())
         } found: {
             let info = try await client.lease(lease)
             return info.remainingSeconds < 0 ? .unchanged : .done(LeaseState(info))
         }
+        tell(.granted(state))
+        return state
     }
 
     /// Throws `leaseExpired` if there is no such lease.
@@ -221,19 +218,24 @@ extension ClusterSession {
                 renewals.stop(lease)
                 tell(.renewing(renewals.leases))
             }
-            guard let keys, keys.count > 0 else { return finish(id, .done(revision: nil, detail: nil), since: start) }
-            var removed: [KeyValue] = []
+            var written = WrittenKeys()
+            guard let keys, keys.count > 0 else {
+                let isKnown = keys != nil && keys?.refusal == nil
+                return finish(id, .done(revision: nil, detail: nil), since: start, written: isKnown ? written : nil)
+            }
             var detail: String?
             if keys.count > undoLimit {
                 detail = "too many to undo"
             } else {
                 do {
-                    removed = try await values(of: keys.first, under: lease, at: revision - 1)
+                    let removed = try await values(of: keys.first, under: lease, at: revision - 1)
+                    written.add(removed.map(KeyEdit.delete), at: revision)
                 } catch {
                     detail = "cannot be undone, their values are not to be had: \(Self.text(of: error))"
                 }
             }
-            finish(id, .done(revision: revision, detail: detail), since: start, removed: removed, removedCount: Int64(keys.count))
+            if detail != nil { written.addUnlisted(keys.count) }
+            finish(id, .done(revision: revision, detail: detail), since: start, written: written)
         } catch {
             finish(id, Self.outcome(of: error), since: start)
         }
@@ -260,42 +262,6 @@ extension ClusterSession {
             if bytes > Self.undoBytes { throw NodeHostError("they are larger than \(Self.undoBytes >> 20) MiB") }
         }
         return found
-    }
-
-    private func reviveLease(_ id: RequestID, _ lease: RevokedLease) async {
-        let start = Clock.monotonicNanoseconds()
-        do {
-            do {
-                _ = try await grant(id, lease.grantedSeconds, lease.id)
-            } catch let error as EtcdError where error.isService(.leaseExist) {
-                // Another client has granted this lease again.
-            }
-            await restore(id, lease.keys)
-        } catch {
-            finish(id, Self.outcome(of: error), since: start)
-        }
-    }
-
-    /// - Parameter former: the expected lease of the key. nil: any.
-    private func attach(_ id: RequestID, _ key: Key, _ target: LeaseTarget, insteadOf former: LeaseID?) async {
-        let start = Clock.monotonicNanoseconds()
-        do {
-            let lease: LeaseID =
-                switch target {
-                case .none: 0
-                case .lease(let id): id
-                case .new(let seconds): try await newLease(id, seconds).id
-                }
-            let put = PutCommand(key.bytes, [], lease: lease, wantsPrevious: true, ignoresValue: true)
-            let guards = former.map { [Comparison(.single(key), .equal, .lease($0))] } ?? []
-            let result = try await txn(id, Transaction(if: guards, then: [.put(put)], else: [.range(RangeQuery(.single(key)))]))
-            guard result.succeeded else { return finish(id, .conflict(current: current(result)), since: start) }
-            var before: [KeyValue] = []
-            for case .put(let put) in result.outcomes { before += put.previous.map { [$0] } ?? [] }
-            finish(id, .done(revision: result.header.revision, detail: nil), since: start, removed: before)
-        } catch {
-            finish(id, Self.outcome(of: error), since: start)
-        }
     }
 }
 

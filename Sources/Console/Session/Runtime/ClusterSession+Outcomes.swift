@@ -16,27 +16,6 @@ extension ClusterSession {
         }
     }
 
-    func txn(_ id: RequestID, _ transaction: Transaction) async throws -> TransactionResult {
-        let trace = TransactionTrace(client: client, transaction: transaction, since: monitor.revision(at: Clock.now()).revision ?? 0)
-        return try await write(id, { try await client.txn(transaction) }, found: { try await trace.look() })
-    }
-
-    /// Deletes a range without conditions.
-    /// - Parameters:
-    ///   - revision: the revision at which the range was read before.
-    ///   - count: the number of keys that it had then.
-    func delete(_ id: RequestID, _ command: DeleteCommand, seenAt revision: Revision, count: Int64) async throws -> DeleteResult {
-        var left = RangeQuery(command.range, limit: 1, keysOnly: true)
-        left.maxCreateRevision = revision
-        return try await write(id, { try await client.delete(command) }) {
-            if count > 0, try await !client.range(left).kvs.isEmpty { return .unchanged }
-            var result = DeleteResult()
-            result.deleted = count
-            if command.wantsPrevious { result.previous = try await client.range(RangeQuery(command.range, revision: revision)).kvs }
-            return .done(result)
-        }
-    }
-
     /// The outcome of a command that failed with this error.
     /// - Parameter more: appended to the message, such as the number of keys that were written before.
     static func outcome(of error: any Error, _ more: String = "") -> CommandResult.Outcome {

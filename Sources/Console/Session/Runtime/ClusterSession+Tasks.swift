@@ -8,6 +8,8 @@ extension ClusterSession {
         case authors
         case search, comparison, following, registry, accounts, snapshot, transfer
         case watch(WatchID)
+        /// The reads before a write.
+        case read(RequestID)
         case listedValues, directoryContent
     }
 

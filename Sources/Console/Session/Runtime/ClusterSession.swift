@@ -44,6 +44,8 @@ package final class ClusterSession: CommandRunner {
     let inquiry = Inquiry()
     let tasks = TaskTree.started()
     let slots = Mutex<[Slot: ChildTask<Void>]>([:])
+    /// The writes of keys that may continue with their next transaction.
+    let runningWrites = Mutex<Set<RequestID>>([])
     /// Oldest first.
     let previews = Mutex<[ChildTask<Void>]>([])
     private let stopped = Latch()
@@ -187,8 +189,6 @@ package final class ClusterSession: CommandRunner {
             let slot: Slot = if case .values = command { .listedValues } else { .directoryContent }
             replace(slot) { await self.keys.load(command, isOld: isOld) }
         case .loadLease(let id): tasks.add { await self.loadLease(id) }
-        case .countPrefix(let id, let prefix, let samples):
-            tasks.add { await self.keys.countPrefix(id, prefix, samples) }
         case .search(let id, let prefix, let pattern, let limit, let revision):
             let isOld = readsOld
             replace(.search) { await self.keys.search(id, prefix, pattern, limit, revision: revision, isOld: isOld) }
@@ -199,18 +199,7 @@ package final class ClusterSession: CommandRunner {
         case .tryAccess(let key): tasks.add { await self.tryAccess(key) }
         case .readOld(let isOn): state.withLock { $0.readsOld = isOn }
 
-        case .put(let id, let key, let value, let lease, let expecting):
-            tasks.add { await self.put(id, key, value, lease, expecting) }
-        case .delete(let id, let key, let expecting): tasks.add { await self.delete(id, key, expecting) }
-        case .rename(let id, let from, let to, let value, let lease, let modRevision):
-            tasks.add { await self.rename(id, from, to, value, lease, modRevision) }
-        case .move(let id, let move): tasks.add { await self.move(id, move) }
-        case .deleteKeys(let id, let keys): tasks.add { await self.deleteKeys(id, keys) }
-        case .deleteUnguarded(let id, let keys): tasks.add { await self.deleteUnguarded(id, keys) }
-        case .deletePrefix(let id, let prefix, let undoLimit):
-            tasks.add { await self.deletePrefix(id, prefix, undoLimit) }
-        case .restore(let id, let keys): tasks.add { await self.restore(id, keys) }
-
+        case .keys(let command): perform(command)
         case .leases(let command): perform(command)
         case .access(let command): perform(command)
 
@@ -242,7 +231,6 @@ package final class ClusterSession: CommandRunner {
         case .registry(.count(let prefix)): replace(.registry) { await self.keys.countRegistry(prefix) }
         case .registry(.stop): end(.registry)
         case .transfer(let command): perform(command)
-        case .keyText(let command): tasks.add { await self.perform(command) }
         case .bookmarks(let command): bookmarks.perform(command, telling: mailbox)
         case .clients(.look(let isOn)): clients.look(isOn)
         case .clients(.showValues(let programs)): clients.show(valuesOf: programs)
@@ -355,7 +343,6 @@ package final class ClusterSession: CommandRunner {
         case .compare(let id, let prefix, let from, let to, let limit):
             replace(.comparison) { await self.keys.compare(id, prefix, from, to, limit) }
         case .endComparison: end(.comparison)
-        case .bringBack(let id, let choice, let from): tasks.add { await self.bringBack(id, choice, from) }
         }
     }
 
@@ -505,25 +492,17 @@ package final class ClusterSession: CommandRunner {
 
     // MARK: Answers
 
-    func finish(
-        _ id: RequestID, _ outcome: CommandResult.Outcome, since start: Int64,
-        removed: [KeyValue] = [], removedCount: Int64 = 0,
-        preview: TransferPreview? = nil, keyText: KeyTextAnswer? = nil, written: WrittenKeys? = nil
-    ) {
+    func finish(_ id: RequestID, _ outcome: CommandResult.Outcome, since start: Int64, written: WrittenKeys? = nil) {
         let microseconds = Clock.microseconds(since: start)
         // The revision of a deletion is lost with its answer.
         let outcome =
             if case .done(revision: 0, let detail) = outcome {
                 CommandResult.Outcome.done(revision: nil, detail: detail)
             } else { outcome }
-        var result = CommandResult(
-            request: id, outcome: outcome, durationMicroseconds: microseconds, removed: removed,
-            removedCount: removedCount)
-        result.preview = preview
-        result.keyText = keyText
+        var result = CommandResult(request: id, outcome: outcome, durationMicroseconds: microseconds)
         result.written = written
         mailbox.post(.finished(result))
-        journal.ended(id, outcome, microseconds: microseconds, removedCount: removedCount)
+        journal.ended(id, outcome, microseconds: microseconds, keyCount: written?.count ?? 0)
     }
 
     /// Reports that a write got no answer, while its result is being found.

@@ -29,7 +29,7 @@ final class Journal: Sendable {
         add(.warning, "\(title): no answer (\(reason)). It may still happen: looking")
     }
 
-    func ended(_ id: RequestID, _ outcome: CommandResult.Outcome, microseconds: Int, removedCount: Int64) {
+    func ended(_ id: RequestID, _ outcome: CommandResult.Outcome, microseconds: Int, keyCount: Int) {
         guard let entry = pending.withLock({ $0.removeValue(forKey: id) }) else { return }
         var level = LogLine.Level.info
         var facts: [String] = []
@@ -38,7 +38,7 @@ final class Journal: Sendable {
         case .done(let revision, let detail):
             written = revision
             if let detail { facts.append(detail) }
-            if removedCount > 1 { facts.append("\(removedCount) keys") }
+            if keyCount > 1 { facts.append("\(keyCount) keys") }
             if let revision { facts.append("rev \(revision)") }
         case .conflict:
             level = .warning
@@ -53,6 +53,7 @@ final class Journal: Sendable {
             level = .error
             facts.append("not known whether it happened: \(message)")
         }
+        if level != .info, keyCount > 0 { facts.append("\(keyCount) keys were written before") }
         record(entry.title + (entry.key.map { " \(Format.text($0))" } ?? "") + (facts.isEmpty ? "" : ": " + facts.joined(separator: ", ")))
         facts.append("\(microseconds / 1_000) ms")
         let call = entry.etcdctl(written).map { " · \($0)" } ?? ""

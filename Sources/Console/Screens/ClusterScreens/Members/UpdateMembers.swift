@@ -37,6 +37,11 @@ extension MembersScreen {
         }
     }
 
+    package func awaited(by verb: Verb) -> String? {
+        let opensForm = [MembersVerb.add, .replace, .changeURLs, .snapshot].contains { verb == .own(OwnVerb($0)) }
+        return opensForm && cluster.members.isEmpty ? "the members" : nil
+    }
+
     /// Only one procedure at a time changes the members and their files.
     private var busyReason: String? {
         if let procedure = state.procedure, procedure.isOn { return "\(procedure.title): under way, space stops it" }

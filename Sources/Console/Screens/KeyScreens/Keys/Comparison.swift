@@ -30,6 +30,7 @@ extension KeysScreen {
     /// Compares with the revision on the screen, or asks for another point.
     mutating func askForComparison() {
         if let past = state.past { return compare(with: .revision(past.revision), past.name) }
+        if case .directory(let other, let own)? = state.comparison?.from { return compare(other, with: own) }
         overlay = Form(ComparisonForm())
     }
 
@@ -40,9 +41,19 @@ extension KeysScreen {
         start(KeyComparison(from: point, fromText: text, prefix: directory, request: newRequest(), tree: DifferenceTree(separator: state.isFlat ? nil : state.separator)))
     }
 
+    /// `B` then copies from `other` to `own`.
+    mutating func compare(_ own: Key, with other: Key) {
+        closeSearch()
+        panel = .tree
+        state.marks = []
+        let tree = DifferenceTree(separator: state.separator, flatBelow: own)
+        let point = KeyPoint.directory(other, asIfAt: own)
+        start(KeyComparison(from: point, fromText: Format.text(other), prefix: own, request: newRequest(), tree: tree))
+    }
+
     mutating func compareAgain() {
         guard let old = state.comparison else { return }
-        start(KeyComparison(from: old.from, fromText: old.fromText, prefix: old.prefix, request: newRequest(), tree: DifferenceTree(separator: old.tree.separator)))
+        start(KeyComparison(from: old.from, fromText: old.fromText, prefix: old.prefix, request: newRequest(), tree: DifferenceTree(separator: old.tree.separator, flatBelow: old.tree.flatBelow)))
     }
 
     private mutating func start(_ comparison: KeyComparison) {
@@ -52,7 +63,8 @@ extension KeysScreen {
 
     mutating func endComparison() {
         if state.comparison?.isFinished == false { ask(.past(.endComparison)) }
-        state.comparison = nil
+        // Marks of differences can name keys that do not exist, and would be invisible in the tree.
+        (state.comparison, state.marks) = (nil, [])
         schedulePreview()
     }
 
@@ -77,10 +89,16 @@ extension KeysScreen {
         var footer = [Span("B", mode == .readOnly ? .faint : .key, .bold), Span(isMarked ? " bring \(state.marks.count) marked back  " : " bring back  ", .faint), Span("Esc", .key, .bold), Span(" all keys", .faint)]
         if !comparison.isFinished { footer = [Span("compared \(Format.count(comparison.scanned))…  ", .warn), Span("Esc", .key, .bold), Span(" stops", .faint)] }
         if comparison.counts.sum > Int64(comparison.tree.listed), comparison.isFinished { footer.insert(Span("the first \(Format.count(comparison.tree.listed))  ", .warn), at: 0) }
-        let title = [Span("Since ", .title, .bold), Span(Format.fitted(comparison.fromText, max(8, rect.columns / 2 - 8)), .warn, .bold)]
+        var title = [Span("Since ", .title, .bold), Span(Format.fitted(comparison.fromText, max(8, rect.columns / 2 - 8)), .warn, .bold)]
+        if let own = comparison.tree.flatBelow {
+            let names = [comparison.fromText, Format.text(own)].map { Format.fittedTail($0, max(8, rect.columns / 2 - 8)) }
+            title = [Span(names[0], .warn, .bold), Span(" → ", .dim), Span(names[1], .title, .bold)]
+            let keys = [("B", isMarked ? "copy \(state.marks.count)" : "copy"), ("a", "all"), ("d", "diff"), ("=", "swap")]
+            if comparison.isFinished { footer = keys.flatMap { [Span($0, .key, .bold), Span(" \($1)  ", .faint)] } }
+        }
         let empty = comparison.failure.map { Span($0, .bad) } ?? Span(comparison.isFinished ? "all keys are the same" : comparison.preparation ?? "comparing…", .dim)
         let column = Column<DifferenceTree.Row>("", 10, rank: 0, isFlexible: true) { row in .drawing { draw(&$0, row, $1) } }
-        drawList(&canvas, rect, .tree, title: title, right: facts, keys: footer, Table(comparison.failure == nil ? comparison.tree.rows : [], [column], empty: [[empty]]))
+        drawList(&canvas, rect, .tree, title: title, right: comparison.tree.flatBelow != nil && comparison.isFinished ? [] : facts, keys: footer, Table(comparison.failure == nil ? comparison.tree.rows : [], [column], empty: [[empty]]))
     }
 
     private func draw(_ canvas: inout Canvas, _ row: DifferenceTree.Row, _ place: Rect) {
@@ -92,14 +110,23 @@ extension KeysScreen {
             canvas.text(ownName(row.path, isDirectory: true), x + 2, y, width: end - x - 2 - facts.cellWidth, .ink(.text))
             canvas.spans(facts, end - facts.cellWidth, y)
         case .key(let difference):
-            let (mark, slot): (String, Slot) =
+            var (mark, slot): (String, Slot) =
                 switch difference.kind {
                 case .added: ("+", .ok)
                 case .changed: ("~", .warn)
                 case .removed: ("−", .bad)
                 }
             if state.isMarked(row.path) { canvas.text("•", place.column - 1, y, .ink(.match, .bold)) }
-            let text = [difference.old, difference.new].map { $0.map { "v\($0.version)" } ?? "·" }.joined(separator: " → ")
+            var text = [difference.old, difference.new].map { $0.map { "v\($0.version)" } ?? "·" }.joined(separator: " → ")
+            if state.comparison?.tree.flatBelow != nil {
+                // The signs say what a copy would do.
+                (mark, slot, text) =
+                    switch difference.kind {
+                    case .added: ("−", .bad, "extra")
+                    case .changed: ("~", .warn, "differs")
+                    case .removed: ("+", .ok, "missing")
+                    }
+            }
             canvas.text(mark, x, y, .ink(slot, .bold))
             canvas.text(ownName(row.path, isDirectory: false), x + 2, y, width: end - x - 3 - text.cellWidth, .ink(slot))
             canvas.textRight(text, endingAt: end, y, .ink(.dim))
@@ -108,6 +135,7 @@ extension KeysScreen {
 
     /// The part of the path that the row above does not have.
     private func ownName(_ path: Key, isDirectory: Bool) -> String {
+        if let own = state.comparison?.tree.flatBelow { return KeyNotation.drawn(path.bytes.dropFirst(own.bytes.count)) }
         guard let separator = state.comparison?.tree.separator else { return Format.text(path) }
         let body = isDirectory ? path.bytes.dropLast() : path.bytes[...]
         let own = body[(body.lastIndex(of: separator).map { $0 + 1 } ?? 0)...]
@@ -117,12 +145,30 @@ extension KeysScreen {
 
 struct ComparisonForm: FormContent {
     let title = "Compare with", action = "compares"
-    var other = FormField.text("with", hint: "a revision (48102, -500), a time (20m, 14:05), a snapshot file, or another cluster by name or endpoints")
+    var other = FormField.text("with", hint: "another directory (/config/staging/), a revision (48102, -500), a time (20m, 14:05), a snapshot file, or another cluster by name or endpoints")
     var fields: [FieldPath] { [\.other] }
+
+    /// A text that ends with the separator is a directory. Without it, the tree must show such a directory.
+    private func directory(named text: String, _ state: KeysState) -> Key? {
+        guard let separator = state.separator, !text.contains("://"), let bytes = try? KeyNotation.read(text) else {
+            return nil
+        }
+        if bytes.last == separator { return Key(bytes) }
+        let prefix = Key(bytes + [separator])
+        return bytes.contains(separator) && state.tree.index(ofDirectory: prefix) != nil ? prefix : nil
+    }
 
     func submit(in model: inout Model) throws(Refusal) {
         let place = other.text.trimmed
         if place.isEmpty { throw other.refusal("nothing is named") }
+        if let directory = directory(named: place, model.screens[KeysScreen.self]) {
+            let own = model.screens[KeysScreen.self].currentDirectory
+            if directory == own { throw other.refusal("this is the selected directory") }
+            if directory.hasPrefix(own) || own.hasPrefix(directory) {
+                throw other.refusal("one of the two is in the other: select the directory to compare first")
+            }
+            return KeysScreen.act(in: &model) { $0.compare(own, with: directory) }
+        }
         guard let phrase = PastPhrase(place, now: model.now, zone: model.timeZoneOffsetSeconds) else {
             let name = place.split(separator: "/").last.map(String.init) ?? place
             return KeysScreen.act(in: &model) { $0.compare(with: .place(place), name) }

@@ -24,13 +24,16 @@ package struct DifferenceTree: Hashable, Sendable {
     package static let limit = 100_000
 
     package let separator: UInt8?
-    private var keys: [KeyDifference] = []
+    private(set) var keys: [KeyDifference] = []
     /// `sums[n]` counts the first n keys.
     private var sums = [DifferenceCounts()]
     private var expanded: Set<Key> = []
     package private(set) var rows: [Row] = []
 
-    init(separator: UInt8?) { self.separator = separator }
+    /// The keys are one list, and their names lack this prefix.
+    let flatBelow: Key?
+
+    init(separator: UInt8?, flatBelow: Key? = nil) { (self.separator, self.flatBelow) = (separator, flatBelow) }
 
     package var listed: Int { keys.count }
 
@@ -55,6 +58,7 @@ package struct DifferenceTree: Hashable, Sendable {
 
     private mutating func layOut() {
         rows = []
+        guard flatBelow == nil else { return rows = keys.map { Row(path: $0.key, depth: 0, kind: .key($0)) } }
         lay(0..<keys.count, prefix: 0, depth: 0)
     }
 

@@ -2,7 +2,9 @@ import Base
 import QuarterdeckKubernetes
 import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckValues
 import QuarterdeckWidgets
+import QuarterdeckYAML
 
 /// The inline editor, and the write that it prepares.
 ///
@@ -33,16 +35,6 @@ package struct EditorState: Hashable, Sendable {
         package var size: Int?
     }
 
-    package struct Question: Hashable, Sendable {
-        package var changes: [LineDiff.Line]
-        /// Why the new value is not valid JSON although the old one was.
-        package var problem: String?
-        /// A Kubernetes object, which is written past its API server.
-        package var object: StoredObject?
-        /// The value was one line, and now has a line end. Enter is easily meant as "save".
-        var addsLineEnd = false
-    }
-
     package var key: Key
     /// The value that was edited. nil: the key is new.
     var base: KeyValue? { bases[text.form] }
@@ -57,7 +49,8 @@ package struct EditorState: Hashable, Sendable {
     var savingRequest: RequestID?
     /// The text was sent, and it is not known whether it was written.
     var mayBeWritten = false
-    package var question: Question?
+    /// YAML allows no tab characters in its indentation.
+    private let isYAML: Bool
     /// The blanks of one-line JSON, which is edited with a line for each member. By the `form` of the text, so that undo restores them, too.
     private var spacings: [JSONSpacing?] = [nil]
     package private(set) var verdict: Verdict?
@@ -86,6 +79,7 @@ package struct EditorState: Hashable, Sendable {
         self.key = key
         bases = [base]
         lease = base?.lease ?? 0
+        isYAML = base.map { YAMLNode.structure(in: $0.value) != nil } ?? false
         format = .text
         text = TextEditor("")
         cleanState = text.state
@@ -115,7 +109,7 @@ package struct EditorState: Hashable, Sendable {
 
     package mutating func handle(_ key: KeyPress, pageRows: Int) -> Bool {
         // A tab character, or blanks where they are only layout.
-        text.tab = format == .hex ? " " : format == .text && spacing == nil ? "\t" : "  "
+        text.tab = format == .hex ? " " : format == .text && spacing == nil && !isYAML ? "\t" : "  "
         return text.handle(key, pageRows: pageRows)
     }
 
@@ -154,13 +148,6 @@ package struct EditorState: Hashable, Sendable {
         markers = merge.conflicts > 0 ? merge.markers : markers
         cleanState = nil
         goToConflict()
-    }
-
-    /// The key was deleted, and saving creates it again.
-    mutating func startOver() {
-        bases[text.form] = nil
-        change = nil
-        cleanState = nil
     }
 
     /// The bytes to write; nil while `fault` says why there are none.
@@ -209,38 +196,8 @@ package struct EditorState: Hashable, Sendable {
         }
         let shown = Array(text.text.utf8)
         let isJSON = ValueDocument.looksLikeJSON(shown)
-        let kind: Verdict.Kind = problem(in: shown).map { .brokenJSON($0.message, line: $0.line) } ?? (isJSON ? .json : .text)
+        let kind: Verdict.Kind = ValueCheck.json(shown, replacing: base?.value).map { .brokenJSON($0.message, line: $0.line) } ?? (isJSON ? .json : .text)
         verdict = Verdict(state: text.state, kind: kind, size: spacing == nil ? shown.count : shown.count > EditorState.countedLimit ? nil : spacing?.restored(shown).count)
-    }
-
-    /// The first mistake of a text that should be JSON: the old value was, or a new one begins like it.
-    private func problem(in shown: [UInt8]) -> (message: String, line: Int)? {
-        let isExpected = base.map { ValueDocument.isJSON($0.value, limit: EditorState.sizeLimit) } ?? ValueDocument.looksLikeJSON(shown)
-        guard isExpected, let problem = JSON.check(shown) else { return nil }
-        return (problem.message, shown.prefix(problem.offset).count { $0 == 0x0a } + 1)
-    }
-
-    package func question(writing bytes: [UInt8]) -> Question {
-        let shown = text.text, old = base?.value ?? []
-        func changes(_ old: [String], _ new: [String]) -> [LineDiff.Line] {
-            LineDiff.diff(old, new).filter { !$0.isSame }
-        }
-        // The lines as they were edited, or else as values are compared elsewhere, or else as they are stored, if only blanks changed.
-        if case .object(let object) = format {
-            return Question(changes: changes(LineDiff.rawLines(Array(object.yaml.text.utf8)), LineDiff.rawLines(Array(shown.utf8))), object: object)
-        }
-        var difference: [LineDiff.Line] = []
-        if let spacing, spacing.original == old {
-            difference = changes(LineDiff.rawLines(Array(spacing.laidOut.utf8)), LineDiff.rawLines(Array(shown.utf8)))
-        }
-        if difference.isEmpty { difference = changes(base == nil ? [] : LineDiff.lines(old), LineDiff.lines(bytes)) }
-        if difference.isEmpty { difference = changes(LineDiff.rawLines(old), LineDiff.rawLines(bytes)) }
-        let problem = format == .hex ? nil : problem(in: Array(shown.utf8))
-        let addsLineEnd =
-            format == .text && base != nil && !old.contains(0x0a) && bytes.split(separator: 0x0a).count <= 1
-            && bytes.contains(0x0a)
-        return Question(
-            changes: difference, problem: problem.map { "\($0.message), line \($0.line)" }, addsLineEnd: addsLineEnd)
     }
 }
 

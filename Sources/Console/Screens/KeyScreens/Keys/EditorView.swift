@@ -3,8 +3,7 @@ import QuarterdeckWidgets
 
 extension KeysScreen {
     func drawEditor(_ canvas: inout Canvas, _ editor: EditorState, _ body: Rect) {
-        var rect = body
-        if overlay is ConflictPage { rect = rect.takeTop(body.rows - conflictRows) }
+        let rect = body
         let key = Format.fittedTail(Format.text(editor.key), max(10, rect.columns - 50))
         let inside = canvas.panel(rect, isFocused: true, title: [Span("Edit ", .title, .bold), Span(key, .text, .bold)], right: editorFacts(editor))
         guard inside.rows > 1 else { return }

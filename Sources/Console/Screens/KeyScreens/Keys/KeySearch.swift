@@ -12,6 +12,8 @@ package struct KeySearch: Hashable, Sendable {
     var askAt: Moment?
     package var request: RequestID?
     private(set) var results: [KeySummary] = []
+    /// For a search in values: the revisions that matched. `results` follows later changes, which may not match.
+    private(set) var matchedRevisions: [Key: Revision] = [:]
     var scanned: Int64 = 0
     var isFinished = true
     package var failure: String?
@@ -35,6 +37,7 @@ package struct KeySearch: Hashable, Sendable {
         ranking = pattern?.kind == .words || pattern?.kind == .largest ? pattern : nil
         askAt = nil
         results = []
+        matchedRevisions = [:]
         scanned = 0
         isFinished = request == nil
     }
@@ -42,6 +45,7 @@ package struct KeySearch: Hashable, Sendable {
     /// - Parameter keepsSelection: the cursor stays on its key. Otherwise it stays on its row.
     mutating func add(_ found: [KeySummary], keepsSelection: Bool) {
         guard let ranking, !found.isEmpty else {
+            if text.hasPrefix("=") { for key in found { matchedRevisions[key.key] = key.modRevision } }
             results += found.prefix(max(0, Self.limit - results.count))
             return
         }

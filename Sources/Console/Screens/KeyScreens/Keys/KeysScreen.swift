@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
@@ -44,20 +45,24 @@ package struct KeysScreen: Screen {
         KeysVerb.row(.flatList, "flat-list", .keys, "s", "tree/flat", "tree or flat list", rank: 41),
         KeysVerb.row(.copy, "copy-key", .keys, "y", "copy", "copy the etcdctl line that reads this key", rank: 42),
         KeysVerb.row(.export, "export-keys", .keys, "x", nil, "write the marked or selected keys out"),
-        KeysVerb.row(.load, "import-keys", .keys, "I", nil, "bring keys in; says first what changes", rank: 46),
+        KeysVerb.row(.load, "import-keys", .keys, "I", nil, "import keys from a file, after a review", rank: 46),
         KeysVerb.row(.copyPart, "copy-part", .keys, "c", nil, "copy the key, the value, the JSON path of the selected line, or an etcdctl line"),
         KeysVerb.row(.rights, "who-may", .keys, "p", nil, "who may read and write this key"),
         KeysVerb.row(.oldReads, "read-old", .keys, "o", nil, "without a leader: read from one member"),
         KeysVerb.row(.mark, "mark", .tree, " ", "mark", "mark this key; D deletes the marked ones", rank: 44),
+        KeysVerb.row(.markAll, "mark-all", .tree, "a", "mark all", "mark all results of the search, or all differences"),
         KeysVerb.row(.clearMarks, "clear-marks", .tree, "*", nil, "take all marks off"),
         KeysVerb.row(.past, "go-back", .keys, "b", "past", "all keys as of a revision or a time", rank: 27),
         KeysVerb.row(.older, "older-keys", .keys, "[", nil, "slide back in time, along the revisions that are kept"),
         KeysVerb.row(.newer, "newer-keys", .keys, "]", nil, "slide forward again, to now"),
-        KeysVerb.row(.compare, "compare-keys", .keys, "=", "compare", "what changed since a revision, a time, a snapshot or in another cluster", rank: 28),
+        KeysVerb.row(.compare, "compare-keys", .keys, "=", "compare", "differences from another directory, revision, time, snapshot or cluster", rank: 28),
         KeysVerb.row(.beside, "side-by-side", .keys, "d", "diff", "the version before, or two marked keys, side by side", rank: 29),
         KeysVerb.row(.bookmarks, "bookmarks", .keys, "'", nil, "keys and directories to come back to"),
         KeysVerb.row(.together, "edit-together", .keys, "E", nil, "edit the marked keys or the directory as one text", rank: 46),
-        KeysVerb.row(.bringBack, "bring-back", .keys, "B", nil, "write the selected or marked keys as they were", rank: 46),
+        KeysVerb.row(.setValue, "set-value", .keys, "S", "set", "set a column of the table, or all marked keys", rank: 46),
+        KeysVerb.row(
+            .bringBack, "bring-back", .keys, "B", nil,
+            "write the selected or marked keys as they were, or as in the other directory", rank: 46),
         KeysVerb.row(.add, "add-key", .keys, "A", "add", "add a key", rank: 15),
         KeysVerb.row(.delete, "delete", .keys, "D", "delete", "delete the key, the marked keys, or the directory", rank: 16),
         KeysVerb.row(.rename, "rename-key", .tree, "R", "rename", "rename the key, or all keys of the directory", rank: 17),
@@ -88,14 +93,18 @@ package struct KeysScreen: Screen {
 
     package func hint(of verb: Verb) -> String? {
         if verb == .open, panel == .value, state.directory != nil { return "go there" }
+        if verb == .own(OwnVerb(KeysVerb.setValue)), state.focusedTable != nil { return "set column" }
+        if verb == .own(OwnVerb(KeysVerb.markAll)), state.search?.results.isEmpty == false { return "mark all" }
         return verb == .own(OwnVerb(KeysVerb.undo)) ? undoHint : nil
     }
 
     private func obstacle(to verb: KeysVerb) -> String? {
         let isKey = state.selectedKey != nil
         let isNothing = state.selectedRow.map(\.isGap) ?? true
-        if [.edit, .externalEdit, .add, .rename, .duplicate, .delete, .lease, .restoreVersion, .undo, .load, .together].contains(verb), let pastObstacle { return pastObstacle }
-        if mustAwait(verb) { return nil }
+        if [.edit, .externalEdit, .add, .rename, .duplicate, .delete, .lease, .restoreVersion, .load, .together, .setValue].contains(verb), let pastObstacle {
+            return pastObstacle
+        }
+        if awaited(by: verb) != nil { return nil }
         switch verb {
         case .edit where missingCell != nil: return nil
         case .edit, .externalEdit, .lease: return state.editObstacle
@@ -104,13 +113,16 @@ package struct KeysScreen: Screen {
         case .nextMatch, .previousMatch:
             if let directory = state.directory { return directory.oddCount == 0 ? "no value stands out here" : nil }
             return state.value.document.matches.isEmpty ? "no match: / searches this value" : nil
-        case .rename:
-            if isNothing { return "select a key or a directory" }
-            if !isKey { return nil }
-            return state.value.current == nil ? "the value is still on its way" : nil
+        case .rename: return isNothing ? "select a key or a directory" : nil
+        case .setValue:
+            let hasColumn = state.focusedTable != nil && state.directory?.selectedColumn != nil
+            return hasColumn || !state.marks.isEmpty ? nil : "select a column of a table with Tab, or mark keys"
+        case .markAll:
+            if let failure = state.comparison?.failure ?? state.search?.failure { return "not complete: \(failure)" }
+            return state.comparison == nil && state.search == nil ? "nothing to mark: / searches, = compares" : nil
         case .delete: return state.marks.isEmpty && isNothing ? "select a key or a directory" : nil
         case .history:
-            if case .place = state.point { return "the versions there are not known here" }
+            guard case .revision = state.point else { return "the versions there are not known here" }
             return state.selectedKey == nil ? "a directory has no history: select a key" : nil
         case .copy, .copyPart, .duplicate: return isNothing ? "select a key" : nil
         case .oldReads: return hasLeader && !state.tree.isOld ? "a leader answers: nothing here is old" : nil
@@ -132,6 +144,41 @@ package struct KeysScreen: Screen {
         }
     }
 
+    package var keyboard: KeyboardUse {
+        state.editor?.savingRequest != nil || textRequest != nil ? .waiting : state.editor == nil ? .commands : .text
+    }
+
+    package func subject(of verb: Verb) -> Key? {
+        let needsKey = ![KeysVerb.markAll, .compare].contains { verb == .own(OwnVerb($0)) }
+        guard needsKey, state.search?.askAt == nil else { return nil }
+        return state.reveal ?? state.selectedRow.flatMap { $0.isGap ? nil : $0.path }
+    }
+
+    /// An action was asked for before any result was there. It gets the best result, not the first one to arrive.
+    private var awaitsBestResult: Bool { if case .data(_, nil, _)? = console.typeAhead?.wait { true } else { false } }
+
+    package func awaited(by verb: Verb) -> String? {
+        guard case .own(let own) = verb, let verb = own.verb as? KeysVerb else { return nil }
+        return awaited(by: verb)
+    }
+
+    private func awaited(by verb: KeysVerb) -> String? {
+        let isSearching = state.search.map { !$0.isFinished || $0.askAt != nil } ?? false
+        if verb == .markAll { return isSearching || state.comparison?.isFinished == false ? "all results" : nil }
+        let needsValue = [.edit, .externalEdit, .lease, .rename].contains(verb)
+        let usesMarks = [.delete, .together, .setValue].contains(verb)
+        guard mode != .readOnly, pastObstacle == nil else { return nil }
+        guard needsValue || usesMarks && state.marks.isEmpty || [.add, .duplicate, .compare].contains(verb) else {
+            return nil
+        }
+        if state.reveal != nil { return "the key" }
+        if state.directory?.hasKeyboard == true, state.directory?.page == nil { return "the directory" }
+        if state.search?.askAt != nil || isSearching && awaitsBestResult { return "all results" }
+        if verb != .add, verb != .compare, state.selectedRow?.isGap ?? isSearching { return "the keys" }
+        if case .missing = state.value.content { return nil }
+        return needsValue && state.selectedKey != nil && state.value.current == nil ? "the value" : nil
+    }
+
     package mutating func stepBack() -> Bool {
         if panel == .tree, state.comparison != nil {
             endComparison()
@@ -148,16 +195,16 @@ package struct KeysScreen: Screen {
     }
 
     package mutating func type(_ key: KeyPress) -> Bool {
-        guard state.editor != nil || state.awaited != nil else { return false }
-        if state.awaited != nil { typeAhead(.key(key)) } else { handleEditor(key) }
+        if let textRequest, key.code == .escape {
+            cancelText(textRequest)
+            return true
+        }
+        guard state.editor != nil else { return false }
+        handleEditor(key)
         return true
     }
 
     package mutating func paste(_ text: String) -> Bool {
-        if state.awaited != nil {
-            typeAhead(.paste(text))
-            return true
-        }
         guard let editor = state.editor, editor.savingRequest == nil else { return false }
         pasteIntoEditor(text)
         return true
@@ -165,7 +212,7 @@ package struct KeysScreen: Screen {
 
     package static func hears(_ event: DataEvent) -> Bool {
         switch event {
-        case .directory, .preview, .value, .decoded, .history, .count, .searchResults, .changes, .following, .access,
+        case .directory, .preview, .value, .decoded, .history, .searchResults, .changes, .following, .access,
             .keysStale, .editorClosed, .past, .differences, .bookmarks:
             true
         default: false
@@ -185,18 +232,12 @@ package struct KeysScreen: Screen {
             state.history = HistoryPane(key: key, versions: versions, isComplete: isComplete, compactRevision: compactRevision, failure: failure, list: state.history.list)
             state.history.compare()
             state.history.list.show(versions.map(\.revision), at: now)
-        case .count(let request, _, let count, let samples, let leased, let failure):
-            guard var confirmation = overlay as? Confirmation, var question = confirmation.question as? DeletePrefix, question.request == request else { return }
-            question.count = failure == nil ? count : nil
-            (question.leased, question.samples, question.failure) = (leased, samples, failure)
-            confirmation.question = question
-            overlay = confirmation
         case .searchResults(let request, let found, let scanned, let isFinished, let failure):
             guard state.search?.request == request else { return }
             // Better matches may still come. The cursor follows the best one until the user turns to a key.
             let isInUse =
                 state.list.selection > 0 || panel != .tree || state.editor != nil || overlay != nil
-                || state.awaited != nil
+                || console.typeAhead != nil && !awaitsBestResult
             state.search!.add(found, keepsSelection: isInUse)
             state.search!.scanned = scanned
             state.search!.isFinished = isFinished
@@ -240,7 +281,7 @@ package struct KeysScreen: Screen {
 
 enum KeysVerb: ScreenVerb {
     case add, edit, externalEdit, delete, rename, undo
-    case mark, clearMarks, valueMode, flatList, history, watch, copy, restoreVersion, oldReads, lease, rights
+    case mark, markAll, setValue, clearMarks, valueMode, flatList, history, watch, copy, restoreVersion, oldReads, lease, rights
     case past, older, newer, compare, bringBack, copyPart, export, load, duplicate
     case beside, together, bookmarks, foldAll, nextMatch, previousMatch
 }

@@ -66,11 +66,12 @@ package struct KeysState: Hashable, Sendable {
     var directory: DirectoryPane?
     var history = HistoryPane()
     package var editor: EditorState?
-    package var awaited: AwaitedAction?
     var external: ExternalEdit?
     var edited: EditedKeys?
     /// Sorted.
     package var marks: [Key] = []
+    /// The revisions at which keys were marked. Entries of keys without a mark have no meaning.
+    var markedRevisions: [Key: Revision] = [:]
     var bookmarks: [Key] = []
     /// A key that is being opened directory by directory.
     var reveal: Key? {
@@ -80,6 +81,7 @@ package struct KeysState: Hashable, Sendable {
     var missingSince: Moment?
     /// Looks for the former versions of a key that was not found.
     var deletedRequest: RequestID?
+    var deletedInputCount = 0
     /// The value of the selected row is asked for when the selection has rested.
     var previewDue: Moment?
 

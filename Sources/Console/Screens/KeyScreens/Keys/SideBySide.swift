@@ -246,9 +246,6 @@ extension KeysScreen {
         if var pair = overlay as? SideBySide {
             pair.fit(columns: body.columns - 2, rows: body.rows)
             overlay = pair
-        } else if var page = overlay as? EditedKeysPage {
-            page.fit(columns: body.columns - 2, rows: body.rows)
-            overlay = page
         }
     }
 }

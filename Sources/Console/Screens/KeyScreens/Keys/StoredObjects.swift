@@ -16,22 +16,6 @@ extension StoredObject {
         guard value.first != UInt8(ascii: "{"), value.count < comparedBytes else { return nil }
         return StoredObject(value)?.yaml.plainLines
     }
-
-    package var warning: [[Span]] {
-        [
-            [Span("For emergencies: this goes past the API server.", .bad, .bold)],
-            [Span("Nothing checks the object. If the API server cannot read it,", .warn)],
-            [Span("every list of its kind fails. kubectl edit is the safe way.", .warn)],
-            [],
-        ]
-    }
-}
-
-extension QuestionText {
-    static func registryWarning(_ path: Key?) -> [[Span]] {
-        guard let path, path.bytes.starts(with: RegistryKey.prefix) else { return [] }
-        return [[Span("For emergencies: this goes past the API server.", .bad, .bold)], [Span("No finalizer runs, and the objects that it owns stay.", .warn)]]
-    }
 }
 
 extension KeysScreen {

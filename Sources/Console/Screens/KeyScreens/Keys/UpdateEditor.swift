@@ -16,14 +16,11 @@ extension KeysScreen {
         let now = now
         state.editor?.judge(at: now)
         guard let editor = state.editor else { return }
-        let rows = overlay is ConflictPage ? max(1, bodyRect.rows - conflictRows - 3) : editorRows
+        let rows = editorRows
         let line = editor.text.cursor.line
         if line < editor.scroll { state.editor!.scroll = line }
         if line >= editor.scroll + rows { state.editor!.scroll = line - rows + 1 }
     }
-
-    /// A small window has no room for the editor beside it.
-    var conflictRows: Int { isSmall ? bodyRect.rows : min(15, bodyRect.rows * 2 / 3) }
 
     mutating func handleEditor(_ key: KeyPress) {
         if let entry = Self.entries.entry(for: key, in: [.editor]), case .own(let own) = entry.verb, let verb = own.verb as? EditorVerb {
@@ -93,21 +90,9 @@ extension KeysScreen {
         guard let editor = state.editor else { return }
         guard let bytes = editor.bytes else { return say(editor.fault, .warn) }
         if bytes == editor.base?.value { return say("nothing changed: nothing written", .dim) }
-        let question = editor.question(writing: bytes)
-        if mode == .ask || question.problem != nil || question.object != nil || question.addsLineEnd || isSmall {
-            state.editor!.question = question
-            overlay = Confirmation(WriteEdit())
-        } else {
-            write()
-        }
-    }
-
-    /// Writes the text, guarded by the revision that it is based on, or by another one that was shown.
-    mutating func write(expecting shown: Expectation? = nil) {
-        guard let editor = state.editor, let bytes = editor.bytes else { return }
-        let expecting: Expectation = shown ?? editor.base.map { .modRevision($0.summary.modRevision) } ?? .absent
-        let request = send(PutKey(key: editor.key, value: bytes, lease: editor.lease, expecting: expecting, isFromEditor: true))
-        state.editor?.sent(request)
+        let edit = KeyWrite(.put(editor.key, bytes, over: editor.base), from: .editor)
+        // If the key is known to have changed, the review must show that.
+        if editor.change == nil { write(edit) } else { ask(toWrite: edit) }
     }
 
     mutating func openExternal(key: Key, base: KeyValue?, content: [UInt8]) {
@@ -137,31 +122,10 @@ extension KeysScreen {
         save()
     }
 
-    mutating func resolve(_ choice: Int, _ conflict: ConflictPage) {
-        guard state.editor != nil else { return }
-        switch choice {
-        case 0:
-            guard let theirs = conflict.theirs else {
-                // The other client deleted the key, so saving creates it again.
-                state.editor!.startOver()
-                say("it was deleted: ^S creates it again", .warn)
-                return
-            }
-            guard let merge = conflict.merge else { return say(ConflictPage.cannotMerge, .warn) }
-            state.editor!.take(merge, over: theirs)
-            let next = merge.conflicts > 0 ? "decide each conflict, then" : "look it over,"
-            say("merged: \(next) ^S writes on rev \(Format.count(theirs.modRevision))", .warn)
-        case 1:
-            state.editor = nil
-            say("kept theirs, your edit is dropped", .dim)
-            schedulePreview()
-        default:
-            let theirs = conflict.theirs?.modRevision, condition = theirs.map { "is still at rev \(Format.count($0))" } ?? "still does not exist"
-            let lines = [[Span("Their change is lost from the value; it stays in the key's history.", .warn)], [Span("Your text is written only if the key \(condition).", .text)]]
-            overlay = Confirmation("Overwrite theirs?", lines) { model in
-                KeysScreen.act(in: &model) { $0.write(expecting: theirs.map { .modRevision($0) } ?? .absent) }
-            }
-        }
+    mutating func take(_ merge: ValueMerge, over theirs: KeyValue) {
+        state.editor?.take(merge, over: theirs)
+        let next = merge.conflicts > 0 ? "decide each conflict, then" : "look it over,"
+        say("merged: \(next) ^S writes on rev \(Format.count(theirs.modRevision))", .warn)
     }
 }
 

@@ -73,6 +73,8 @@ extension KeysScreen {
             state.history = HistoryPane()
             state.previewDue = state.selectedKey == nil ? nil : now.advanced(byMilliseconds: KeysState.restMilliseconds)
         }
+        // An action waits for this value, so the selection need not rest first.
+        if console.typeAhead != nil, state.value.current == nil, state.previewDue != nil { loadPreview() }
         if let shown = state.value.version?.revision ?? state.value.current?.modRevision, state.history.versions.contains(where: { $0.revision == shown }) {
             state.value.former = state.history.version(before: shown)
         }
@@ -231,7 +233,7 @@ extension KeysScreen {
         state.value.content = .loaded
         state.value.current = value
         // The revisions of another cluster mean nothing in this one.
-        if case .place = state.point { return }
+        guard case .revision = state.point else { return }
         if state.comparison == nil {
             let preview = KeyPreview(value), now = now
             state.tree.learn(value.summary)
@@ -267,7 +269,6 @@ extension KeysScreen {
     }
 
     private mutating func perform(_ verb: KeysVerb) {
-        if mode != .readOnly, mustAwait(verb) { return beginAwaiting(verb) }
         switch verb {
         case .edit:
             if mode == .readOnly { say("read-only: look with Enter, nothing can be written", .warn); return }
@@ -284,16 +285,18 @@ extension KeysScreen {
             openExternal(key: current.path, base: current, content: StoredObject.editable(current.value).map { Array($0.yaml.text.utf8) } ?? current.value)
         case .add:
             overlay = Form(NewKey(in: state.currentDirectory, separator: state.separator))
-        case .rename:
-            if state.selectedRow?.isDirectory == true { return askForPlace(keepsOld: false) }
-            if let current = state.value.current { overlay = Form(NewPlace(current)) }
+        case .rename, .duplicate:
+            guard let row = state.selectedRow else { return }
+            overlay = Form(NewPlace(row, keepsOld: verb == .duplicate, separator: state.separator))
         case .delete: askDelete()
         case .undo: undo()
         case .mark:
-            if let key = state.selectedKey {
-                state.toggleMark(key)
+            if case .key(let key)? = state.selectedRow?.kind {
+                noteRevisions(of: [key])
+                state.toggleMark(key.key)
                 state.list.move(by: 1)
             }
+        case .markAll: markAll()
         case .clearMarks: state.marks = []
         case .valueMode: state.value.changeMode()
         case .foldAll: state.value.toggleAllFolds()
@@ -314,14 +317,7 @@ extension KeysScreen {
             if state.selectedKey == nil { return say("a directory has no history: select a key", .warn) }
             panel = .history
             if !state.history.isComplete, state.history.request == nil { loadHistory() }
-        case .restoreVersion:
-            guard let version = state.historyVersion, let shown = state.history.versions.first?.revision else { return }
-            let object = StoredObject(version.value)
-            guard mode == .ask || object != nil else { return restore(version, over: shown) }
-            let line = "v\(version.version) of rev \(Format.count(version.revision)) is written as a new revision."
-            overlay = Confirmation("Restore this version?", note: mode == .ask ? [Span("ASK mode", .warn)] : [], (object?.warning ?? []) + [[Span(line, .text)]]) { model in
-                KeysScreen.act(in: &model) { $0.restore(version, over: shown) }
-            }
+        case .restoreVersion: restoreVersion()
         case .watch:
             guard let row = state.selectedRow else { return }
             let target: WatchTarget = row.isDirectory ? .prefix(row.path) : .key(row.path)
@@ -332,9 +328,9 @@ extension KeysScreen {
         case .rights: if let row = state.selectedRow { open(AccessScreen.self) { $0.test(row.path) } }
         case .lease:
             guard let current = state.value.current else { return }
-            overlay = Form(LeaseForKey(current.path, former: current.lease, selected: others[LeasesScreen.self].selected))
+            overlay = Form(LeaseForKey(current, selected: others[LeasesScreen.self].selected))
         case .copyPart: askWhatToCopy()
-        case .duplicate: askForPlace(keepsOld: true)
+        case .setValue: askForValue()
         case .past: askForPast()
         case .older: slide(-1)
         case .newer: slide(1)

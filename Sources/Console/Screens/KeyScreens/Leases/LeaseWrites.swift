@@ -74,15 +74,15 @@ struct RevokeLease: Request, Question {
     func command(_ id: RequestID) -> Command { .cluster(.leases(.revoke(id, lease, undoLimit: Self.undoLimit))) }
 
     func done(_ answer: Answer, in model: inout Model) {
-        let removed = answer.result.removed, count = answer.result.removedCount
+        let removed = answer.result.written?.undo ?? [], count = Int64(answer.result.written?.count ?? 0)
         let canUndo = model.console.undo.last?.obstacle == nil
         let keys = count == 0 ? "no key went" : "\(Format.plural(count, "key")) deleted"
         let end = canUndo ? "U undoes" : answer.detail ?? "no undo"
         model.say("revoked …\(LeaseText.short(lease)), \(keys) · \(end)\(answer.receipt)", canUndo ? .ok : .warn)
         LeasesScreen.act(in: &model) { [self] screen in
             let granted = reading?.state?.grantedSeconds ?? screen.state.facts[lease]?.state?.grantedSeconds ?? 60
-            let revoked = RevokedLease(id: lease, grantedSeconds: granted, keys: removed)
-            if canUndo { screen.console.undo.amend(answer.result.request) { $0.reversal = .lease(revoked) } }
+            let revoked = KeyReversal(removed, grant: ChangeSet.Grant(id: lease, seconds: granted))
+            if canUndo { screen.console.undo.amend(answer.result.request) { $0.reversal = .keys(revoked) } }
             screen.perform(.refresh)
         }
     }
@@ -145,120 +145,20 @@ extension LeasesScreen {
     }
 }
 
-// MARK: Undoing
-
-/// A lease that was revoked cannot come back as it was: its owner has given it up. Its keys can, in two ways.
-struct ReviveChoice: Overlay {
-    var lease: RevokedLease
-    var entry: RequestID
-
-    mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool {
-        switch key.code {
-        case .escape, .character("n"), .character("q"): return false
-        case .character("l"): model.send(UndoLease(lease: lease, isWithLease: true, reverts: entry))
-        case .character("w") where !lease.keys.isEmpty:
-            model.send(UndoLease(lease: lease, isWithLease: false, reverts: entry))
-        default: return true
-        }
-        return false
-    }
-
-    func draw(_ canvas: inout Canvas, _ model: Model) {
-        let inside = model.overlayBox(
-            &canvas, columns: 76, rows: lease.keys.isEmpty ? 7 : 10, title: "Undo the revocation of …\(LeaseText.short(lease.id))", right: [Span("Esc", .dim)])
-        var lines: [[Span]] = []
-        let keys = Format.plural(Int64(lease.keys.count), "key")
-        if !lease.keys.isEmpty { lines += [[Span("\(keys) can be written again, where they do not exist now:", .text)], []] }
-        lines.append([Span("l", .key, .bold), Span("  with the lease: granted again for \(LeaseText.seconds(lease.grantedSeconds)), with its id", .text)])
-        lines.append([Span("   it ends then unless its owner, or T here, renews it", .dim)])
-        if !lease.keys.isEmpty {
-            lines.append([Span("w", .key, .bold), Span("  without a lease: they stay until they are deleted", .text)])
-        }
-        for (index, line) in lines.prefix(max(0, inside.rows - 1)).enumerated() { canvas.put(line, inside.column + 2, inside.row + 1 + index, width: inside.columns - 4) }
-    }
-}
-
-struct UndoLease: Request {
-    var lease: RevokedLease
-    var isWithLease: Bool
-    var reverts: RequestID?
-
-    let verb = "undo"
-
-    func command(_ id: RequestID) -> Command {
-        if isWithLease { return .cluster(.leases(.revive(id, lease))) }
-        var keys = lease.keys
-        for index in keys.indices { keys[index].lease = 0 }
-        return .cluster(.restore(id, keys))
-    }
-
-    func done(_ answer: Answer, in model: inout Model) {
-        let detail = answer.detail.map { " · \($0)" } ?? ""
-        let count = Format.plural(Int64(lease.keys.count), "key")
-        let keys = "\(count) written again \(isWithLease ? "with the lease" : "without a lease")"
-        model.say("undone: \(lease.keys.isEmpty ? "the lease is granted again" : keys)\(answer.receipt)\(detail)")
-        LeasesScreen.act(in: &model) { screen in
-            if isWithLease { screen.state.granted = lease.id }
-            screen.perform(.refresh)
-        }
-    }
-}
-
 // MARK: Attaching
 
-/// Gives a key a lease, or takes it from it. Its value stays.
-struct AttachKey: Request, Question {
-    var key: Key
-    var target: LeaseTarget
-    /// Its keys, if they were read.
-    var former: LeaseID?
-    var isFromKeys: Bool
-
-    let verb = "attach"
-    func command(_ id: RequestID) -> Command { .cluster(.leases(.attach(id, key: key, to: target, insteadOf: former))) }
-
-    func done(_ answer: Answer, in model: inout Model) {
-        let name = Format.fittedTail(Format.text(key), 40)
-        let text =
-            switch target {
-            case .none: "\(name) has no lease: it stays until it is deleted"
-            case .lease(let lease): "\(name) goes with lease …\(LeaseText.short(lease))"
-            case .new(let seconds): "\(name) goes in \(LeaseText.seconds(seconds)) unless its new lease is renewed (view 7)"
-            }
-        model.say(text + answer.receipt)
-        if isFromKeys {
-            KeysScreen.act(in: &model) { $0.wrote(key) }
-        } else {
-            LeasesScreen.act(in: &model) { $0.keysChanged() }
-        }
-    }
-
-    func conflicted(with current: KeyValue?, in model: inout Model) {
-        model.say(current == nil ? "\(Format.text(key)) does not exist" : "\(Format.text(key)) has got another lease: nothing was changed", .warn)
-    }
-
-    func text(_ model: Model) -> QuestionText {
-        let line =
-            switch target {
-            case .none: "It stays until it is deleted."
-            case .lease(let lease): "It is deleted when lease …\(LeaseText.short(lease)) ends."
-            case .new(let seconds): "It is deleted after \(LeaseText.seconds(seconds)) unless a client renews its new lease."
-            }
-        return QuestionText(
-            target == .none ? "Take the lease from this key?" : "Give this key a lease?", note: [Span("ASK mode", .warn)],
-            [[Span(Format.fittedTail(Format.text(key), 66), .text, .bold)], [Span(line, .text)], sameByHand])
-    }
-}
-
 extension LeasesScreen {
-    /// Of the selected lease: they are asked for again.
-    mutating func keysChanged() { if let lease = state.selected { state.forgetKeys(of: lease) } }
+    /// Reads the leases again, and the keys of the selected one.
+    mutating func keysChanged() {
+        if let lease = state.selected { state.forgetKeys(of: lease) }
+        perform(.refresh)
+    }
 }
 
 /// Asks which key goes with a lease.
 struct KeyForLease: FormContent {
     var lease: LeaseID
-    let action = "attaches it"
+    let action = "shows the change"
     var key: FormField
 
     var title: String { "Attach a key to lease …\(LeaseText.short(lease))" }
@@ -269,20 +169,22 @@ struct KeyForLease: FormContent {
         self.key = .key("key", key?.bytes ?? [], hint: "it keeps its value, and is deleted when the lease ends", isProposed: true)
     }
 
-    func submit(in model: inout Model) throws(Refusal) { model.propose(AttachKey(key: try key.key(), target: .lease(lease), former: nil, isFromKeys: false)) }
+    func submit(in model: inout Model) throws(Refusal) {
+        model.review(KeyWrite(.attach(try key.key(), to: .lease(lease))))
+    }
 }
 
 /// Asks which lease a key goes with.
 struct LeaseForKey: FormContent {
-    var key: Key
-    var former: LeaseID
+    var key: KeyValue
     let title = "Lease of this key", action = "attaches it"
     var lease: FormField
     var fields: [FieldPath] { [\.lease] }
 
     /// - Parameter selected: in the list of leases.
-    init(_ key: Key, former: LeaseID, selected: LeaseID?) {
-        (self.key, self.former) = (key, former)
+    init(_ key: KeyValue, selected: LeaseID?) {
+        self.key = key
+        let former = key.lease
         lease = .text(
             "lease", former == 0 ? "" : EtcdctlText.lease(former), hint: "an id, or 30s, 5m … for a new one · Tab: the one selected in view 7", ifEmpty: "none",
             completion: selected.map { EtcdctlText.lease($0) }, isProposed: true)
@@ -290,8 +192,13 @@ struct LeaseForKey: FormContent {
 
     func submit(in model: inout Model) throws(Refusal) {
         let target = try target(known: model.screens[LeasesScreen.self].rows)
-        if target == .lease(former) || target == .none && former == 0 { throw lease.refusal("that is what it has now") }
-        model.propose(AttachKey(key: key, target: target, former: former, isFromKeys: true))
+        if target == .lease(key.lease) || target == .none && key.lease == 0 {
+            throw lease.refusal("that is what it has now")
+        }
+        // Only the lease changes, so a value that came while the form was open is not a conflict.
+        let newest = model.screens[KeysScreen.self].value.current
+        let isUsable = newest?.path == key.path && newest?.lease == key.lease
+        model.start(KeyWrite(.attach(key.path, to: target)), seeing: [isUsable ? newest ?? key : key])
     }
 
     private func target(known: [LeaseID]) throws(Refusal) -> LeaseTarget {

@@ -48,6 +48,11 @@ package struct LeasesScreen: Screen {
         }
     }
 
+    package func awaited(by verb: Verb) -> String? {
+        let opensQuestion = [LeasesVerb.attach, .revoke].contains { verb == .own(OwnVerb($0)) }
+        return opensQuestion && state.list == nil ? "the leases" : nil
+    }
+
     package func hint(of verb: Verb) -> String? { verb == .own(OwnVerb(LeasesVerb.undo)) ? undoHint : nil }
 
     package mutating func stepBack() -> Bool {

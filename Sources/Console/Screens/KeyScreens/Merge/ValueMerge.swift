@@ -45,6 +45,12 @@ struct ValueMerge: Sendable {
         text = String(decoding: Array(marked.joined(separator: lineEnd)), as: UTF8.self)
     }
 
+    /// The bytes to store, with the blanks of their value. nil: only the editor can finish this merge.
+    func value(over theirs: [UInt8]) -> [UInt8]? {
+        guard conflicts == 0, StoredObject.editable(theirs) == nil else { return nil }
+        return (isLaidOut ? JSONSpacing(of: theirs) : nil)?.restored(Array(text.utf8)) ?? Array(text.utf8)
+    }
+
     private struct Results {
         /// The user's text before the merge.
         var mine: [Line]

@@ -31,7 +31,6 @@ extension ConsoleUser {
 extension UndoEntry {
     fileprivate var home: ViewID {
         switch reversal {
-        case .lease: .leases
         case .access: .access
         case .keys, nil: screen == .leases ? .leases : .keys
         }
@@ -41,30 +40,22 @@ extension UndoEntry {
     func action(nameColumns: Int) -> String {
         guard obstacle == nil, let reversal else { return "cannot undo \(Format.fittedTail(title, nameColumns + 6))" }
         switch reversal {
-        case .lease(let lease):
-            return "restore lease …\(LeaseText.short(lease.id))"
         case .access:
             return "undo: \(Format.fittedTail(title, nameColumns + 6))"
-        case .keys(let items) where items.isRename:
-            return "rename back \(Self.name(items.compactMap(\.before?.path), nameColumns))"
-        case .keys(let items):
-            let isRestore = items.allSatisfy { $0.revision == nil }
-            let verb = isRestore ? "restore" : items.allSatisfy { $0.before == nil } ? "delete" : "revert"
-            return "\(verb) \(Self.name(items.map(\.key), nameColumns))"
+        case .keys(let keys):
+            if let grant = keys.set.grant { return "restore lease …\(LeaseText.short(grant.id))" }
+            let place = keys.path.map { Format.fittedTail(Format.text($0), nameColumns) }
+            if keys.keyCount == 1, let place { return "\(keys.verb) \(place)" }
+            return "\(keys.verb) \(Format.plural(Int64(keys.keyCount), "key"))" + (place.map { " in \($0)" } ?? "")
         }
-    }
-
-    /// One key, or the number of keys with the directory that holds them all.
-    private static func name(_ keys: [Key], _ columns: Int) -> String {
-        let place = keys.sharedPath.map { Format.fittedTail(Format.text($0), columns) }
-        if keys.count == 1, let place { return place }
-        return Format.plural(Int64(keys.count), "key") + (place.map { " in \($0)" } ?? "")
     }
 
     fileprivate func start(in model: inout Model) {
         switch reversal {
-        case .keys(let items): model.propose(UndoKeys(entry: self, items: items))
-        case .lease(let lease): model.overlay = ReviveChoice(lease: lease, entry: id)
+        case .keys(let keys):
+            var write = KeyWrite(.edits(keys.set), from: .undo(id))
+            write.undoneTitle = title
+            model.start(write)
         case .access(let steps, let redo): AccessScreen.act(in: &model) { $0.undo(self, steps, redo: redo) }
         case nil: break
         }

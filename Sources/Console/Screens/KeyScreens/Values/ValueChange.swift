@@ -140,6 +140,12 @@ private indirect enum JSONNode {
         switch (old, new) {
         case (.object(let old), .object(let new)):
             let former = Dictionary(old.map { ($0.name, $0.value) }) { first, _ in first }, names = Set(new.map(\.name))
+            // Members with the same name cannot be paired.
+            guard former.count == old.count, names.count == new.count else {
+                let texts = [JSONNode.object(old).text, JSONNode.object(new).text]
+                if texts[0] != texts[1] { changes.append(ValueChange(path: path, old: texts[0], new: texts[1])) }
+                return
+            }
             for item in old where !names.contains(item.name) { changes.append(ValueChange(path: member(item.name), old: item.value.text)) }
             for item in new {
                 if let value = former[item.name] {

@@ -29,11 +29,12 @@ package struct QuestionText: Sendable {
 }
 
 /// Asks for a key, or for a typed word if much will be lost.
-package struct Confirmation: Overlay {
+package struct Confirmation: FormSequel {
     package var question: any Question
     /// A word to type; nil: `y` is enough.
     package var proof: String?
     package var field = TextField(holdsKey: true)
+    package let isQuestion = true
     /// The overlay to which "no" returns, with the typed text. A form also returns after "yes", until the answer is there.
     package var form: (any Overlay)?
 

@@ -52,6 +52,11 @@ extension FormContent {
     }
 }
 
+/// An overlay that a form can open. If the user declines, the form returns with its text.
+package protocol FormSequel: Overlay {
+    var form: (any Overlay)? { get set }
+}
+
 package struct Refusal: Error {
     package var reason: String
     /// The label of the field with the mistake; nil: the form as a whole.
@@ -81,7 +86,7 @@ package struct Form: Overlay {
         go(to: usable.first { $0 == place } ?? usable.first ?? 0)
     }
 
-    var isWaiting: Bool { !sent.isEmpty }
+    package var isWaiting: Bool { !sent.isEmpty }
     func isWaiting(for request: RequestID) -> Bool { sent.contains(request) }
 
     package mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool {
@@ -151,7 +156,7 @@ package struct Form: Overlay {
             show(error)
             return true
         }
-        if var question = model.overlay as? Confirmation {
+        if var question = model.overlay as? any FormSequel {
             // "No" returns here.
             question.form = self
             model.overlay = question

@@ -5,6 +5,14 @@ import QuarterdeckWidgets
 package protocol Overlay: Sendable {
     /// The page asks nothing and takes no text, so that the keys of the views leave it.
     var isPage: Bool { get }
+    /// It asks before it changes the cluster, so a small window need not ask again.
+    var isQuestion: Bool { get }
+    /// It has sent a write, whose answer will close it or not.
+    var isWaiting: Bool { get }
+    /// Replaces the hints of the screen below.
+    var hints: [Span]? { get }
+    /// Lays its content out after every change.
+    mutating func settle(in model: Model)
     /// Returns false to close it. An overlay that it opens takes its place.
     mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool
     mutating func paste(_ text: String)
@@ -15,6 +23,10 @@ package protocol Overlay: Sendable {
 
 extension Overlay {
     package var isPage: Bool { false }
+    package var isQuestion: Bool { false }
+    package var isWaiting: Bool { false }
+    package var hints: [Span]? { nil }
+    package mutating func settle(in model: Model) {}
     package mutating func paste(_ text: String) {}
     package mutating func hear(_ result: CommandResult) -> Bool { true }
 }

@@ -28,7 +28,7 @@ extension Model {
     /// A lesson's keys work in every view, also in the editor. Returns false if the key is for the view.
     mutating func handleInLesson(_ key: KeyPress) -> Bool {
         guard let page = world.lesson else { return false }
-        let isEditing = contexts.contains(.editor) || screens[KeysScreen.self].awaited != nil
+        let isEditing = contexts.contains(.editor)
         // ^R is the editor's redo.
         if let entry = Catalogue.entry(for: key, in: [.lesson]), !isEditing || entry.verb != .lesson(.again) {
             perform(entry)

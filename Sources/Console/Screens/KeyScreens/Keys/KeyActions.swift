@@ -1,0 +1,185 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// Turns the selection and the marks into the intents of writes.
+extension KeysScreen {
+    /// Called after a write of this console.
+    /// - Parameter key: the cursor goes to it.
+    mutating func wrote(_ key: Key? = nil) {
+        if state.comparison != nil { return compareAgain() }
+        if state.past != nil { return schedulePreview() }
+        // Without a watch, the tree would not show the write.
+        if state.isFollowing, state.following != nil, state.following != .live { reload() }
+        if let key, state.selectedKey != key, state.focusedTable == nil || state.directory?.selectedPath != key,
+            screen == .keys, state.search == nil, !lacksRight(toRead: key)
+        {
+            state.reveal = key
+        }
+        if let key, state.selectedKey == key { state.search?.written = key }
+        state.history.key = nil
+        state.value.version = nil
+        schedulePreview()
+    }
+
+    /// The marked keys, or else the selected key or directory.
+    var chosenKeys: KeyChoice? {
+        guard state.marks.isEmpty else { return .keys(state.marks) }
+        return state.selectedRow.flatMap { $0.isGap ? nil : $0.isDirectory ? .folder($0.path) : .keys([$0.path]) }
+    }
+
+    var originOfChoice: KeyWrite.Origin { state.marks.isEmpty ? .action : .marks }
+
+    /// Called before keys are marked.
+    mutating func noteRevisions(of keys: [KeySummary]) {
+        if state.marks.isEmpty { state.markedRevisions = [:] }
+        for key in keys where !state.isMarked(key.key) {
+            state.markedRevisions[key.key] = state.search?.matchedRevisions[key.key] ?? key.modRevision
+        }
+    }
+
+    private var markedRevisions: ListedRevisions {
+        var listed = ListedRevisions()
+        for key in state.marks { listed.keys[key] = state.markedRevisions[key] }
+        return listed
+    }
+
+    mutating func askDelete() {
+        guard let choice = chosenKeys else { return }
+        var write = KeyWrite(.delete(choice), from: originOfChoice)
+        write.listed = markedRevisions
+        switch choice {
+        case .folder(let prefix): write.proof = Self.lastPart(prefix, state.separator)
+        case .keys(let keys): if mode == .ask, keys.count == 1 { write.proof = Self.lastPart(keys[0], state.separator) }
+        }
+        ask(toWrite: write, seeing: state.value.current.flatMap { choice == .keys([$0.path]) ? [$0] : nil })
+    }
+
+    /// The proof to type: the last part of a path, or the end of a long one.
+    static func lastPart(_ path: Key, _ separator: UInt8?) -> String {
+        var bytes = path.bytes[...]
+        if let separator {
+            while bytes.last == separator { bytes = bytes.dropLast() }
+            if let cut = bytes.lastIndex(of: separator) { bytes = bytes[(cut + 1)...] }
+        }
+        let text = KeyNotation.write((bytes.isEmpty ? path.bytes[...] : bytes).suffix(200))
+        return text.count <= 40 ? text : String(text.suffix(12))
+    }
+
+    /// Writes the selected version over the newest one that History lists. The value panel may have read a newer one.
+    mutating func restoreVersion() {
+        guard let key = state.history.key, let version = state.historyVersion, let newest = state.history.versions.first
+        else { return }
+        let seen = KeyValue(key: key.bytes, value: newest.value, modRevision: newest.revision, lease: newest.lease)
+        write(KeyWrite(.put(key, version.value, over: newest.version == 0 ? nil : seen, lease: version.lease)))
+    }
+
+    mutating func askToBringBack() {
+        guard let point = state.comparison?.from ?? state.past.map({ .revision($0.revision) }), let choice = chosenKeys
+        else { return }
+        // A key that is missing there is deleted only if the user has chosen that difference by itself.
+        var removing: [Key] = []
+        if case .keys(let keys) = choice, let tree = state.comparison?.tree {
+            removing = Set(keys).intersection(tree.keys.filter { $0.kind == .added }.map(\.key)).sorted()
+        }
+        var write = KeyWrite(.copy(choice, from: point, removing: removing), from: originOfChoice)
+        for difference in state.comparison?.tree.keys ?? [] {
+            write.listed.keys[difference.key] = difference.new?.modRevision ?? .zero
+            write.listed.sources[difference.key] = difference.old?.modRevision ?? .zero
+        }
+        ask(toWrite: write)
+    }
+
+    mutating func askImport() {
+        let hint = "A file from x, quarterdeck dump, or etcdctl get --prefix -w json. You see the changes first."
+        overlay = Form(file: "~/", title: "Import keys from a file", hint: hint, action: "reads it") { model, path in
+            model.review(KeyWrite(.load(path: path)))
+        }
+    }
+
+    mutating func askForValue() {
+        if let table = state.focusedTable, let column = state.directory?.selectedColumn {
+            let keys = table.rows.indices.map { table.key(row: $0, column) }
+            let title = "Set \(Format.fittedTail(Format.text(column.name), 30)) in all \(Format.count(keys.count)) rows"
+            overlay = Form(SharedValue(title: title, keys: keys, field: column.field, origin: .action))
+        } else {
+            let title = "Set the value of \(Format.plural(Int64(state.marks.count), "marked key"))"
+            overlay = Form(
+                SharedValue(title: title, keys: state.marks, field: nil, origin: .marks, listed: markedRevisions))
+        }
+    }
+
+    /// Marks the results of a search, or the differences of a comparison.
+    mutating func markAll() {
+        var all =
+            state.comparison?.tree.keys.map(\.key) ?? state.search?.results.filter { $0.version > 0 }.map(\.key) ?? []
+        var remark = ""
+        if let comparison = state.comparison {
+            if comparison.counts.sum > all.count {
+                remark = " · only the listed ones of \(Format.count(comparison.counts.sum))"
+            }
+        } else if let search = state.search {
+            // A search for words also finds keys that only have their letters. Those are rarely meant for a write.
+            let words = ((try? search.pattern)?.words ?? []).map(Self.folded)
+            let exact = all.filter { key in words.allSatisfy(Self.folded(key.bytes).containsBytes) }
+            if exact.count < all.count, !exact.allSatisfy(state.isMarked) {
+                remark = " · a again adds \(Format.count(all.count - exact.count)) that only have the letters"
+                all = exact
+            } else if search.results.count >= KeySearch.limit {
+                remark = " · the search ended at its limit, and more keys may match"
+            }
+        }
+        noteRevisions(of: state.search?.results ?? [])
+        state.marks = Set(state.marks + all).sorted()
+        say("\(Format.count(state.marks.count)) marked" + remark)
+    }
+
+    private static func folded(_ text: [UInt8]) -> [UInt8] {
+        Array(String(decoding: text, as: UTF8.self).lowercased().utf8)
+    }
+}
+
+/// The name of a new key. The editor opens next, for its value.
+struct NewKey: FormContent {
+    let title = "Add a key"
+    let action = "opens the editor for its value"
+    var key: FormField
+    var fields: [FieldPath] { [\.key] }
+
+    init(in directory: Key, separator: UInt8?) {
+        let hint = (directory.bytes.isEmpty ? "" : "a path that begins with / replaces this one; ")
+        key = .key("key", directory.bytes, hint: hint + "Tab adds the separator", completion: separator.map { [$0] })
+        key.directory = key.text
+    }
+
+    func submit(in model: inout Model) throws(Refusal) {
+        let new = try key.key()
+        if model.screens[KeysScreen.self].tree.index(ofKey: new) != nil {
+            throw key.refusal("this key exists: Esc, then e edits it")
+        }
+        KeysScreen.act(in: &model) { $0.openEditor(EditorState(key: new, base: nil)) }
+    }
+}
+
+/// One value for a column of the table, or for the marked keys.
+private struct SharedValue: FormContent {
+    let title: String
+    let keys: [Key]
+    let field: [String]?
+    let origin: KeyWrite.Origin
+    var listed = ListedRevisions()
+    let action = "shows the changes"
+    var value = FormField.text("value", ifEmpty: "empty")
+    var fields: [FieldPath] { [\.value] }
+
+    func notes(_ model: Model) -> [[Span]] {
+        field == nil ? [] : [[Span("The field keeps its JSON type. Quotes make a string.", .dim)]]
+    }
+
+    func submit(in model: inout Model) throws(Refusal) {
+        var write = KeyWrite(.set(keys, field: field, to: value.text), from: origin)
+        write.listed = listed
+        model.review(write)
+    }
+}

@@ -1,0 +1,174 @@
+import Algorithms
+import Base
+import Client
+import QuarterdeckKubernetes
+import QuarterdeckModel
+import QuarterdeckSystem
+import QuarterdeckTransfer
+import QuarterdeckValues
+
+/// Reads the keys and leases that an intent concerns, and makes its change set. It writes nothing.
+struct Planner: Sendable {
+    let client: EtcdClient
+    let keys: KeyReader
+
+    /// The limits of a text for an editor.
+    private static let textKeyLimit = 1_000
+    private static let textLimitBytes = 2 << 20
+    /// The number of reads that are under way at the same time.
+    private static let width = 50
+    private static let pageLimit = 10_000
+    private static let pageLimitBytes = 4 << 20
+
+    func plan(_ intent: KeyIntent) async throws -> ChangeSet {
+        var doubts: [Doubt] = []
+        let source: KeyListing
+        switch intent.source {
+        case .nothing: source = KeyListing()
+        case .keys(let choice, let point): source = try await read(choice, at: point, needsAll: intent.needsAllKeys)
+        case .text(let text): source = KeyListing(try EditableText.read(text).map(Self.keyValue))
+        case .file(let path): source = try read(file: path, &doubts)
+        }
+        var set = try intent.draft(from: source)
+        let unread = intent.unreadKeys(of: set)
+        set.rebase(unread, on: try await read(unread, keys.source, at: .zero), wereSeen: intent.hasExpectations)
+        let effect = WriteEffect(
+            added: set.edits.count { $0.seen == nil }, overwritten: set.edits.count(where: \.losesValue))
+        if let refusal = Safeguard().refusal(of: effect, doubts, flag: nil) {
+            throw CommandFailure(description: "\(refusal). quarterdeck load can accept it")
+        }
+        set.endedLeases.formUnion(try await ended(set.neededLeases))
+        if case .attach(_, .lease(let lease)) = intent, set.lacksLeases {
+            throw CommandFailure(description: "lease \(EtcdctlText.lease(lease)) does not exist")
+        }
+        set.checkValues()
+        return set
+    }
+
+    func text(of choice: KeyChoice) async throws -> KeyText {
+        let found = try await read(choice, at: .now, needsAll: true).keys
+        if found.isEmpty { throw CommandFailure(description: "there is no key") }
+        guard found.count <= Self.textKeyLimit, Self.size(of: found) <= Self.textLimitBytes else {
+            let limits = "\(Format.count(Self.textKeyLimit)) keys and \(Self.textLimitBytes >> 20) MiB"
+            throw CommandFailure(description: "one text holds \(limits): mark fewer keys with space")
+        }
+        if let object = found.first(where: { StoredObject($0.value) != nil && $0.value.first != UInt8(ascii: "{") }) {
+            let name = Format.text(object.key)
+            throw CommandFailure(description: "\(name) is an object of Kubernetes: edit these one by one")
+        }
+        let heading = [
+            "Save and leave: you see what changes before anything is written.",
+            "A key that you take out stays as it is. A new line adds a key.",
+        ]
+        return KeyText(
+            EditableText.write(found.map { TransferRecord($0.key, $0.value) }, heading: heading), base: found)
+    }
+
+    // MARK: Reading
+
+    private func read(_ choice: KeyChoice, at point: KeyPoint, needsAll: Bool) async throws -> KeyListing {
+        let (source, revision) = try await keys.places.source(of: point, own: keys.source)
+        switch choice {
+        case .keys(let names): return KeyListing(try await read(names, source, at: revision))
+        case .folder(let prefix): return try await read(below: prefix, source, at: revision, needsAll: needsAll)
+        }
+    }
+
+    private func read(
+        below prefix: Key, _ source: any KeySource, at revision: Revision, needsAll: Bool
+    ) async throws -> KeyListing {
+        let all = try await source.range(RangeQuery(.prefix(prefix), revision: revision, countOnly: true))
+        var listing = KeyListing(revision: revision == .zero ? all.header.revision : revision)
+        var query = RangeQuery(.prefix(prefix), revision: listing.revision)
+        var pages = SourcePages(source, query, pageSize: 20)
+        var sizeBytes = 0
+        while sizeBytes <= ChangeSet.sizeLimitBytes, let page = try await pages.next() {
+            listing.keys += page
+            sizeBytes += Self.size(of: page)
+            pages.size = Self.pageSize(bytes: Self.pageLimitBytes, keyBytes: Self.size(of: page) / max(1, page.count))
+            // Grow step by step, since later values may be much larger.
+            pages.size = min(pages.size, 4 * Int64(max(1, page.count)))
+            if all.count > ChangeSet.keyLimit { break }
+        }
+        guard all.count > ChangeSet.keyLimit || sizeBytes > ChangeSet.sizeLimitBytes else { return listing }
+        guard !needsAll else { throw Self.tooLarge }
+        // etcd loads the values of a range to compare it, so each range must be small enough for its memory.
+        let size = Self.pageSize(bytes: ChangeSet.sizeLimitBytes, keyBytes: sizeBytes / max(1, listing.keys.count))
+        listing.keys = Array(listing.keys.prefix(min(20, listing.keys.count - 1)))
+        listing.unlistedCount = Int(all.count) - listing.keys.count
+        query.keysOnly = true
+        pages = SourcePages(source, query, pageSize: size)
+        while let page = try await pages.next() { listing.cuts += page.prefix(1).map(\.path) }
+        listing.cuts.removeFirst()
+        return listing
+    }
+
+    /// The keys that exist, in their order. Each is read by itself: the range between two keys may hold millions.
+    private func read(_ names: [Key], _ source: any KeySource, at revision: Revision) async throws -> [KeyValue] {
+        var found: [KeyValue] = []
+        var sizeBytes = 0
+        for chunk in names.chunks(ofCount: Self.width) {
+            let some = try await each(chunk) { try await source.range(RangeQuery(.single($0), revision: revision)).kvs }
+            found += some
+            sizeBytes += Self.size(of: some)
+            if sizeBytes > ChangeSet.sizeLimitBytes { throw Self.tooLarge }
+        }
+        return found.sorted { $0.path < $1.path }
+    }
+
+    private func read(file path: String, _ doubts: inout [Doubt]) throws -> KeyListing {
+        let file = try TransferFile(Paths.expanded(path), format: nil, base: nil)
+        var listing = KeyListing()
+        var sizeBytes = 0
+        do {
+            let records = try file.records()
+            while let record = try records.next() {
+                try Task.checkCancellation()
+                listing.keys.append(Self.keyValue(record))
+                sizeBytes += record.key.count + record.value.count
+                if listing.keys.count > ChangeSet.keyLimit || sizeBytes > ChangeSet.sizeLimitBytes {
+                    throw Self.tooLarge
+                }
+            }
+        } catch let fault as RecordFault {
+            throw CommandFailure(description: fault.described(in: file.name))
+        }
+        let reading = try file.reading()
+        doubts = reading.doubts
+        listing.notes = doubts.map(\.text) + reading.notes
+        return listing
+    }
+
+    private func ended(_ leases: [LeaseID]) async throws -> [LeaseID] {
+        var ended: [LeaseID] = []
+        for chunk in leases.chunks(ofCount: Self.width) {
+            ended += try await each(chunk) { try await client.lease($0).remainingSeconds < 0 ? [$0] : [] }
+        }
+        return ended
+    }
+
+    /// Reads for all items at the same time. The results have no order.
+    private func each<Item: Sendable, Result: Sendable>(
+        _ items: ArraySlice<Item>, _ read: @escaping @Sendable (Item) async throws -> [Result]
+    ) async throws -> [Result] {
+        try await withThrowingTaskGroup(of: [Result].self) { group in
+            for item in items { group.addTask { try await read(item) } }
+            return try await group.reduce(into: []) { $0 += $1 }
+        }
+    }
+
+    private static func keyValue(_ record: TransferRecord) -> KeyValue {
+        KeyValue(key: record.key, value: record.value, lease: record.lease)
+    }
+
+    private static func size(of keys: [KeyValue]) -> Int { keys.reduce(0) { $0 + $1.key.count + $1.value.count } }
+
+    private static func pageSize(bytes: Int, keyBytes: Int) -> Int64 {
+        Int64((bytes / max(1, keyBytes)).clamped(to: 1...pageLimit))
+    }
+
+    private static var tooLarge: CommandFailure {
+        let limits = "\(Format.count(ChangeSet.keyLimit)) keys and \(ChangeSet.sizeLimitBytes >> 20) MiB"
+        return CommandFailure(description: "one review holds \(limits). For more, use quarterdeck dump, load or copy")
+    }
+}

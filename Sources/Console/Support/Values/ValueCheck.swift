@@ -1,0 +1,81 @@
+import QuarterdeckCrypto
+import QuarterdeckModel
+import QuarterdeckYAML
+
+/// Finds damage that an edit does to the format of a value. Every write of the console has the same checks.
+package enum ValueCheck {
+    private static let byteOrderMark: [UInt8] = [0xef, 0xbb, 0xbf]
+
+    /// - Parameter old: nil for a new key.
+    /// - Returns: a sentence for the review. nil: no damage was found.
+    package static func problem(of new: [UInt8], replacing old: [UInt8]?) -> String? {
+        guard new != old else { return nil }
+        if let problem = json(new, replacing: old) {
+            let news = old == nil ? "This looks like JSON but is not valid" : "It was JSON and is no longer valid"
+            return "\(news): \(problem.message)\(new.contains(0x0a) ? ", line \(problem.line)" : "")."
+        }
+        if new.firstRange(of: Array("-----BEGIN CERTIFICATE".utf8))?.lowerBound == 0, !hasCertificates(new) {
+            return "This begins like a certificate, but it cannot be read as one."
+        }
+        guard let old, Format.isText(old) else { return nil }
+        if String(validating: new, as: UTF8.self) == nil { return "It was text, and the new value is not UTF-8." }
+        if new.starts(with: byteOrderMark), !old.starts(with: byteOrderMark) {
+            return "The new value begins with a byte order mark. Programs read it as a part of the value."
+        }
+        if !old.contains(0x0a), new.contains(0x0a), new.split(separator: 0x0a).count <= 1 {
+            return "This one-line value gets a line end. Programs read it as a part of the value."
+        }
+        return isYAML(old) ? yamlMistake(in: new).map { "It was YAML and is no longer valid: \($0)." } : nil
+    }
+
+    /// The first mistake of a text that should be JSON: the old value was, or a new key's value begins like it.
+    package static func json(_ new: [UInt8], replacing old: [UInt8]?) -> (message: String, line: Int)? {
+        let isExpected = old.map { beginsLikeJSON($0) && JSON.check($0) == nil } ?? beginsLikeJSON(new)
+        guard isExpected, let problem = JSON.check(new) else { return nil }
+        return (problem.message, new.prefix(problem.offset).count { $0 == 0x0a } + 1)
+    }
+
+    package static func isYAML(_ value: [UInt8]) -> Bool {
+        YAMLNode.structure(in: value) != nil && yamlMistake(in: value) == nil
+    }
+
+    private static func beginsLikeJSON(_ value: [UInt8]) -> Bool {
+        value.first { $0 > 0x20 }.map("{[".utf8.contains) ?? false
+    }
+
+    private static func hasCertificates(_ value: [UInt8]) -> Bool {
+        (try? PEMFile(value).certificates())?.isEmpty == false
+    }
+
+    private static func yamlMistake(in value: [UInt8]) -> String? {
+        let lines = value.split(separator: 0x0a, omittingEmptySubsequences: false)
+        let starts = lines.indices.filter { $0 == 0 || lines[$0].starts(with: "---".utf8) }
+        for (start, end) in zip(starts, starts.dropFirst() + [lines.count]) {
+            let text = String(decoding: Array(lines[start..<end].joined(separator: [0x0a])), as: UTF8.self)
+            do {
+                _ = try YAMLComposer.document(text)
+            } catch {
+                return switch error {
+                case .syntax(let message, let mark, _): "\(message), line \(start + mark.line)"
+                case .character(let message, _, _): message
+                case .repeatedKey(let name, _, let mark): "\(name) occurs twice, line \(start + mark.line)"
+                }
+            }
+        }
+        return nil
+    }
+}
+
+extension ChangeSet {
+    /// Sets the `problem` and `hasSecret` of each edit.
+    package mutating func checkValues() {
+        for (index, edit) in edits.enumerated() {
+            if let value = edit.value, value.count <= EtcdctlText.valueLimitBytes {
+                edits[index].hasSecret = Secrets.covered(value, of: edit.key) != value
+            }
+            // A rename does not change its value.
+            guard edit.partner == nil else { continue }
+            edits[index].problem = edit.value.flatMap { ValueCheck.problem(of: $0, replacing: edit.seen?.value) }
+        }
+    }
+}

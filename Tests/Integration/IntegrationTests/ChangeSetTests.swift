@@ -1,0 +1,113 @@
+import Base
+import Client
+import Foundation
+import Testing
+
+@testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
+@testable import QuarterdeckWidgets
+
+extension Integration {
+    /// The conditions and limits of change sets, on real etcd.
+    @Suite(.serialized, .enabled(if: EtcdTools.isWanted, EtcdTools.advice)) struct ChangeSetTests {}
+}
+
+private func withConsole(
+    _ release: EtcdRelease = .v3_5, _ body: (ConsoleBench, EtcdClient) async throws -> Void
+) async throws {
+    try await withRealEtcd(release) { endpoint, _ in
+        let (bench, client) = (try ConsoleBench([endpoint], mode: .readWrite), try EtcdClient(endpoints: [endpoint]))
+        try await body(bench, client)
+        await bench.end()
+        await client.close()
+    }
+}
+
+extension EtcdClient {
+    fileprivate func fill(_ prefix: String, _ numbers: Range<Int>, value: String = "x") async throws {
+        for start in stride(from: numbers.lowerBound, to: numbers.upperBound, by: 100) {
+            let puts = (start..<min(start + 100, numbers.upperBound)).map { PutCommand("\(prefix)\($0)", value) }
+            _ = try await txn(Transaction(then: puts.map { .put($0) }))
+        }
+    }
+
+    fileprivate func count(_ prefix: String) async throws -> Int64 {
+        try await range(RangeQuery(.prefix(Key(prefix)), countOnly: true)).count
+    }
+}
+
+extension ConsoleBench {
+    fileprivate func type(_ keys: String, until text: String) async throws {
+        type(keys)
+        try await wait(text, seconds: 120) { screen.contains(text) }
+    }
+}
+
+extension Integration.ChangeSetTests {
+    @Test(arguments: EtcdRelease.allCases) func aDirectoryIsDeletedAsItWasShown(release: EtcdRelease) async throws {
+        try await withConsole(release) { bench, client in
+            try await client.fill("/jobs/", 0..<300)
+            try await bench.type(":go /jobs/\nD", until: "300 keys will be deleted, all at once")
+            try await client.fill("/jobs/", 300..<1_100)
+            try await bench.type("jobs\n", until: "800 conflicts")
+            #expect(try await client.count("/jobs/") == 1_100)
+
+            // A key that another client deletes during the review does not come back with the undo.
+            _ = try await client.delete(DeleteCommand(.single(Key("/jobs/7"))))
+            try await bench.type("ojobs\n", until: "1,099 keys, 1 were gone already")
+            try await bench.type("U", until: "9 transactions")
+            try await bench.type("y", until: "undone: ")
+            #expect(try await client.count("/jobs/") == 1_099)
+            #expect(try await client.get("/jobs/7") == nil)
+        }
+    }
+
+    @Test func aDirectoryThatIsTooLargeForUndoSaysSoBefore() async throws {
+        try await withConsole { bench, client in
+            let value = String(repeating: "x", count: 1_000_000)
+            for number in 100..<180 { try await client.put("/big/\(number)", value) }
+            try await client.put("/big0", "the neighbour")
+            try await bench.type(":go /big/\nD", until: "No undo")
+            #expect(bench.screen.contains("80 keys will be deleted") && bench.screen.contains("2 transactions"))
+            try await client.put("/big/179", "changed")
+            try await bench.type("big\n", until: "67 of 80 keys were written")
+            try await bench.waitForReview()
+            try await bench.type("big\n", until: "delete ok: 13 keys")
+            #expect(try await client.count("/big") == 1)
+        }
+    }
+
+    @Test func aLockDoesNotComeBackWithoutItsLease() async throws {
+        try await withConsole { bench, client in
+            let leases = [
+                try await client.grantLease(ttlSeconds: 600).id, try await client.grantLease(ttlSeconds: 600).id,
+            ]
+            for (index, lease) in leases.enumerated() {
+                try await client.put("/locks/\(index)", "holder", lease: lease)
+            }
+            try await bench.type(":go /locks/\nD", until: "2 keys will be deleted")
+            try await bench.type("locks\n", until: "delete ok")
+            _ = try await client.revokeLease(leases[0])
+            try await bench.type("U", until: "/locks/0: the lease has ended")
+            try await bench.type("ty", until: "undone: ")
+            let found = try await client.range(RangeQuery(.prefix(Key("/locks/")))).kvs
+            #expect(found.map(\.lease) == [leases[1]])
+        }
+    }
+
+    @Test func allDifferencesOfTwoDirectoriesAreCopied() async throws {
+        try await withConsole { bench, client in
+            try await client.fill("/prod/", 0..<250)
+            try await client.fill("/staging/", 1..<251)
+            try await client.put("/staging/99", "newer")
+            try await client.put("/staging0", "the neighbour")
+            try await bench.type(":go /prod/\n=/typo/\n", until: "there is no key below /typo/")
+            bench.press(KeyPress(.escape))
+            try await bench.type(":go /prod/\n=/staging/\n", until: "3 keys differ")
+            try await bench.type("aB", until: "x → newer")
+            try await bench.type("y", until: "No key differs")
+            #expect(try await client.get("/prod/0") == nil)
+            #expect(try await client.count("/prod") == 250)
+        }
+    }
+}
