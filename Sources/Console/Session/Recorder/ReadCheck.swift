@@ -9,9 +9,12 @@ import Synchronization
 /// write does, and changes nothing. While a read waits, echoes show whether the member's process and the way to it
 /// work.
 struct ReadCheck: Sendable {
-    /// It need not exist.
+    /// The key of `LinearizableRead`.
     static let key = "quarterdeck/read-check"
     private static let periodMilliseconds: Int64 = 500
+    private static let loginPause = Duration.seconds(1)
+    /// No server has this page. etcd 3.6 reads its database for `/version`, which then waits for a slow disk.
+    private static let echoPath = "/quarterdeck-echo"
     private static let echoPause = Duration.milliseconds(200)
 
     /// It makes no other calls, whose answers would delay these.
@@ -23,12 +26,13 @@ struct ReadCheck: Sendable {
     /// Each member has its own loop, so that a slow one does not delay the others.
     func run() async {
         let pages = MetricsProbe(client.configuration)
+        let reader = LinearizableRead(client)
         let followed = Followed()
         await withDiscardingTaskGroup { group in
             while !Task.isCancelled {
                 for member in members().keys where followed.members.withLock({ $0.insert(member).inserted }) {
                     group.addTask {
-                        await follow(member, pages)
+                        await follow(member, reader, pages)
                         followed.members.withLock { _ = $0.remove(member) }
                     }
                 }
@@ -37,16 +41,26 @@ struct ReadCheck: Sendable {
         }
     }
 
-    private func follow(_ member: MemberID, _ pages: MetricsProbe) async {
+    private func follow(_ member: MemberID, _ reader: LinearizableRead, _ pages: MetricsProbe) async {
         // After the way to a member has failed, TCP may wait for many seconds before it uses the old connection.
         var isConnectionInDoubt = false
         while !Task.isCancelled, let endpoint = members()[member] {
-            let ended = Latch()
-            async let echoes = echo(member, at: endpoint, pages, until: ended)
-            let read = await read(member, at: endpoint)
-            ended.open()
-            let isReached = await echoes
-            isConnectionInDoubt = isConnectionInDoubt || !isReached
+            let read: TimedRead?
+            do {
+                // A login is slow by design, and its refusal shows nothing about the member.
+                read = try await client.withSameToken {
+                    let ended = Latch()
+                    async let echoes = echo(member, at: endpoint, pages, until: ended)
+                    let read = await self.read(member, at: endpoint, reader)
+                    ended.open()
+                    let isReached = await echoes
+                    isConnectionInDoubt = isConnectionInDoubt || !isReached
+                    return read
+                }
+            } catch {
+                try? await Task.sleep(for: Self.loginPause)
+                continue
+            }
             if let read, !Task.isCancelled {
                 if read.isAnswered, read.milliseconds < TimedRead.slowMilliseconds {
                     post(Measurements(quickReadThrough: member))
@@ -62,13 +76,12 @@ struct ReadCheck: Sendable {
     }
 
     /// nil: the result shows nothing about the member.
-    private func read(_ member: MemberID, at endpoint: Endpoint) async -> TimedRead? {
+    private func read(_ member: MemberID, at endpoint: Endpoint, _ reader: LinearizableRead) async -> TimedRead? {
         let watch = Stopwatch(pauses)
         var isAnswered = true
         do {
             let options = CallOptions(timeout: .milliseconds(TimedRead.limitMilliseconds), endpoint: endpoint)
-            let query = RangeQuery(.single(Key(Array(Self.key.utf8))), countOnly: true)
-            _ = try await client.range(query, options: options)
+            _ = try await reader.run(options)
         } catch EtcdError.service(let refusal) {
             // A server checks permissions after a majority has confirmed the read.
             isAnswered = ![.unavailable, .deadlineExceeded, .unknown].contains(refusal.code)
@@ -93,7 +106,7 @@ struct ReadCheck: Sendable {
             let watch = Stopwatch(pauses)
             let connection = ConnectionTime()
             // Any answer counts, also an error.
-            _ = try? await pages.page(at: endpoint, path: "/version") {
+            _ = try? await pages.page(at: endpoint, path: Self.echoPath) {
                 connection.moment.withLock { $0 = Clock.now() }
             }
             let connected = connection.moment.withLock { $0 }.map { $0 - watch.start }
