@@ -27,7 +27,8 @@ package struct SourceLineReader {
     /// nil: blank, or a repeated line.
     package mutating func line(_ text: String, names: [MemberID: String], now: Moment) -> LogLine? {
         guard text.contains(where: { !$0.isWhitespace }) else { return nil }
-        let opened = SourceLineReader.open(text)
+        var opened = SourceLineReader.open(text)
+        opened.text = ConsoleLogFormat.json(opened.text) ?? opened.text
         var line = NodeLogReader(names: names).line(opened.text, of: 0, at: .distant)
         var written = line.at == .distant ? opened.at : line.at
         if FlatJSON.fields(opened.text) == nil {

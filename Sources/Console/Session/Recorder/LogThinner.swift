@@ -65,7 +65,7 @@ struct LogThinner {
 
     private mutating func count(_ request: LoggedRequest, at moment: Moment) {
         guard request.key != ReadCheck.key else { return }
-        let prefix = KeyNotation.write(WriteTally.prefix(of: Array(request.key.utf8)))
+        let prefix = KeyNotation.write(WriteTally.prefix(of: request.keyBytes))
         var subject = Subject(operation: request.operation, prefix: prefix, caller: request.caller)
         if loads[subject] == nil, loads.count >= Self.subjectLimit {
             subject = Subject(operation: request.operation, prefix: WriteSample.otherPrefixes)
