@@ -343,7 +343,7 @@ let suites = [
             "ArgumentParser", "Logging", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix",
         ], exclude: ["README.md", "Corpus"]),
     tests("GRPCTests", ["Base", "CNghttp2", "GRPC", "RawHTTP2", "Wire"]),
-    tests("IncidentsTests", ["Incidents", "Model"]),
+    tests("IncidentsTests", ["Base", "Incidents", "Model"]),
     tests(
         "IntegrationTests", in: "Integration",
         [

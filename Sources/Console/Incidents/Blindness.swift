@@ -13,6 +13,8 @@ struct Blindness {
     private let unreached: [String?: SpanSet]
     /// By member: its peers or its own machine confirm that it did not answer.
     private let confirmed: [String?: SpanSet]
+    /// The cluster refused the recorder's login.
+    private let lockedOut: SpanSet
 
     init(_ findings: [Finding]) {
         func byMember(_ findings: [Finding]) -> [String?: SpanSet] {
@@ -20,6 +22,7 @@ struct Blindness {
         }
         let whole = findings.of(.gap, .unreached).filter { $0.member == nil }.map(\.span)
         gaps = SpanSet(whole.filter { $0.milliseconds >= Self.shortestMilliseconds })
+        lockedOut = SpanSet(findings.of(.loginRefused).map(\.span))
         unreached = byMember(findings.of(.unreached))
         confirmed = byMember(findings.of(.silent, .down, .slowReads))
     }
@@ -31,6 +34,14 @@ struct Blindness {
         let around = gap?.widened(before: Self.marginMilliseconds, after: Self.marginMilliseconds)
         let beginsInGap = around?.contains(finding.from) == true && finding.isOver
         let isConfirmed = confirmed[finding.member]?.overlaps(finding.span) == true
+        // The refused calls and the missing answers are the recorder's own. After its next login, it needs a poll to
+        // find the leader.
+        let isMomentary = finding.kind == .noLeader && finding.span.milliseconds < Self.shortestMilliseconds
+        let mayBeOwn = [.refusedCalls, .unseen].contains(finding.kind) || isMomentary
+        if mayBeOwn, lockedOut.overlaps(near) { return nil }
+        if finding.kind == .failedCheck, lockedOut.overlaps((finding.from...finding.from).widened(after: 4_000)) {
+            return nil
+        }
         switch finding.kind {
         case .noAnswer, .noLeader, .silent:
             return beginsInGap && around?.contains(finding.until) == true ? nil : finding

@@ -35,6 +35,7 @@ struct Attribution: Hashable {
         case .leaseStorm: "many leases that ended together"
         case .watchFlood: "a flood of watch events"
         case .compaction: "a compaction"
+        case .plannedRestart: "a planned restart"
         default: cause.rawValue.replacing("-", with: " ")
         }
     }
@@ -48,8 +49,8 @@ struct OpenQuestion: Hashable {
     var measurement: String
 
     var sentences: String {
-        "The recording does not show whether the cause was \(Format.list(candidates.map(\.phrase), "or")). "
-            + "This would decide it: \(measurement)."
+        "No known cause is proven. The facts allow \(Format.list(candidates.map(\.phrase), "or")), and causes that "
+            + "Quarterdeck does not know. This would help to decide: \(measurement)."
     }
 }
 
@@ -77,6 +78,8 @@ struct Suspect {
     var question: OpenQuestion?
     /// Whether a measurement shows that it did harm. Otherwise it only coincides with harm, and must explain more.
     var isProven = true
+    /// The most significant oddity of its time that it does not explain.
+    var openFact: String?
     /// The members of one statement, if there are several.
     var companions: [String] = []
 

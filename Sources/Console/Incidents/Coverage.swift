@@ -85,7 +85,7 @@ struct Coverage {
         // Round trips are measured only every few seconds, and miss a short delay.
         let candidates: [(kinds: [Finding.Kind], exclusion: Exclusion?)] = [
             ([.slowFsync, .slowCommit, .slowWrites], disks),
-            ([.slowLinks, .cutOff, .silent, .unseen, .slowReads, .slowCalls], links),
+            ([.slowLinks, .cutOff, .silent, .unseen, .slowReads, .slowCalls, .failedWrites], links),
             ([.down, .restart, .noAnswer], crash(seen)),
             ([.noSpace, .nearlyFull], quota.map { Exclusion(cause: .quota, line: $0) }),
             ([.clocks], clocks.map { Exclusion(cause: .clock, line: $0) }),
@@ -139,6 +139,9 @@ struct Coverage {
 
 /// The things that a recorder cannot see, each with the reason and the remedy.
 package enum BlindSpots {
+    /// - Parameter unreadLogs: as in `Facts`.
+    package static func of(unreadLogs: [String: String]) -> [String] { FactLists.lines(ofUnread: unreadLogs) }
+
     /// - Parameter logs: the names of the logs that are read. nil: a console made the recording.
     package static func of(_ cluster: ClusterState, writes: WriteSample?, logs: [String]?) -> [String] {
         var lines: [String] = []

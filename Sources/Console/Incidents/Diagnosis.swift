@@ -3,7 +3,8 @@ import QuarterdeckModel
 /// The causes of an incident.
 ///
 /// It begins with the harm, second by second and member by member. The suspects are tried in order, a cause before
-/// the things that it can lead to. One counts only if it explains harm that no earlier one explains.
+/// the things that it can lead to. One counts only if it explains harm that no earlier one explains,
+/// and the oddities of its time. An event that was seen counts in any case, with the oddities that it leaves open.
 struct Diagnosis {
     /// A suspect that counts.
     struct Explanation {
@@ -17,7 +18,8 @@ struct Diagnosis {
         /// Whole sentences.
         var statement: String {
             let consequence = elections.first.map { ", so \($0.text)" } ?? ""
-            let sentences = ["\(suspect.fact)\(consequence)."] + suspect.details + [suspect.question?.sentences]
+            let rest = [suspect.question?.sentences, suspect.openFact.map { "Not explained: \($0)." }]
+            let sentences = ["\(suspect.fact)\(consequence)."] + suspect.details + rest
             return sentences.compactMap(\.self).joined(separator: " ")
         }
     }
@@ -33,16 +35,26 @@ struct Diagnosis {
     /// Beside a known cause, a coincidence or a question must concern so many seconds of harm.
     private static let leastSeconds = 3
 
+    private static let noCause = "No known cause fits."
+    private static let generalAdvice =
+        "Begin with the first row of each list above, and read the logs of the members at that time."
+
     /// The one that explains the most harm is first. Never empty.
     private(set) var explanations: [Explanation] = []
     private let evidence: Evidence
+    private let oddities: [Oddity]
     private var open: [Harm]
+    /// The oddities for which a suspect was dropped.
+    private var objections: [Oddity] = []
 
-    init(of incident: Incident, _ evidence: Evidence) {
+    init(of incident: Incident, _ evidence: Evidence, oddities: [Oddity]) {
         self.evidence = evidence
+        self.oddities = oddities
         open = incident.findings.filter(\.isHarm).flatMap { Self.divide($0, within: incident.onset) }
         guard !open.isEmpty else {
-            explanations = [Explanation(suspect: Self.warning(incident.main), start: incident.start, weight: 0)]
+            var suspect = Self.warning(incident.main)
+            if incident.main.kind == .refusedCalls { suspect.openFact = oddities.unexplained(by: suspect).first?.text }
+            explanations = [Explanation(suspect: suspect, start: incident.start, weight: 0)]
             return
         }
         let harm = open
@@ -58,7 +70,8 @@ struct Diagnosis {
         for suspect in order.joined() { consider(suspect) }
         // A snapshot follows another cause, and lengthens its harm.
         for suspect in evidence.snapshots where harm.contains(where: { explains(suspect, $0, elections: []) }) {
-            if !consider(suspect) { add(Explanation(suspect: suspect, start: suspect.span.lowerBound, weight: 0)) }
+            guard !consider(suspect), !explanations.isEmpty else { continue }
+            add(Explanation(suspect: suspect, start: suspect.span.lowerBound, weight: 0))
         }
         admitTheRest()
         explanations.sort { $0.weight > $1.weight }
@@ -97,11 +110,20 @@ struct Diagnosis {
         let explained = open.filter { explains(suspect, $0, elections: elections) }
         guard let start = explained.map(\.span.lowerBound).min() else { return false }
         let seconds = Self.seconds(of: explained)
-        // Counters of failed calls grow with every kind of harm.
         let isSubstantial =
             suspect.isProven
-            ? seconds > 0 || explained.contains { $0.finding.kind != .failedCalls } : seconds >= Self.leastSeconds
+            ? seconds > 0 || explained.contains { !$0.finding.isCountOfFailures } : seconds >= Self.leastSeconds
         guard isSubstantial || explanations.isEmpty && 2 * explained.count >= open.count else { return false }
+        var suspect = suspect
+        let unexplained = oddities.unexplained(by: suspect)
+        if let oddity = unexplained.first {
+            let cause = suspect.attribution.cause
+            guard suspect.question == nil, cause.isSeen || cause == .slowDisk else {
+                objections += unexplained
+                return false
+            }
+            suspect.openFact = oddity.text
+        }
         open.removeAll { [self] in explains(suspect, $0, elections: elections) }
         add(Explanation(suspect: suspect, elections: elections, start: start, weight: explained.count))
         return true
@@ -127,6 +149,7 @@ struct Diagnosis {
                 joined.suspect.fact = "\(Format.list(joined.suspect.members)) were stopped on purpose"
             }
         }
+        joined.suspect.openFact = joined.suspect.openFact ?? new.suspect.openFact
         joined.suspect.span = joined.suspect.span.joined(with: new.suspect.span)
         joined.suspect.evidence += new.suspect.evidence
         joined.elections += new.elections
@@ -207,8 +230,11 @@ struct Diagnosis {
             [Finding.Kind.noAnswer, .election, .slowReads].lazy.compactMap { harm.of($0).first }.first ?? first.finding
         var suspect = Suspect(.unknown, nil, during: span, String(main.text.asSentence.dropLast()))
         suspect.question = evidence.question(about: harm, during: span)
-        suspect.advice = ["Read the logs of the members at that time."]
-        if suspect.question == nil { suspect.details = ["The recording does not show why."] }
+        let unexplained = Set((oddities.unexplained(by: suspect) + objections).map(\.text))
+        suspect.openFact = oddities.timelyFirst(for: span).first { unexplained.contains($0.text) }?.text
+        if suspect.openFact != nil { suspect.question = nil }
+        suspect.advice = [Self.generalAdvice]
+        if suspect.question == nil { suspect.details = [Self.noCause] }
         if main.kind == .noAnswer {
             suspect.details.append("The cluster may have been down, or only the recorder's way to it.")
         } else if main.kind == .unseen {
@@ -219,7 +245,8 @@ struct Diagnosis {
     }
 
     private static func warning(_ finding: Finding) -> Suspect {
-        let cause: Cause = finding.kind == .nearlyFull ? .quota : finding.kind == .clocks ? .clock : .compaction
+        let causes: [Finding.Kind: Cause] = [.nearlyFull: .quota, .clocks: .clock, .compaction: .compaction]
+        let cause = causes[finding.kind] ?? .unknown
         var suspect = Suspect(cause, finding.member, during: finding.span, String(finding.text.asSentence.dropLast()))
         switch cause {
         case .quota:
@@ -228,7 +255,13 @@ struct Diagnosis {
         case .clock:
             suspect.details = ["Certificates, tokens and the times in logs depend on them; elections do not."]
             suspect.advice = ["Synchronise the clocks (chrony, systemd-timesyncd)."]
-        default: suspect.advice = Evidence.compactionAdvice(isFrequent: true)
+        case .compaction: suspect.advice = Evidence.compactionAdvice(isFrequent: true)
+        case _ where finding.kind == .loginRefused:
+            suspect.details = ["This does not show that other clients were refused."]
+            suspect.advice = ["Give the recorder a login that the cluster accepts, and start it again."]
+        default:
+            suspect.details = [noCause]
+            suspect.advice = [generalAdvice]
         }
         return suspect
     }

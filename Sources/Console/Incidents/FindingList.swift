@@ -43,12 +43,13 @@ struct FindingList {
         // A harmless fsync must not lengthen the time of a stall.
         case .slowFsync: next.isHarm == last.isHarm && next.from - last.until <= 6_000
         // Measurements come every five seconds, and one may be good between two bad ones.
-        case .slowCommit, .slowLinks, .slowApplies, .lateHeartbeats, .compaction, .logError:
+        case .slowCommit, .slowLinks, .slowApplies, .lateHeartbeats, .compaction, .logError, .failedWrites,
+            .refusedCalls:
             next.from - last.until <= 12_000
         case .stalledReads: next.from - last.until <= StalledRead.limitMilliseconds + 500
         // A state continues in the next file, or after a poll that saw something else.
         case .noAnswer, .down, .silent, .unseen, .cutOff, .noLeader, .noSpace, .corrupt, .nearlyFull, .clocks,
-            .unreached:
+            .unreached, .failedCheck, .loginRefused:
             next.from - last.until <= (last.isOver ? 1_000 : 12_000)
         }
     }
@@ -71,6 +72,8 @@ extension Finding {
         case .slowApplies: "\(name) took too long for \(Format.plural(count, "request"))"
         case .lateHeartbeats: "\(name) sent \(Format.plural(count, "heartbeat")) too late"
         case .failedCalls: "\(name) answered \(Format.plural(count, "call")) with an error"
+        case .failedWrites: "\(Format.plural(count, "proposal")) failed: writes were not committed in time"
+        case .refusedCalls: "the members refused \(Format.plural(count, "call")), far more than usual"
         case .compaction:
             count == 1 ? "the history was compacted" : "the history was compacted at least \(count) times in a row"
         default: nil

@@ -27,6 +27,14 @@ extension FindingReader {
             // The figure lets this text replace that of a gap without a known reason.
             list.add(Finding(.gap, nil, from: gap.from, until: gap.until, figure: 1, text))
         }
+        for movement in measurements.facts?.movements ?? [] {
+            let name = SeriesName(movement.series)
+            // `failedCalls` has the errors of a server that is out of space or broken.
+            let isOfServer = ["ResourceExhausted", "Internal", "DataLoss"].contains(name.errorCode)
+            guard name.isRefusal, !isOfServer else { continue }
+            let calls = (movement.value - movement.usual) * Double(movement.span.milliseconds) / 1_000
+            count(.refusedCalls, nil, Bounds.count(calls.rounded()), movement.span)
+        }
         for timed in measurements.slowReads ?? [] { read(timed) }
         for echo in measurements.echoes ?? [] where echo.isLost {
             add(.noPath, name(echo.node), echo.span, "packets between the recorder and \(name(echo.node)) were lost")
@@ -78,6 +86,7 @@ extension FindingReader {
         }
         if sample.slowApplies >= Self.fewestRequests { count(.slowApplies, member, sample.slowApplies, span) }
         if let failed = sample.failedCalls, failed >= Self.fewestRequests { count(.failedCalls, member, failed, span) }
+        if sample.proposalsFailed > 0 { addFailedProposals(sample.proposalsFailed, span) }
         if let late = sample.lateHeartbeats { count(.lateHeartbeats, member, late, span) }
         guard let activity = sample.activity else { return }
         // The counters grow at the end of the work, which was at some time of the span.
@@ -89,6 +98,17 @@ extension FindingReader {
         if activity[.snapshots] > 0 {
             addSnapshot(to: member, during: span.widened(before: Int64(activity[.snapshotMilliseconds])))
         }
+    }
+
+    /// A client that waits for its time limit has only one failure in each sample.
+    private mutating func addFailedProposals(_ number: Int, _ span: TimeRange) {
+        let recent = span.widened(before: 12_000)
+        failedProposals = failedProposals.filter { $0.span.overlaps(recent) } + [(span, number)]
+        let total = failedProposals.reduce(0) { $0 + $1.count }
+        guard total >= Self.fewestRequests || list.newest(.failedWrites, of: nil)?.touches(recent) == true
+        else { return }
+        count(.failedWrites, nil, total, failedProposals.reduce(span) { $0.joined(with: $1.span) })
+        failedProposals = []
     }
 
     mutating func addDefragmentation(of member: String, during span: TimeRange, milliseconds: Int64) {

@@ -24,6 +24,8 @@ struct FindingReader {
     private var lastLine: Moment?
     /// By member: its recent reads that were slow, but not slow enough to count alone.
     var sluggishReads: [MemberID: [TimedRead]] = [:]
+    /// The recent samples with failed proposals that are not part of a finding yet.
+    var failedProposals: [(span: TimeRange, count: Int)] = []
     /// By member: the start of a defragmentation or of a snapshot's transfer that has not ended.
     var defragmentations: [String: Moment] = [:]
     var snapshots: [String: Moment] = [:]
@@ -101,7 +103,7 @@ struct FindingReader {
             }
             switch problem.kind {
             case .unanswered: add(.noAnswer, "no endpoint answered the recorder")
-            case .loginRefused: add(.noAnswer, "the cluster refused the recorder's login")
+            case .loginRefused: add(.loginRefused, "the cluster refused the recorder's login")
             case .noQuorum, .noLeader: add(.noLeader, "the cluster had no leader that could commit")
             case .noSpace: add(.noSpace, "\(problem.subject ?? "a member") had used up the quota (NOSPACE)")
             case .corrupt:
@@ -114,6 +116,14 @@ struct FindingReader {
                         " is about ", with: " was about "))
             default: break
             }
+        }
+        // Findings about restarts exist already.
+        let failed = (state.checks?.current(at: now) ?? []).filter { $0.state == .fails && $0.topic != .restarts }
+        if state.connection == .connected, !failed.isEmpty {
+            let texts = failed.map(\.text).distinct
+            let rest = texts.count > 2 ? "; and \(texts.count - 2) more" : ""
+            let text = "a check failed: \(texts.prefix(2).joined(separator: "; "))\(rest)"
+            found.append(Finding(.failedCheck, nil, from: now, until: now, figure: Int64(texts.count), text))
         }
         return found
     }

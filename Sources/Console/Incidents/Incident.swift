@@ -51,7 +51,12 @@ struct Incident {
         // A warning that leads to harm is a part of that incident's time line.
         let harmed = SpanSet(incidents.map { $0.onset.widened(before: freshMilliseconds, after: chainMilliseconds) })
         var warnings: [Incident] = []
-        for finding in findings where finding.isWarning && !harmed.overlaps(finding.from...finding.from) {
+        let onsets = SpanSet(incidents.map { $0.onset.widened(before: chainMilliseconds, after: chainMilliseconds) })
+        for finding in findings where finding.isWarning {
+            // These are over when their cause is, so one that has ended before the harm is an incident of its own.
+            let isPassing = [.failedCheck, .refusedCalls, .loginRefused].contains(finding.kind)
+            let start = finding.from...finding.from
+            if harmed.overlaps(start), !isPassing || onsets.overlaps(finding.span) { continue }
             if let last = warnings.last, last.main.kind == finding.kind, last.isContinued(by: finding) {
                 warnings[warnings.count - 1].add(finding)
             } else {
@@ -98,5 +103,8 @@ struct Incident {
 
 extension Finding {
     /// Whether it comes from counters, so that it happened at an unknown time of its span.
-    var isVague: Bool { [.slowFsync, .slowWrites, .failedCalls].contains(kind) }
+    var isVague: Bool { [.slowFsync, .slowWrites].contains(kind) || isCountOfFailures }
+
+    /// Such counters grow with every kind of harm.
+    var isCountOfFailures: Bool { kind == .failedCalls || kind == .failedWrites }
 }

@@ -1,6 +1,6 @@
 import QuarterdeckModel
 
-/// The page about one moment: what clients felt, the time line, the causes, what is ruled out, and what to do.
+/// The page about one moment. The harm and the three lists of facts come first, and then the causes that explain them.
 struct IncidentReport {
     /// A cause is looked for this long before the first finding, and measurements may come this long after the last.
     private static let marginMilliseconds: Int64 = 15_000
@@ -20,17 +20,19 @@ struct IncidentReport {
     /// All findings of that time.
     private let findings: [Finding]
     private let coverage: Coverage
+    private let facts: FactLists
 
     init(_ history: RecordedHistory, around moment: Moment, zone: Int) {
-        let incident = history.incident(near: moment)
+        let unusual = Self.unusualTime(in: history, around: moment)
+        let incident = unusual == nil ? history.incident(near: moment) : nil
         let margin = incident == nil ? Self.quietMilliseconds : Self.marginMilliseconds
-        let span = (incident?.onset ?? moment...moment).widened(before: margin, after: margin)
+        let span = unusual ?? (incident?.onset ?? moment...moment).widened(before: margin, after: margin)
         let around = span.widened(before: Self.surroundingMilliseconds, after: Self.surroundingMilliseconds / 3)
         let events = history.events(around).filter { around.contains($0.at) }
         var reader = FindingReader()
         for event in events { reader.read(event) }
         // The list of the whole recording has the true start and end of each trouble.
-        let context = reader.findings.filter { !$0.isTrouble && !$0.isBlindness }
+        let context = reader.findings.filter { !$0.isTrouble && !$0.isBlindness && $0.kind != .refusedCalls }
         let own = Set(incident?.findings ?? [])
         let all = (history.findings.filter { $0.touches(around) || own.contains($0) } + context).byStart
         self.history = history
@@ -39,8 +41,22 @@ struct IncidentReport {
         self.incident = incident
         self.span = span
         findings = all.filter { $0.touches(span) || own.contains($0) }
-        diagnosis = incident.map { Diagnosis(of: $0, Evidence(events, findings: all)) }
+        let changes = history.summaries.flatMap { $0.changes ?? [] }
+        let facts = FactLists(events.facts, older: changes, during: span, core: incident?.onset)
+        self.facts = facts
+        diagnosis = incident.map {
+            Diagnosis(of: $0, Evidence(events, findings: all), oddities: facts.oddities(beside: all))
+        }
         coverage = Coverage(events, during: span, header: history.header)
+    }
+
+    /// The minute from a moment between incidents, if it has oddities. An incident nearby must not hide them.
+    private static func unusualTime(in history: RecordedHistory, around moment: Moment) -> TimeRange? {
+        let time = (moment...moment).widened(before: 10_000, after: 45_000)
+        guard history.incident(near: moment) != nil, !history.incidents.contains(where: { $0.span.overlaps(time) })
+        else { return nil }
+        let facts = FactLists(history.events(time).facts, older: [], during: time)
+        return facts.oddities(beside: []).contains { time.contains($0.at ?? $0.span.lowerBound) } ? time : nil
     }
 
     var report: Report {
@@ -48,16 +64,46 @@ struct IncidentReport {
         let suspects = diagnosis.explanations.map(\.suspect)
         let evidence = (suspects.flatMap(\.evidence) + diagnosis.explanations.flatMap(\.elections)).byStart.distinct
         let others = diagnosis.explanations.dropFirst().map { "From \(time($0.start)) on: \($0.statement)" }
-        let more = others.isEmpty ? "" : " It does not explain all of the harm: see \"Other causes\"."
+        let lists = lists
         return Report(
-            title: title(incident.start), summary: diagnosis.explanations[0].statement + more,
-            sections: [
+            title: title(incident.start), summary: "\(harm(of: incident)) \(verdict(diagnosis))",
+            sections: lists.first + [
+                .init("Cause", [conclusion].compactMap(\.self)),
                 .init("Other causes", others), .init("What clients felt", felt), .init("Time line", timeLine),
                 .init("Evidence", evidence.count < timeLine.count ? lines(evidence) : []),
                 .init("Ruled out", ruledOut.map(\.line)), .init("Will it happen again?", outlook(incident)),
                 .init("What to do", suspects.flatMap(\.advice).distinct),
-                .init("Not seen", notSeen(at: incident.onset)),
+                lists.more, .init("Not seen", notSeen(at: incident.onset)),
             ])
+    }
+
+    /// The first cause with its evidence. nil: there was no incident.
+    private var conclusion: String? {
+        guard let all = diagnosis?.explanations else { return nil }
+        return all[0].statement + (all.count == 1 ? "" : " It does not explain all of the harm: see \"Other causes\".")
+    }
+
+    private var lists: (first: [Report.Section], more: Report.Section) {
+        facts.sections(hasLogs: history.header.logs != [], time: time)
+    }
+
+    /// The worst of the measured harm, in one or two sentences.
+    private func harm(of incident: Incident) -> String {
+        // Reads fail in any outage.
+        let checks = findings.of(.failedCheck).filter { !$0.text.contains("linearizable reads") }
+        let leaderless = incident.findings.of(.noLeader).filter { $0.span.milliseconds >= 3_000 }
+        let shown = ([incident.main] + checks + leaderless + incident.findings.of(.failedWrites)).distinct.prefix(2)
+        return shown.map { "\($0.text) (\(times($0)))".asSentence }.joined(separator: " ")
+    }
+
+    private func verdict(_ diagnosis: Diagnosis) -> String {
+        let suspects = diagnosis.explanations.map(\.suspect)
+        let first = suspects[0]
+        let open = suspects.lazy.compactMap(\.openFact).first.map { " Not explained: \($0)." } ?? ""
+        if first.question != nil { return "No known cause is proven." + open }
+        if first.attribution.cause == .unknown { return first.details.joined(separator: " ") + open }
+        let share = suspects.count == 1 && open.isEmpty ? "the facts" : "a part of the facts"
+        return "A known cause fits \(share). \(first.fact).\(open)"
     }
 
     var ruledOut: [Coverage.Exclusion] {
@@ -95,10 +141,7 @@ struct IncidentReport {
     }
 
     /// With the day, if that is another one than the page's.
-    private func time(_ other: Moment) -> String {
-        let isSameDay = Format.day(other, zone: zone) == Format.day(incident?.start ?? moment, zone: zone)
-        return isSameDay ? Format.clock(other, zone: zone) : Format.dayAndClock(other, zone: zone)
-    }
+    private func time(_ other: Moment) -> String { Format.time(other, besides: incident?.start ?? moment, zone: zone) }
 
     private func times(_ finding: Finding) -> String {
         if !finding.isOver { return "\(time(finding.from)) to at least \(time(finding.until))" }
@@ -167,9 +210,11 @@ struct IncidentReport {
                 count = kind == .failedCalls ? counts.reduce(0, +) : counts.max() ?? 0
             if count > 0 { lines.append("\(Format.plural(count, "request")) \(text).") }
         }
+        lines += findings.of(.failedWrites, .refusedCalls).map(\.text.asSentence)
         guard lines.isEmpty else { return lines }
         guard let limit = coverage.readLimit,
-            !findings.contains(where: { $0.isBlindness || [.noAnswer, .unseen, .silent].contains($0.kind) })
+            !findings.contains(where: \.isBlindness),
+            findings.of(.noAnswer, .unseen, .silent, .loginRefused, .failedCheck).isEmpty
         else { return ["Not known."] }
         return [
             "No effect was measured: each member answered the recorder's linearizable reads within \(limit). "
@@ -223,12 +268,16 @@ struct IncidentReport {
                 title: title(moment), summary: summary, sections: [.init("Across the gap", across(gap)), nearest])
         }
         let covered = quietSpan
+        let lists = lists
+        let oddity = facts.oddities(beside: findings).first { $0.span.overlaps(covered) }
+        let times = "from \(time(covered.lowerBound)) to \(time(covered.upperBound))"
         return Report(
             title: title(moment),
-            summary: "The recording shows no trouble from \(time(covered.lowerBound)) to \(time(covered.upperBound)).",
-            sections: [
+            summary: oddity.map { "No harm to clients was measured \(times). Most unusual: \($0.text)." }
+                ?? "The recording shows no trouble \(times).",
+            sections: lists.first + [
                 .init("What clients felt", felt), .init("Time line", timeLine),
-                .init("Ruled out", ruledOut.map(\.line)), nearest,
+                .init("Ruled out", ruledOut.map(\.line)), nearest, lists.more,
                 .init("Not seen", notSeen(at: covered.inner)),
             ])
     }
@@ -268,7 +317,7 @@ extension ClosedRange<Moment> {
 }
 
 extension Array where Element: Hashable {
-    fileprivate var distinct: [Element] {
+    var distinct: [Element] {
         var seen: Set<Element> = []
         return filter { seen.insert($0).inserted }
     }

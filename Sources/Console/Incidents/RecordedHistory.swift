@@ -82,6 +82,7 @@ package struct RecordedHistory {
     package func report(_ topic: Report.Topic, zone: Int) -> Report {
         switch topic {
         case .moment(let moment): IncidentReport(self, around: moment, zone: zone).report
+        case .now: IncidentReport(self, around: span.upperBound, zone: zone).report
         case .space: SpaceReport(self, zone: zone).report
         }
     }

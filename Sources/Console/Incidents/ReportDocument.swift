@@ -38,7 +38,10 @@ package struct ReportDocument: Encodable {
     }
 
     package var title: String
+    /// For an incident, its first cause with the evidence.
     package var summary: String
+    /// The first paragraph of the page about an incident.
+    package var opening: String?
     package var sections: [Section]
     /// The first of `causes`, or `unknown`. nil: there was no incident.
     package var cause: String?
@@ -66,6 +69,8 @@ package struct ReportDocument: Encodable {
             Gap(from: Format.iso($0.from), until: Format.iso($0.until), reason: $0.text, member: $0.member)
         }
         guard let incident = page.incident, let diagnosis = page.diagnosis else { return }
+        opening = summary
+        summary = sections.first { $0.title == "Cause" }?.lines.first ?? summary
         from = Format.iso(incident.start)
         until = Format.iso(incident.span.upperBound)
         causes = diagnosis.causes.map(NamedCause.init)

@@ -6,6 +6,8 @@ package struct SummaryBuilder {
     /// Enough for trouble that lasts the whole time. More would make the header of a file slow to read.
     private static let findingLimit = 500
     private static let prefixLimit = 40
+    /// A report finds the changes near its own time in the lines. These are for the reports on later times.
+    private static let changeLimit = 20
 
     private var result: RecordingSummary
     private var reader = FindingReader()
@@ -19,6 +21,9 @@ package struct SummaryBuilder {
         reader.read(recorded)
         switch recorded.event {
         case .writes(let sample): result.writes.add(sample, limit: Self.prefixLimit)
+        case .measured(let measured):
+            guard let fresh = measured.facts?.changes else { break }
+            result.changes = ((result.changes ?? []) + fresh).mostImportant(Self.changeLimit)
         case .cluster(let state):
             if let size = RecordingSummary.Size(state, at: recorded.at) {
                 result.sizes = [result.sizes.first ?? size, size]

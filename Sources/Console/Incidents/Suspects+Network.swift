@@ -133,7 +133,7 @@ extension Evidence {
 
     /// The candidates for harm that left no other trace.
     func question(about harm: [Finding], during span: TimeRange) -> OpenQuestion? {
-        if !harm.of(.noAnswer).isEmpty || harm.allSatisfy({ $0.kind == .unseen || $0.kind == .failedCalls }) {
+        if !harm.of(.noAnswer).isEmpty || harm.allSatisfy({ $0.kind == .unseen || $0.isCountOfFailures }) {
             return nil
         }
         let election = harm.of(.election).first

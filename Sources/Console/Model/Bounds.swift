@@ -101,6 +101,7 @@ extension MetricsSample {
             quotaBytes: quotaBytes?.clamped(to: 0...Int64(Bounds.bytes.upperBound)))
         (result.failedCalls, result.lateHeartbeats) = (failedCalls.map(count), lateHeartbeats.map(count))
         result.activity = activity
+        result.series = series
         return result
     }
 }

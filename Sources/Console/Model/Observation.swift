@@ -272,6 +272,13 @@ public struct MetricsSample: Hashable, Codable, Sendable {
     public var lateHeartbeats: Int?
     /// nil: not recorded.
     public var activity: MemberActivity?
+    /// Recordings do not have it. A recorder keeps the series that moved, as `Facts`.
+    package var series: SeriesSample?
+
+    private enum CodingKeys: CodingKey {
+        case node, at, spanMilliseconds, walFsync, backendCommit, peerRoundTrip, proposalsCommitted, proposalsPending
+        case proposalsFailed, slowApplies, leaderChanges, quotaBytes, failedCalls, lateHeartbeats, activity
+    }
 
     public init(node: MemberID, at: Moment, spanMilliseconds: Int64, walFsync: LatencyHistogram? = nil, backendCommit: LatencyHistogram? = nil, peerRoundTrip: LatencyHistogram? = nil,
                 proposalsCommitted: Int = 0, proposalsPending: Int = 0, proposalsFailed: Int = 0, slowApplies: Int = 0, leaderChanges: Int = 0, quotaBytes: Int64? = nil) {
@@ -319,7 +326,7 @@ public struct LogLine: Hashable, Codable, Sendable {
     }
 
     /// The form for a recording, which has no values. The journal's etcdctl line for a write has the value.
-    var recorded: LogLine {
+    package var recorded: LogLine {
         guard part == "journal", text.contains("etcdctl put") || text.contains("etcdctl txn"),
             let call = text.firstRange(of: " · ")
         else { return self }

@@ -3,8 +3,8 @@ import Base
 /// A recorded session, as the lines of its file: a header, then each event with its time. The app reads and writes the file. This is its content.
 public struct RecordingHeader: Hashable, Codable, Sendable {
     public static let formatName = "quarterdeck recording"
-    /// 2 adds the lines and entries that only `quarterdeck record` writes, and 3 adds its `Measurements`.
-    public static let newestVersion = 3
+    /// 2 adds the lines and entries that only `quarterdeck record` writes, 3 its `Measurements`, and 4 its `Facts`.
+    public static let newestVersion = 4
 
     public var format: String
     public var version: Int

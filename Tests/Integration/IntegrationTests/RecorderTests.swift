@@ -56,7 +56,12 @@ extension Integration.RecorderTests {
             // The console finds the directory by itself.
             let terminal = try PseudoTerminal([quarterdeck, "attach", cluster.endpoints.joined(separator: ","), "--mode", "read-write"], environment: recorder.environment)
             try terminal.wait("the election from before the console's start", seconds: 30) { $0.text.contains("↑ no leader") && $0.text.contains("3/3") }
+            // The view opens on the present while there is trouble. Its last row is the oldest incident.
             terminal.send("!")
+            try terminal.wait(for: "\(leader.name) did not run")
+            terminal.send("g")
+            try terminal.wait(for: "Counters that moved")
+            terminal.send("G")
             try terminal.wait(for: "The process of \(leader.name) ended")
             terminal.send(.enter)
             try terminal.wait("the member that was down", seconds: 30) { $0.text.contains("REPLAY") && $0.text.contains("2/3") }
@@ -96,6 +101,29 @@ extension Integration.RecorderTests {
             #expect(report.contains(#"/app/status/\*: 3 puts with 75 B"#) && report.contains("this user may read only /app/"), "\(report)")
             for unwanted in ["hidden-value", "/private", "secret", "stalledReads"] { #expect(!recorder.lines.contains(unwanted), "\(unwanted)") }
             #expect(recorder.process.errors.contains("not seen: Some or all writes: this user may read only /app/*"))
+        }
+    }
+
+    @Test func aChangedPasswordOfTheRecorderIsNotHarmToClients() async throws {
+        try await withRealEtcd { endpoint, scratch in
+            let client = try EtcdClient(endpoints: [endpoint])
+            for user in ["root", "recorder"] {
+                try await client.addUser(user, password: "secret")
+                try await client.grantRole("root", to: user)
+            }
+            try await client.enableAuth()
+            client.logIn(as: "root", password: "secret")
+            let log = ["--logs", "gone=\(scratch.file("gone.log"))"]
+            let recorder = try Recorder([endpoint], ["--user", "recorder:secret"] + log, in: scratch)
+            try await recorder.wait(for: #""pastSeconds":"#)
+            try await client.changePassword(of: "recorder", to: "another")
+            await client.close()
+            try await recorder.wait(for: #""refused":"#)
+            try await recorder.wait(for: "a change of users or roles")
+            try await recorder.wait(for: #""unreadLogs":"#)
+            let report = try await recorder.report()
+            #expect(report.contains("refused the recorder's login") && !report.contains("failed for"), "\(report)")
+            #expect(report.contains("users or roles") && report.contains("log of gone cannot be read"), "\(report)")
         }
     }
 

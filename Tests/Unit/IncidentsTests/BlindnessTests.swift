@@ -15,7 +15,7 @@ import Testing
             }
         }
         let report = night.report(at: 720)
-        #expect(night.cause(at: 720) == "process-ended n1" && report.summary.contains("n2 replaced n1"))
+        #expect(night.cause(at: 720) == "process-ended n1" && report["Cause"].contains("n2 replaced n1"))
         #expect(report["Ruled out"].isEmpty && report["Not seen"].contains("the recorder did not run"))
     }
 

@@ -15,7 +15,24 @@ import Testing
             night.report(at: 720).markdown == """
                 # shop, 2026-12-25 03:12:00 UTC
 
-                The disk of n1 was slow: fsync on n1 took 1,900 ms, so n2 replaced n1 as the leader, in term 3. \
+                n2 replaced n1 as the leader, in term 3 (03:12:00). A known cause fits the facts. \
+                The disk of n1 was slow: fsync on n1 took 1,900 ms.
+
+                ## What changed
+
+                - No change of members, versions, certificates or users was seen.
+
+                ## Counters that moved
+
+                - Not known: the counters of that time were not read, or have no past to be compared with.
+
+                ## New log lines
+
+                - None.
+
+                ## Cause
+
+                - The disk of n1 was slow: fsync on n1 took 1,900 ms, so n2 replaced n1 as the leader, in term 3. \
                 Its process was not starved: it answered requests that touch no disk at once.
 
                 ## What clients felt
@@ -68,7 +85,7 @@ import Testing
             night.pass(5) { if $0.node == 1 { ($0.walFsync, $0.lateHeartbeats) = (Night.histogram(9_000), 2) } }
         }
         #expect(night.cause(at: 720) == "member-silent n1")
-        #expect(night.report(at: 720).summary.contains("still accepted connections, so its process was frozen"))
+        #expect(night.report(at: 720)["Cause"].contains("still accepted connections, so its process was frozen"))
     }
 
     /// etcd answers no status request while a commit waits.

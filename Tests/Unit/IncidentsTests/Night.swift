@@ -11,6 +11,8 @@ struct Night {
     var cluster: ClusterState
     /// False: the recorder is of an earlier version, and times neither reads nor echoes.
     var isTimed = true
+    /// nil: the recorder is of an earlier version, and stores no facts.
+    var watch: FactWatch?
     private(set) var now = Night.start
     private(set) var events: [RecordedEvent] = []
     /// The files before the present one.
@@ -42,7 +44,10 @@ struct Night {
         return histogram
     }
 
-    mutating func add(_ event: DataEvent) { events.append(RecordedEvent(at: now, event: event)) }
+    mutating func add(_ event: DataEvent) {
+        watch?.receive(event, at: now)
+        events.append(RecordedEvent(at: now, event: event))
+    }
 
     mutating func add(_ kind: ClusterEvent.Kind) {
         lastEvent += 1
@@ -72,7 +77,9 @@ struct Night {
                 return sample
             }
             if cluster.metricsFailure == nil { add(.metrics(samples)) }
-            if isTimed { add(.measured(Measurements(quickReadThrough: 1))) }
+            var measured = Measurements(quickReadThrough: 1)
+            measured.facts = watch?.take(at: now)
+            if isTimed { add(.measured(measured)) }
         }
     }
 

@@ -19,7 +19,7 @@ import Testing
     @Test func withoutEchoesALongFsyncHasThreeCandidates() {
         let night = slowFsyncs(isTimed: false, echo: 0)
         #expect(night.cause(at: 720) == "slow-disk n1 or overload n1 or member-silent n1?")
-        #expect(night.report(at: 720).summary.contains("This would decide it: the disk's own latency"))
+        #expect(night.report(at: 720)["Cause"].contains("This would help to decide: the disk's own latency"))
     }
 
     @Test func aFollowersRestartDoesNotExplainTheLeadersCut() {
@@ -82,7 +82,7 @@ import Testing
     @Test func aLoadIsNamedWithItsPrefixSizeAndCaller() {
         let night = ranges(processorMilliseconds: 4_500)
         #expect(night.cause(at: 720) == "large-ranges -")
-        #expect(night.report(at: 720).summary.contains("10.0.0.9 read answers of 10.0 MB in /registry/pods/"))
+        #expect(night.report(at: 720)["Cause"].contains("10.0.0.9 read answers of 10.0 MB in /registry/pods/"))
     }
 
     @Test func aLoadThatCostsNothingIsNotACause() {

@@ -34,10 +34,75 @@ import Testing
                 + #"with result "range_response_count:9 size:70000" took too long (1s) to execute"#,
             "get /c/ 70000 -"
         ),
+        (
+            #"{"level":"warn","msg":"apply request took too long","request":"header:<ID:1 > put:<key:\"/e\" >","#
+                + #""response":"size:5"}"#,
+            "put /e 0 -"
+        ),
+        (
+            #"{"level":"warn","msg":"request stats","remote":"10.0.0.9:1","response type":"/etcdserverpb.KV/Put","#
+                + #""response size":0,"request content":"key:\"/e\" "}"#,
+            "put /e 0 10.0.0.9"
+        ),
+        (
+            #"{"level":"warn","msg":"apply request took too long","request":"key:\"/z\\303\\274rich/\\\"put:<\" ","#
+                + #""response":"range_response_count:1 size:9"}"#,
+            #"get /zürich/"put:< 9 -"#
+        ),
+        (
+            #"2026-12-25 03:00:00.000000 W | etcdserver: read-only range request "key:\"/z\\303\\274rich/\" " "#
+                + #"with result "range_response_count:9 size:7" took too long (1s) to execute"#,
+            "get /zürich/ 7 -"
+        ),
+        (
+            "2026-12-25T03:00:00.000000Z\twarn\ttxn/util.go:93\tapply request took too long\t"
+                + #"{"took": "1s", "request": "key:\"/f/\" ", "response": "range_response_count:9 size:70"}"#,
+            "get /f/ 70 -"
+        ),
     ])
     func aSlowRequestIsReadBeforeItsLineIsShortened(text: String, expected: String) throws {
         let request = try #require(try line(text).request)
-        #expect("\(request.operation) \(request.key) \(request.bytes) \(request.caller ?? "-")" == expected)
+        let key = String(decoding: request.keyBytes, as: UTF8.self)
+        #expect("\(request.operation) \(key) \(request.bytes) \(request.caller ?? "-")" == expected)
+    }
+
+    /// The first three are of etcd 3.6, and the last one is of our own node.
+    @Test(arguments: [
+        (
+            "warn\tembed/serve.go:195\tstopping grpc\t{\"error\": \"closed\", \"password\": \"hunter22\"}",
+            #""level":"warn","caller":"embed/serve.go:195","msg":"stopping grpc","error":"closed","password":"x""#
+        ),
+        (
+            "info\traft\tv3@v3.6.0/raft.go:970\t1 became leader",
+            #""level":"info","logger":"raft","caller":"v3@v3.6.0/raft.go:970","msg":"1 became leader""#
+        ),
+        ("fatal\tetcdmain/etcd.go:1\t\"a\" failed", #""level":"fatal","caller":"etcdmain/e","msg":"\"a\" failed""#),
+        ("info\tstopping", #""level":"info","msg":"stopping""#),
+    ])
+    func theConsoleFormatGivesTheSameLinesAsJSON(console: String, json: String) throws {
+        let time = "2026-12-25T03:00:01.107250Z"
+        #expect(try line("\(time)\t\(console)") == line(#"{"ts":"\#(time)",\#(json)}"#))
+    }
+
+    @Test func everySeriesOfAPageTravelsWithItsSampleAndNoneIsRecorded() throws {
+        func page(_ count: Int) -> MetricsReading {
+            MetricsReading(
+                """
+                # TYPE unheard_of_total counter
+                unheard_of_total{kind="a b"} \(count)
+                unheard_of_total{kind="still"} 7
+                # TYPE wait_seconds histogram
+                wait_seconds_bucket{le="1"} \(count)
+                wait_seconds_sum \(count).5
+                # TYPE open_things gauge
+                open_things \(count)0
+                """)
+        }
+        let sample = page(5).since(page(2), node: 1, at: Self.start, spanMilliseconds: 5_000)
+        let growth: [String: Double] = [#"unheard_of_total{kind="a b"}"#: 3, "wait_seconds_sum": 3]
+        #expect(sample.series == SeriesSample(growth: growth, levels: ["open_things": 50]))
+        let line = try RecordingEncoder().encode(RecordedEvent(at: Self.start, event: .metrics([sample])))
+        #expect(!String(decoding: line, as: UTF8.self).contains("unheard"))
     }
 
     @Test func theCauseAtTheEndOfALongErrorOutlastsAFlood() throws {

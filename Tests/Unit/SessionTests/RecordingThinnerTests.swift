@@ -35,7 +35,7 @@ import Testing
             var state = cluster
             state.members[0].term = Term(UInt64(step))
             return .cluster(state)
-        }
+        }.filter { if case .cluster = $0 { true } else { false } }
         #expect(states.count <= 600 + 360 + 720)
     }
 

@@ -27,6 +27,15 @@ import Testing
         #expect(document.title.hasSuffix("2026-12-29 03:23:56 UTC"))
     }
 
+    @Test func aRecordersDirectoryOfFormat4HasItsFacts() throws {
+        let history = try RecordingFolder(path: place + "/recorder-4").history()
+        let lists = history.report(.moment(try #require(history.lastIncident)), zone: 0).sections.map(\.lines)
+        #expect(try lastIncident(of: history).cause == "unknown")
+        #expect(lists[0].contains { $0.contains("was added at http://127.0.0.1:3380") })
+        #expect(lists[1].contains { $0.hasPrefix("etcd_network_peer_sent_failures_total") })
+        #expect(lists[2].contains { $0.hasPrefix("WARN ") })
+    }
+
     @Test func theRecordingOfATestHasItsClients() throws {
         let recording = try Recording(path: place + "/test-23e62f2e.gz")
         let events = try recording.events()

@@ -37,7 +37,7 @@ import Testing
 
     @Test func aLateReportOnAnotherRowIsNotShown() {
         var (session, last) = Self.session()
-        session.press(KeyPress("!"), KeyPress("g"))
+        session.press(KeyPress("!"), KeyPress("g"), KeyPress("j"))
         session.tell(.report(.moment(last), Self.report))
         #expect(session.commands.last == .report(.space) && !session.screen.contains("What clients felt"))
     }
@@ -46,6 +46,20 @@ import Testing
         var session = Session(Size(columns: 80, rows: 24), kind: .attached)
         session.press(KeyPress("!"))
         #expect(session.screen.contains("quarterdeck record"))
+    }
+
+    @Test func inTroubleTheViewOpensOnThePresentAndKeepsItFresh() {
+        var session = Self.session().session
+        var state = session.model.cluster
+        state.alarms = [ClusterState.Alarm(member: "n1", kind: "NOSPACE")]
+        session.tell(.cluster(state))
+        session.press(KeyPress("!"))
+        #expect(session.commands.last == .report(.now))
+        session.tell(.report(.now, Report(title: "Since", summary: "", sections: [.init("What changed", ["n4"])])))
+        #expect(session.screen.contains("What changed"))
+        var model = session.model
+        let commands = update(&model, .tick, at: model.now.advanced(byMilliseconds: 2_000))
+        #expect(commands.contains(.cluster(.report(.now))))
     }
 
     @Test func aTimeOpensThePastAndOneOutsideOfTheRecordingIsRefused() {

@@ -39,6 +39,7 @@ package struct MetricsReading: Sendable {
     var failedCalls = 0.0
     var quota = 0.0
     private var activity = ActivityReading()
+    private var allSeries = SeriesReading()
     /// The page is one of Quarterdeck's engine.
     var isOwnEngine = false
     /// Seconds since 1970.
@@ -70,6 +71,7 @@ package struct MetricsReading: Sendable {
                 let length = memchr(start, 10, rest.count).map { UnsafeRawPointer($0) - UnsafeRawPointer(start) } ?? rest.count
                 let line = UnsafeBufferPointer(start: start, count: length > 0 && rest[length - 1] == 13 ? length - 1 : length)
                 if MetricsReading.isWanted(line) { read(String(decoding: line, as: UTF8.self)) }
+                allSeries.read(line)
                 rest = UnsafeBufferPointer(rebasing: rest.dropFirst(length + 1))
             }
         }
@@ -162,6 +164,7 @@ package struct MetricsReading: Sendable {
         let failed = grown(failedCalls, before.failedCalls), late = grown(lateHeartbeats, before.lateHeartbeats)
         (sample.failedCalls, sample.lateHeartbeats) = (failed > 0 ? failed : nil, late > 0 ? late : nil)
         sample.activity = activity.since(isRestarted ? nil : before.activity)
+        sample.series = allSeries.since(isRestarted ? nil : before.allSeries)
         sample.activity?[.allSlowFsyncs] = Bounds.count(walFsync.count(above: 0.5))
         sample.activity?[.allFailedCalls] = Bounds.count(failedCalls)
         sample.activity?[.allLateHeartbeats] = Bounds.count(lateHeartbeats)

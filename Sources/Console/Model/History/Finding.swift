@@ -26,6 +26,14 @@ public struct Finding: Hashable, Codable, Sendable {
         case slowCalls
         /// Clients' calls ended with an error of the server's.
         case failedCalls
+        /// Proposals were not committed in time.
+        case failedWrites
+        /// The members refused far more calls than usual, for reasons of the callers: a login, a permission, a size.
+        case refusedCalls
+        /// A check behind the verdict failed.
+        case failedCheck
+        /// The cluster refused the recorder's own login. This shows nothing about other clients.
+        case loginRefused
         case compaction
         /// Only the recorder could not reach the member, or the cluster.
         case unreached
@@ -41,6 +49,8 @@ public struct Finding: Hashable, Codable, Sendable {
 
     /// Compactions in a row that count as trouble. A single one is routine.
     package static let manyCompactions = 3
+    /// Refused calls in a row that count as trouble. A person who mistypes a password causes fewer.
+    package static let manyRefusals = 10
 
     public var kind: Kind
     /// nil: the cluster as a whole.
@@ -66,15 +76,20 @@ public struct Finding: Hashable, Codable, Sendable {
     package var isHarm: Bool {
         switch kind {
         case .noAnswer, .down, .silent, .unseen, .cutOff, .restart, .noLeader, .election, .noSpace, .corrupt: true
-        case .stalledReads, .slowReads, .slowWrites, .slowCalls, .failedCalls: true
+        case .stalledReads, .slowReads, .slowWrites, .slowCalls, .failedCalls, .failedWrites: true
         case .slowFsync: figure >= Finding.stallMicroseconds
         default: false
         }
     }
 
-    /// Whether it needs attention although it has not harmed clients.
+    /// Whether it needs attention although no harm to clients was measured.
     package var isWarning: Bool {
-        kind == .nearlyFull || kind == .clocks || kind == .compaction && figure >= Finding.manyCompactions
+        switch kind {
+        case .nearlyFull, .clocks, .failedCheck, .loginRefused: true
+        case .compaction: figure >= Finding.manyCompactions
+        case .refusedCalls: figure >= Finding.manyRefusals
+        default: false
+        }
     }
 
     /// Whether it makes an incident. Other findings only explain one.

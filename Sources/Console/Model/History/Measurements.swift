@@ -13,6 +13,8 @@ public struct Measurements: Hashable, Codable, Sendable {
     public var stalls: [ClientStall]?
     public var loads: [CallerLoad]?
     public var gaps: [RecorderGap]?
+    /// nil before format 4, and in the lines between two periods.
+    package var facts: Facts?
 
     package init(
         slowReads: [TimedRead]? = nil, echoes: [Echo]? = nil, stalls: [ClientStall]? = nil,
@@ -42,6 +44,7 @@ public struct Measurements: Hashable, Codable, Sendable {
             let counts = Dictionary(rows.map { ($0.node, $0.count) }, uniquingKeysWith: +)
             return counts.sorted { $0.key < $1.key }.map { QuickReads(node: $0.key, count: $0.value) }
         }
+        sum.facts = other.facts ?? facts
         self = sum
     }
 
@@ -49,6 +52,7 @@ public struct Measurements: Hashable, Codable, Sendable {
         var result = Measurements(
             slowReads: slowReads?.map(\.bounded), echoes: echoes?.map(\.bounded), stalls: stalls?.map(\.bounded),
             loads: loads?.map(\.bounded), gaps: gaps?.map(\.bounded))
+        result.facts = facts?.bounded
         result.quickReads = quickReads?.map { QuickReads(node: $0.node, count: $0.count.clamped(to: Bounds.count)) }
         return result
     }
@@ -80,7 +84,7 @@ public struct TimedRead: Hashable, Codable, Sendable {
     }
 }
 
-/// A request for `/version` on a new connection. It needs neither the disk nor another member. The kernel accepts
+/// A request for a missing page on a new connection. It needs neither the disk nor another member. The kernel accepts
 /// the connection and the process answers, so the two times separate the network from the process.
 public struct Echo: Hashable, Codable, Sendable {
     public enum Outcome: String, Hashable, Codable, Sendable {

@@ -63,12 +63,15 @@ public struct RecordingSummary: Hashable, Codable, Sendable {
     /// The first and the last one.
     public var sizes: [Size] = []
     public var writes = WriteSample()
+    /// Oldest first. nil: none, or not recorded.
+    package var changes: [ClusterChange]?
 
     package init(start: Moment, end: Moment) { (self.start, self.end) = (start, end) }
 
     package var bounded: RecordingSummary {
         var result = RecordingSummary(start: start.bounded, end: max(start, end).bounded)
         (result.findings, result.sizes, result.writes) = (findings.map(\.bounded), sizes.map(\.bounded), writes.bounded)
+        result.changes = changes?.map(\.bounded)
         result.firstMarks = firstMarks?.mapValues(\.bounded)
         result.lastMarks = lastMarks?.mapValues(\.bounded)
         return result

@@ -6,6 +6,8 @@ public struct Report: Hashable, Sendable {
         /// The incident at or near this moment.
         case moment(Moment)
         case space
+        /// The changes, counters and log lines of the last minutes, as the console itself has seen them.
+        case now
     }
 
     public struct Section: Hashable, Sendable {
@@ -38,7 +40,17 @@ public struct Report: Hashable, Sendable {
     /// Names of members, keys and lines of logs must not become links, tags or emphasis.
     private static func escaped(_ text: String) -> String {
         var result = String.UnicodeScalarView()
-        for (index, scalar) in Format.oneLine(text).unicodeScalars.enumerated() {
+        let scalars = Array(Format.oneLine(text).unicodeScalars)
+        func isInWord(_ index: Int) -> Bool {
+            guard scalars.indices.contains(index), scalars[index].isASCII else { return false }
+            return Character(scalars[index]).isLetter || Character(scalars[index]).isNumber
+        }
+        for (index, scalar) in scalars.enumerated() {
+            // An underscore inside of a word, as in the name of a metric, is not emphasis.
+            if scalar == "_", isInWord(index - 1), isInWord(index + 1) {
+                result.append(scalar)
+                continue
+            }
             if "\\`*_[]<>|&~$".unicodeScalars.contains(scalar) || index == 0 && "#+-".unicodeScalars.contains(scalar) { result.append("\\") }
             result.append(scalar)
         }

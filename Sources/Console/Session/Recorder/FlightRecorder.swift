@@ -15,8 +15,14 @@ import Synchronization
 package final class FlightRecorder {
     private final class Lines: Sendable {
         let thinner: Mutex<RecordingThinner>
-        init(_ cluster: ClusterState, after lastEnd: Moment?) {
-            thinner = Mutex(RecordingThinner(cluster, at: Clock.now(), after: lastEnd))
+        init(_ cluster: ClusterState, after earlier: RecordingFolder, sources: [String]) {
+            let end = earlier.end
+            let lastLines = end.map { earlier.events(during: $0.advanced(byMilliseconds: -10_000)...$0) } ?? []
+            var thinner = RecordingThinner(cluster, at: Clock.now(), after: end, sources: sources)
+            for line in lastLines {
+                if case .cluster(let state) = line.event { thinner.facts.remember(state, at: line.at) }
+            }
+            self.thinner = Mutex(thinner)
         }
     }
 
@@ -35,6 +41,7 @@ package final class FlightRecorder {
     private let lines: Lines
     private let say: (String) -> Void
     private var writes: WriteSample?
+    private var unreadLogs: [String: String] = [:]
     /// The troubles that were printed and still hold.
     private var said: Set<String> = []
     private var failure: FileFailure?
@@ -56,7 +63,7 @@ package final class FlightRecorder {
         cluster = ClusterState(name: name, kind: .attached, mode: .readOnly)
         (self.connection, sources, self.say) = (connection, logs, say)
         changes = ConsoleChanges(listeningIn: folder)
-        lines = Lines(cluster, after: RecordingFolder(unchecked: folder).end)
+        lines = Lines(cluster, after: RecordingFolder(unchecked: folder), sources: logs.map(\.name))
     }
 
     /// Returns after a signal has asked for the end, with all lines written.
@@ -64,7 +71,13 @@ package final class FlightRecorder {
         mailbox.tap("recorder") { [lines] event in lines.thinner.withLock { $0.receive(event, at: Clock.now()) } }
         let monitor = ClusterMonitor(client: client, cluster: cluster, host: nil, mailbox: mailbox, metricsEndpoints: connection.metricsEndpoints, isUnattended: true)
         let logs = LogFollower(LogFunnel(mailbox, limit: 10_000), retries: SleepGroup(), in: tasks) { monitor.memberNames() }
-        for source in sources { if let problem = logs.follow(source) { say("the log of \(source.name) is not read: \(problem)") } }
+        for source in sources {
+            guard let problem = logs.follow(source) else { continue }
+            say("the log of \(source.name) is not read: \(problem)")
+            let line = LogLine(
+                at: Clock.now(), node: 0, level: .warning, part: "console", text: problem, source: source.name)
+            mailbox.post(.logs([line]))
+        }
         if changes == nil { say("not seen: changes from consoles: this file system has no named pipes") }
         start(monitor)
         let begin = Clock.monotonicNanoseconds()
@@ -121,6 +134,10 @@ package final class FlightRecorder {
             if failure?.number != error.number { say("\(error). The recording waits in memory, for about two hours") }
             failure = error
         }
+        for line in fresh {
+            guard case .measured(let measured) = line.event, let facts = measured.facts else { continue }
+            unreadLogs = facts.unreadLogs ?? lines.thinner.withLock { $0.facts.unreadLogs.isEmpty ? [:] : unreadLogs }
+        }
         tell(state)
         tellVerdict(state, at: now)
     }
@@ -146,7 +163,8 @@ package final class FlightRecorder {
             case .lost: ["The cluster: no endpoint answers."]
             case .refused(_, let reason): ["The cluster: it does not accept the login (\(reason))."]
             }
-        for trouble in troubles where !said.contains(trouble) { say("not seen: \(trouble)") }
-        said = Set(troubles)
+        let all = troubles + BlindSpots.of(unreadLogs: unreadLogs)
+        for trouble in all where !said.contains(trouble) { say("not seen: \(trouble)") }
+        said = Set(all)
     }
 }

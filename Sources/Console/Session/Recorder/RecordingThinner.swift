@@ -1,3 +1,4 @@
+import QuarterdeckIncidents
 import QuarterdeckModel
 
 /// Chooses the lines that a recorder keeps, so that a day fits into 50 MB also while the cluster is in trouble. A value without clock or I/O.
@@ -19,22 +20,28 @@ struct RecordingThinner {
     private var consensus = Allowance(burst: 2_000, intervalMilliseconds: 1_000)
     private var missedEvents = 0
     private var logs: LogThinner
+    var facts: FactWatch
     private var measurements = Measurements()
     private var measuredAt: Moment
     private var waiting: [RecordedEvent] = []
     /// The time of the first line that did not fit into `waiting`.
     private var overflowedAt: Moment?
 
-    /// - Parameter lastEnd: the end of the recording that an earlier run has left. nil: there is none.
-    init(_ cluster: ClusterState, at start: Moment, after lastEnd: Moment? = nil) {
+    /// - Parameters:
+    ///   - lastEnd: the end of the recording that an earlier run has left. nil: there is none.
+    ///   - sources: the names of the logs that are read.
+    init(_ cluster: ClusterState, at start: Moment, after lastEnd: Moment? = nil, sources: [String] = []) {
         self.cluster = cluster
         self.start = start
         measuredAt = start
-        logs = LogThinner(from: min(start, lastEnd?.advanced(byMilliseconds: 1) ?? start))
+        let firstNew = min(start, lastEnd?.advanced(byMilliseconds: 1) ?? start)
+        logs = LogThinner(from: firstNew)
+        facts = FactWatch(from: firstNew, logs: sources)
         if let lastEnd, lastEnd < start { measurements.gaps = [RecorderGap(.notRunning, from: lastEnd, until: start)] }
     }
 
     mutating func receive(_ event: DataEvent, at now: Moment) {
+        facts.receive(event, at: now)
         switch event {
         case .cluster(let state):
             cluster = state
@@ -71,6 +78,10 @@ struct RecordingThinner {
             if !fresh.isEmpty { keep(.raft(fresh), at: now) }
         case .logs(let lines): logs.receive(lines, at: now)
         case .measured(let fresh) where waiting.count < RecordingThinner.waitingLimit: measurements.add(fresh)
+        case .metrics(var samples):
+            // The series that moved are kept as facts.
+            for index in samples.indices { samples[index].series = nil }
+            keep(.metrics(samples), at: now)
         case .alerts(let news):
             alerts = news.active
             keep(event, at: now)
@@ -89,7 +100,10 @@ struct RecordingThinner {
             measurements.add(Measurements(gaps: [RecorderGap(.overflow, from: from, until: now)]))
         }
         if isDue(after: written?.at) { writeCluster(at: now) }
-        if isDue(after: measuredAt) { measurements.add(Measurements(loads: logs.takeLoads(at: now))) }
+        if isDue(after: measuredAt) {
+            measurements.add(Measurements(loads: logs.takeLoads(at: now)))
+            measurements.facts = facts.take(at: now)
+        }
         if measurements.hasNews || isDue(after: measuredAt) {
             if isDue(after: measuredAt) { measuredAt = now }
             if measurements != Measurements() {

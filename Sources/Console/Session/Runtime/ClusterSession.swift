@@ -37,6 +37,7 @@ package final class ClusterSession: CommandRunner {
     /// Reads the keys that the console shows.
     let keys: KeyReader
     private let bookmarks: Bookmarks
+    private let present: PresentPage
     /// The pauses before ended watches are opened again.
     let retries = SleepGroup()
     let renewals = LeaseRenewals()
@@ -111,6 +112,8 @@ package final class ClusterSession: CommandRunner {
         }
         recorder.hear(.cluster(cluster), at: Clock.now())
         mailbox.tap("recorder") { [recorder] event in recorder.hear(event, at: Clock.now()) }
+        present = PresentPage(logs: logSources.map(\.name))
+        mailbox.tap("facts") { [present] in present.hear($0) }
         alerts = AlertMonitor(cluster: cluster.name, settings: settings, mailbox: mailbox)
         alerts.receive(.cluster(cluster))
         // Old lines arrive all at once.
@@ -220,6 +223,7 @@ package final class ClusterSession: CommandRunner {
         case .endLog(let id, let name):
             answer(id, logs.end(name) ? nil : "no log called \(name) is read", "\(name) is read no longer")
         case .replay: break
+        case .report(.now): present.report(to: mailbox)
         case .report(let topic): past.reports?.report(topic)
         case .transferLeadership(let id, let member): tasks.add { await self.transferLeadership(id, to: member) }
         case .members(let command): perform(command)

@@ -2,12 +2,14 @@ import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The incidents of a recording, and the report on the selected one. The first row is the report on space.
+/// The incidents of a recording, and the report on the selected one. The first rows are the present and space.
 struct IncidentsScreen: Screen {
     var state: IncidentsState
     let world: World
     let others: ScreenStates
     var console: Console
+
+    private static let refreshMilliseconds: Int64 = 2_000
 
     static let id = ViewID.incidents
     static let panels: [Panel] = [.incidents, .report]
@@ -27,12 +29,20 @@ struct IncidentsScreen: Screen {
 
     struct Row {
         var topic: Report.Topic
-        /// nil: the row for space.
+        /// nil: the rows for the present and for space.
         var incident: RecordedPast.Incident?
     }
 
     /// The newest incident first.
-    var rows: [Row] { recorded.map { [Row(topic: .space)] + $0.incidents.reversed().map { Row(topic: .moment($0.at), incident: $0) } } ?? [] }
+    var rows: [Row] {
+        let incidents = (recorded?.incidents ?? []).reversed().map { Row(topic: .moment($0.at), incident: $0) }
+        let isLive = replay == nil && cluster.file == nil
+        return (isLive ? [Row(topic: .now)] : []) + (recorded == nil ? [] : [Row(topic: .space)]) + incidents
+    }
+
+    var hasTrouble: Bool { replay == nil && hasClusterData && cluster.health(at: now).status != .ok }
+
+    var due: Moment? { state.asked == .now ? state.askedAt?.advanced(byMilliseconds: Self.refreshMilliseconds) : nil }
 
     /// nil: it has not arrived yet.
     var report: Report? { state.answer.flatMap { $0.topic == state.list.selected ? $0.report : nil } }
@@ -48,12 +58,17 @@ struct IncidentsScreen: Screen {
         state.list.show(rows.map(\.topic))
         if !state.isPlaced, !rows.isEmpty {
             // The incident that is on the screen, or the one before it.
-            state.list.select((rows.first { $0.incident.map { $0.at - now <= 5_000 } ?? false } ?? rows[rows.count - 1]).topic)
+            let last = rows.first { $0.incident.map { $0.at - now <= 5_000 } ?? false } ?? rows[rows.count - 1]
+            state.list.select((hasTrouble ? rows[0] : last).topic)
             state.isPlaced = true
         }
         if let topic = state.list.selected, topic != state.asked {
             (state.asked, state.page) = (topic, ListCursor(isPage: true))
+            state.askedAt = now
             ask(.report(topic))
+        } else if let due, now >= due {
+            state.askedAt = now
+            ask(.report(.now))
         }
         state.page.resize(to: lines.count)
     }
@@ -92,6 +107,7 @@ struct IncidentsState: Sendable {
     /// Whether a row was selected since the screen was entered.
     var isPlaced = false
     var asked: Report.Topic?
+    var askedAt: Moment?
     var answer: (topic: Report.Topic, report: Report)?
 }
 

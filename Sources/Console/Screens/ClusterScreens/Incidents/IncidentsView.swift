@@ -8,7 +8,12 @@ extension IncidentsScreen {
 
     var sentence: Sentence {
         guard let recorded else {
-            return replay == nil ? Sentence(.neutral, "No recorder has the past of this cluster.", "No recorder.") : Sentence(.neutral, "Reading the recording.")
+            guard replay == nil else { return Sentence(.neutral, "Reading the recording.") }
+            let command = "quarterdeck record --endpoints HOST:2379"
+            let advice = ["\(command) keeps the incidents while no console is open.", "Start one: \(command)"]
+            return Sentence(
+                .neutral, "No recorder has the past of this cluster.", "No recorder.",
+                next: Sentence.Line(tone: .neutral, texts: advice + ["See quarterdeck record."]))
         }
         let length = Format.age(milliseconds: recorded.end - recorded.start), age = replay == nil ? now - recorded.end : 0
         // The list is read once a minute.
@@ -21,7 +26,7 @@ extension IncidentsScreen {
 
     func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
         if let enlargedPanel { return [(enlargedPanel, body)] }
-        guard recorded != nil else { return [(.incidents, body)] }
+        guard !rows.isEmpty else { return [(.incidents, body)] }
         var rest = body
         let list = body.columns >= 160 ? rest.takeLeft(70) : rest.takeTop(min(rows.count + 2, max(5, body.rows / 4)))
         return [(.incidents, list), (.report, rest)]
@@ -34,18 +39,22 @@ extension IncidentsScreen {
     private func drawIncidents(_ canvas: inout Canvas, _ rect: Rect) {
         let zone = timeZoneOffsetSeconds
         let columns: [Column<Row>] = [
-            Column("", 15, rank: 0) { .text($0.incident.map { String(Format.dayAndClock($0.at, zone: zone).dropFirst(5)) } ?? "Space", .dim) },
-            Column("", 16, rank: 1, isFlexible: true) { .text($0.incident?.title ?? "when the quota is full, and who writes") },
+            Column("", 15, rank: 0) { row in
+                let day = row.incident.map { String(Format.dayAndClock($0.at, zone: zone).dropFirst(5)) }
+                return .text(day ?? (row.topic == .now ? "Now" : "Space"), .dim)
+            },
+            Column("", 16, rank: 1, isFlexible: true) { row in
+                let present = "changes, counters that moved, new log lines"
+                let subject = row.topic == .now ? present : "when the quota is full, and who writes"
+                return .text(row.incident?.title ?? subject)
+            },
         ]
-        let advice: [[Span]] = [
-            [Span("A recorder keeps what happens while no console is open. In a shell:", .text)], [], [Span("quarterdeck record --endpoints HOST:2379", .accent)], [],
-            [Span("This view then lists the incidents, each with its cause or the candidates.", .dim)],
-        ]
-        drawList(&canvas, rect, .incidents, title: [Span("Incidents", .title, .bold)], Table(rows, columns, empty: replay == nil ? advice : []))
+        drawList(&canvas, rect, .incidents, title: [Span("Incidents", .title, .bold)], Table(rows, columns, empty: []))
     }
 
     private func drawReport(_ canvas: inout Canvas, _ rect: Rect) {
-        let table = Table(lines, [Column<[Span]>("", 10, rank: 0, isFlexible: true) { .spans($0) }], empty: [[Span(recorded == nil ? "" : "reading…", .dim)]])
+        let column = Column<[Span]>("", 10, rank: 0, isFlexible: true) { .spans($0) }
+        let table = Table(lines, [column], empty: [[Span(rows.isEmpty ? "" : "reading…", .dim)]])
         drawList(&canvas, rect, .report, title: [Span(report?.title ?? "Report", .title, .bold)], table)
     }
 
