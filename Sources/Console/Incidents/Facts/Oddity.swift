@@ -83,7 +83,7 @@ extension FactLists.Pattern {
         "connection refused", "connection reset", "eof", "i/o timeout", "timeout exceeded", "handshake timeout",
         "timed out", "deadline exceeded", "canceled", "use of closed", "closed pipe", "server closed", "is closing",
         "broken pipe", "no route", "unreachable", "no leader", "leader changed", "not leader", "stopped",
-        "lease not found", "proposal dropped", "failed to find local node", "auth token",
+        "lease not found", "proposal dropped", "failed to find local node", "auth token", "closed the connection",
     ]
     /// The subjects of the warnings without an error that any outage brings about.
     private static let outageWords = [
