@@ -14,6 +14,9 @@ from .stream import LoadConnection
 TRANSACTION_PUTS = 125
 LARGE_VALUE_BYTES = 1_400_000
 WATCHERS_PER_STREAM = 20
+DESCENDING, BY_VALUE = 2, 4
+# Of every user in a secured night.
+PASSWORD = "night-watch-7"
 
 
 def key_range(prefix: bytes) -> dict[int, int | bytes]:
@@ -107,8 +110,26 @@ def flood_watchers(host: str, prefix: bytes, watchers: int, concurrency: int) ->
         time.sleep(0.1)
 
 
+def log_in(host: str, _prefix: bytes, concurrency: int) -> None:
+    connection = LoadConnection(host)
+    while True:
+        connection.submit("Auth/Authenticate", [encode({1: b"operator", 2: PASSWORD.encode()})])
+        connection.wait(concurrency - 1)
+
+
+def sort_in_transactions(host: str, prefix: bytes, concurrency: int) -> None:
+    """Every member reads and sorts all keys while it applies such a transaction. The answer has one key."""
+    connection = LoadConnection(host)
+    newest = encode({2: encode({1: encode(key_range(prefix) | {3: 1, 5: DESCENDING, 6: BY_VALUE})})})
+    request = newest + transaction([{1: prefix + b"head", 2: b"1"}])
+    while True:
+        connection.submit("KV/Txn", [request])
+        connection.wait(concurrency - 1)
+
+
 JOBS: list[Callable[..., None]] = [
     store_keys, grant_leases, revoke_leases, list_keys, write_large_values, write_entries, flood_watchers,
+    log_in, sort_in_transactions,
 ]
 
 

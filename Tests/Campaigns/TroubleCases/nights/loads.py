@@ -39,12 +39,14 @@ def lease_count(step: Step) -> int:
 def prepare(stage: Stage) -> None:
     """Stores the data of all loads. The leases that expire come last, because their time runs from the grant."""
     leader = stage.leader()
-    steps = stage.plan.steps_of("large-ranges", "defragmentation", "lease-storm")
+    steps = stage.plan.steps_of("large-ranges", "defragmentation", "lease-storm", "sorted-transactions")
     for step in sorted(steps, key=lambda step: step.variant == "expire"):
         if step.kind == "lease-storm":
             expiry = now() + (EXPIRY_MS if step.variant == "expire" else DAY_MS)
             stage.expiry = expiry if step.variant == "expire" else 0
             process = launch(stage, step, leader, application.grant_leases, lease_count(step), 10, expiry)
+        elif step.kind == "sorted-transactions":
+            process = launch(stage, step, leader, application.store_keys, 20_000, 100)
         else:
             process = launch(stage, step, leader, application.store_keys, key_count(step), 1000)
         if process.wait():

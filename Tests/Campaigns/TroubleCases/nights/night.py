@@ -12,8 +12,7 @@ from pathlib import Path
 from ..programs import Programs, run
 from ..sandbox import LOGS
 from ..waiting import SetupError, eventually, require
-from . import loads, noise
-from .faults import PLAYS
+from . import faults, loads, noise, strangers
 from .node import Node
 from .plan import Episode, Plan, Step
 from .probes import Judge
@@ -21,6 +20,7 @@ from .stage import Stage
 from .truth import Action, Consequence, Fault, Outcome, Span, Truth, now
 from .witness import Witness
 
+PLAYS = faults.PLAYS | strangers.PLAYS
 CALM_MS = 21_000
 # The cluster has recovered when its clients were not harmed for this long. This time counts as calm.
 RECOVERED_MS = 12_000
@@ -45,7 +45,7 @@ class Night:
         stage.start_background_writes()
         stage.recorders.start()
         truth.start = now()
-        self.judge = Judge(stage.plan.size, stage.watchdog_group)
+        self.judge = Judge(stage.plan.size, bool(stage.plan.login), stage.watchdog_group)
 
     def play(self) -> None:
         try:

@@ -16,7 +16,8 @@ QUOTA_BYTES = 12 << 20
 
 class Node(Member):
     def __init__(self, number: int, plan: Plan, programs: Programs, groups: Path) -> None:
-        case = Case(plan.seed, plan.engine, plan.size, learners=0, tls=False, busy=True, endpoints="all", faults=[])
+        tls = bool(plan.login)
+        case = Case(plan.seed, plan.engine, plan.size, learners=0, tls=tls, busy=True, endpoints="all", faults=[])
         super().__init__(number, case, programs)
         self.plan = plan
         self.disk = Disk(DATA / self.name)

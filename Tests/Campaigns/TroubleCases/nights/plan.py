@@ -1,6 +1,6 @@
 """Generates the plan of a night from its seed."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from ..cases import Random
 
@@ -28,13 +28,17 @@ WEIGHTS = {
     "crash-in-gap": 2,
     "pair": 4,
 }
-KINDS = [*WEIGHTS, "noise"]
+# Reports have no cause for these kinds. A secured night ends with one of them.
+STRANGERS = [
+    "expired-peers", "absent-member", "login-storm", "sorted-transactions", "large-packets", "changed-password",
+]
+KINDS = [*WEIGHTS, *STRANGERS, "noise"]
 QUIET_KINDS = ["noise", "noise", "recorder"]
 LOADS = ["large-ranges", "large-values", "lease-storm", "watch-flood"]
 # These kinds make the database large, and harm clients only under a tight CPU limit.
 HEAVY = {*LOADS, "defragmentation"}
 # These kinds would exceed the small quota of a night with the kind "quota".
-NEED_SPACE = {*HEAVY, "snapshots", "disk-full"}
+NEED_SPACE = {*HEAVY, "snapshots", "disk-full", "sorted-transactions"}
 PAIRABLE = ["kill", "kill", "pause", "link-cut", "link-cut", "slow-disk", "starve", "host-offline", "slow-network"]
 NOISES = ["compaction", "small-defragmentation", "few-fsyncs", "reads", "writes", "few-leases", "save", "unreachable"]
 VARIANTS = {
@@ -44,6 +48,7 @@ VARIANTS = {
     "snapshots": ["kill", "pause", "link-cut"],
     "rolling-restart": ["move-leader", "signal-only"],
     "lease-storm": ["revoke"],
+    "expired-peers": ["leaf", "intermediate"],
     "recorder": ["kill", "terminate", "pause", "offline"],
     "crash-in-gap": ["kill", "terminate", "pause", "offline"],
 }
@@ -89,6 +94,10 @@ class Plan:
     # Each member's limit, in percent of a core. 0 is no limit.
     cpu_percent: int
     episodes: list[Episode]
+    # The recorder's login: "certificate", or the password of "root" or of a "plain" user. Empty: no TLS and no users.
+    login: str = ""
+    # The number of certificates between each leaf and the authority.
+    intermediates: int = 0
 
     def steps_of(self, *kinds: str) -> list[Step]:
         return [step for episode in self.episodes for step in episode.steps if step.kind in kinds]
@@ -113,7 +122,7 @@ def generate(seed: int, only: list[str] | None = None) -> Plan:
     size = random.pick([3, 3, 3, 3, 3, 5])
     # A leader of more members needs more time at rest. With 8% of a core, five members harmed clients in the calm.
     tight_limits = [2 * size + spare for spare in (4, 5, 6)]
-    return Plan(
+    plan = Plan(
         seed=seed,
         # Each six seeds have three of either engine, and the quiet nights alternate.
         engine=["quarterdeck", "etcd"][(seed + seed // 6) % 2],
@@ -124,6 +133,23 @@ def generate(seed: int, only: list[str] | None = None) -> Plan:
         cpu_percent=random.pick(tight_limits if is_heavy else [0, 0, 30, 50]),
         episodes=episodes,
     )
+    return secure(plan, only)
+
+
+def secure(plan: Plan, only: list[str] | None) -> Plan:
+    """Gives some nights TLS and users. It has its own numbers, so the other draws of a seed do not depend on it."""
+    random = Random(plan.seed ^ 0x6C6F67696E << 20)
+    episodes = list(plan.episodes)
+    kinds = {episode.kind for episode in episodes}
+    # Under a tight CPU limit, a single login harms clients.
+    if not kinds.intersection(STRANGERS) and (kinds & HEAVY or not random.chance(60)):
+        return plan
+    if not only and not plan.is_quiet:
+        kind = random.pick([kind for kind in STRANGERS if are_compatible({kind, *kinds})])
+        episodes.append(Episode(kind, [draw_step(kind, random, prefix="/ledger/")]))
+        kinds.add(kind)
+    logins = ["root", "plain"] + ([] if "changed-password" in kinds else ["certificate"])
+    return replace(plan, episodes=episodes, login=random.pick(logins), intermediates=random.below(3))
 
 
 def draw_kinds(tickets: list[str], random: Random) -> list[str]:

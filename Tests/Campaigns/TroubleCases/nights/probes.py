@@ -22,9 +22,9 @@ STALL_MS = 400
 class Probe:
     """Alternates a put and a linearizable read. Only its own thread changes its state."""
 
-    def __init__(self, member: int) -> None:
+    def __init__(self, member: int, tls: bool) -> None:
         self.member = name(member)
-        self.client = Client(member, tls=False)
+        self.client = Client(member, tls)
         self.harm: list[Harm] = []
         self.last_success = 0
         threading.Thread(target=self.run, daemon=True).start()
@@ -47,9 +47,9 @@ class Probe:
 
 
 class Judge:
-    def __init__(self, size: int, watchdog_group: Group) -> None:
+    def __init__(self, size: int, tls: bool, watchdog_group: Group) -> None:
         self.watchdog_group = watchdog_group
-        self.probes = [Probe(member) for member in range(size)]
+        self.probes = [Probe(member, tls) for member in range(size)]
         self.stalls: list[Span] = []
         threading.Thread(target=self.watch_machine, daemon=True).start()
 

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from .. import network
 from ..sandbox import ENVIRONMENT, HOME, LOGS
 from ..waiting import SetupError
-from . import firewall
+from . import firewall, security
 from .node import Node
 
 
@@ -25,6 +25,7 @@ class Recorders:
     def start_one(self, directory: str, program: str) -> subprocess.Popen[bytes]:
         command = [*network.on_host("operator"), *self.nodes[0].programs.as_user, program, "record"]
         command += ["--endpoints", ",".join(node.client_url for node in self.nodes), "--to", str(LOGS / directory)]
+        command += security.recorder_flags(self.nodes[0].plan)
         for node in self.nodes:
             command += ["--logs", f"{node.name}={node.log}"] if node.plan.has_logs else []
         environment = ENVIRONMENT | {"TZ": "UTC", "XDG_STATE_HOME": str(HOME / directory)}

@@ -51,6 +51,8 @@ class Incident(Span):
     ruled_out: list[Claim]
     first_sentence: str
     text: str
+    # The first paragraph and the three sections after it.
+    first_screen: str
 
 
 @dataclass
@@ -112,6 +114,7 @@ def read_incident(row: Document, page: Document) -> Incident:
         ruled_out=read_ruled_out(page),
         first_sentence=re.split(r"(?<=\.) ", page["summary"])[0],
         text="\n".join([page["title"], page["summary"], *lines_of(page)]),
+        first_screen="\n".join([page.get("opening", page["summary"]), *lines_of({"sections": page["sections"][:3]})]),
     )
 
 

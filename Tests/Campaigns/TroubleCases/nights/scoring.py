@@ -1,5 +1,6 @@
 """Compares the reports of a night with its truth."""
 
+import re
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 
@@ -47,6 +48,8 @@ def is_true(claim: Claim, episode: Outcome) -> bool:
 
 
 def names(incident: Incident, fault: Fault) -> bool:
+    if fault.fact:
+        return bool(re.search(fault.fact, incident.first_screen))
     leading = [candidates[0] for candidates in incident.doubts if 0 < len(candidates) <= MAX_CANDIDATES]
     return any(agrees(claim, fault.causes, fault.members) for claim in incident.causes + leading)
 
@@ -84,6 +87,7 @@ class Scorer:
             incidents = [incident for incident in self.reports.incidents if incident.overlaps(episode, MATCH_MS)]
             self.score.counts[episode.kind]["incidents" if episode.harmed else "harmless"] += 1
             self.check_claims(episode, incidents)
+            self.check_facts(episode, incidents)
             if episode.harmed:
                 self.check_harm(episode, incidents)
                 self.check_naming(episode, incidents)
@@ -130,10 +134,17 @@ class Scorer:
         harmful = [fault for fault in episode.faults if fault.harmed]
         missing = [fault for fault in harmful if not any(names(incident, fault) for incident in incidents)]
         if missing:
-            causes = ", ".join(fault.causes[0] for fault in missing)
+            causes = ", ".join(fault.fact or fault.causes[0] for fault in missing)
             self.miss(episode.kind, "unnamed", episode, describe(episode), f"lacks {causes}: {quote(incidents)}")
         else:
             self.score.counts[episode.kind]["named"] += 1
+
+    def check_facts(self, episode: Outcome, incidents: list[Incident]) -> None:
+        """Trouble that neither harms clients nor makes an incident has no report."""
+        for fault in episode.faults if episode.harmed or incidents else []:
+            self.score.counts[episode.kind]["facts"] += bool(fault.fact)
+            if fault.fact and not any(names(incident, fault) for incident in incidents):
+                self.miss(episode.kind, "no fact", episode, fault.what, quote(incidents))
 
     def check_load(self, episode: Outcome, incidents: list[Incident]) -> None:
         if self.truth.engine == "etcd" and not self.truth.has_logs:

@@ -10,6 +10,7 @@ from .. import network, sandbox
 from ..client import Client, Status
 from ..programs import Programs
 from ..waiting import SetupError, concurrently, eventually, require
+from . import security
 from .cgroups import Group
 from .delay import DelayLine
 from .node import Node
@@ -23,13 +24,15 @@ class Stage:
     def __init__(self, plan: Plan, programs: Programs, builds: dict[str, str], groups: Path) -> None:
         self.plan = plan
         # Each step that writes much has a host of its own.
-        writers = plan.steps_of(*LOADS, "defragmentation", "snapshots")
+        writers = plan.steps_of(*LOADS, "defragmentation", "snapshots", "login-storm", "sorted-transactions")
         self.hosts = {step: f"app{number}" for number, step in enumerate(writers)}
         self.addresses = {step: f"192.0.2.{101 + number}" for number, step in enumerate(writers)}
         # The engine's name only selects the shared file system, and each node mounts its own.
         sandbox.prepare("")
         sandbox.set_session_nice(-10)
         network.create(plan.size, {self.hosts[step]: self.addresses[step] for step in writers})
+        if plan.login:
+            security.create_certificates(plan)
         self.nodes = [Node(number, plan, programs, groups) for number in range(plan.size)]
         self.watchdog_group = Group(groups / f"{plan.seed}-watchdog")
         self.recorders = Recorders(builds, self.nodes)
@@ -45,9 +48,11 @@ class Stage:
             node.founders = list(self.nodes)
             node.start()
         require(lambda: all(node.serves() for node in self.nodes), "the cluster to start")
+        if self.plan.login:
+            security.enable_logins(self.nodes[0].client)
 
     def start_background_writes(self) -> None:
-        clients = [Client(node.number, tls=False) for node in self.nodes]
+        clients = [Client(node.number, tls=bool(self.plan.login)) for node in self.nodes]
 
         def write() -> None:
             for count in itertools.count():

@@ -3,7 +3,7 @@
 import struct
 from collections import Counter
 
-from .. import grpc, network
+from .. import certificates, grpc, network
 from ..grpc import frame
 
 TIMEOUT_SECONDS = 60
@@ -11,7 +11,9 @@ TIMEOUT_SECONDS = 60
 
 class LoadConnection(grpc.Connection):
     def __init__(self, host: str) -> None:
-        super().__init__(host, network.CLIENT_PORT, None, TIMEOUT_SECONDS)
+        # Only a secured night has certificates.
+        context = certificates.client_context(False) if certificates.AUTHORITY.exists() else None
+        super().__init__(host, network.CLIENT_PORT, context, TIMEOUT_SECONDS)
         self.initial_window_bytes = grpc.DEFAULT_WINDOW_BYTES
         # The window updates of each stream, less the bytes sent on it.
         self.credit_bytes: Counter[int] = Counter()

@@ -72,6 +72,7 @@ def print_targets(scores: dict[str, Score]) -> bool:
         ("incidents on quiet nights", "on quiet night", "0"),
         ("incidents on other nights that match no episode and no harm", "spurious", "0"),
         (f"gaps that are not named, of {first.total('gaps')}", "gap unnamed", ""),
+        (f"unknown kinds without their fact on the first screen, of {first.total('facts')}", "no fact", ""),
         (f"loads without their prefix, of {first.total('loads')}", "no prefix", ""),
         (f"loads without their caller, of {first.total('loads')}", "no caller", ""),
     ]

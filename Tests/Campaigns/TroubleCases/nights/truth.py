@@ -50,6 +50,8 @@ class Fault(Span):
     # The keys and the client's address, for a load.
     prefix: str = ""
     caller: str = ""
+    # For trouble without a known cause: a pattern that the first screen of its report must match.
+    fact: str = ""
 
 
 @dataclass
