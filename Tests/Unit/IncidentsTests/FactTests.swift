@@ -161,6 +161,18 @@ import Testing
         #expect(night.report(at: 65)["What clients felt"] == "Not known.")
     }
 
+    @Test func aMemberUnderANewLoadIsNotCalledStarved() {
+        func cause(loading member: MemberID) -> String {
+            night { night in
+                night.delay(2, for: 10, read: 900, echo: 600)
+                night.pass(10) {
+                    $0.series = SeriesSample(growth: $0.node == member ? [Self.calls("Juggle"): 200] : [:])
+                }
+            }.cause(at: 60)
+        }
+        #expect(cause(loading: 3) == "overload n2" && cause(loading: 2) == "unknown")
+    }
+
     @Test func changesOfAnEarlierFileAreListed() {
         let night = night { night in
             func certify(until seconds: Int64) {

@@ -21,6 +21,8 @@ struct Oddity {
     var text: String
     /// nil: it begins with `span`.
     var at: Moment?
+    /// For a counter: the members on which it moved.
+    var members: Set<String> = []
 
     /// Whether it contradicts a cause that measurements suggest. The other kinds often coincide with any trouble, and
     /// contradict only a guess.
@@ -153,7 +155,9 @@ extension FactLists {
                 span: pattern.span, text: "\(pattern.sources) logged \"\(pattern.quotation)\"")
         }
         let counted = counters.compactMap { counter in
-            counter.oddity.map { Oddity(kind: $0, span: counter.span, text: counter.text) }
+            counter.oddity.map {
+                Oddity(kind: $0, span: counter.span, text: counter.text, members: Set(counter.rows.map(\.member)))
+            }
         }
         // Processor time is the effect of another row, if there is one.
         let effects = counted.filter { if case .processorTime = $0.kind { true } else { false } }
@@ -211,6 +215,9 @@ extension [Oddity] {
         // A load is not the cause if only other calls have grown.
         let calls = near.filter { if case .calls = $0.kind { true } else { false } }
         let isOtherLoad = !cause.methods.isEmpty && !calls.contains { $0.isExplained(by: cause) }
-        return open.filter(\.isStrong) + (isOtherLoad ? calls : [])
+        // A member that is buried under calls only seems to be frozen or starved.
+        let isSlowProcess = cause == .memberSilent || cause == .overload
+        let burdens = calls.filter { isSlowProcess && !$0.members.isDisjoint(with: suspect.members) }
+        return open.filter(\.isStrong) + (isOtherLoad ? calls : burdens)
     }
 }
