@@ -108,30 +108,7 @@ private let root = Checkout.root
     }
 }
 
-@Suite struct ElectionTallyTests {
-    @Test func countsElectionsAndTimesWithoutALeader() {
-        var tally = ElectionTally()
-        tally.saw(leader: nil, term: 0, at: 0)
-        tally.saw(leader: 1, term: 2, at: 100)
-        #expect(tally.elections.isEmpty && tally.leaderless.isEmpty)
-        tally.died(1, at: 500)
-        tally.saw(leader: nil, term: 0, at: 520)
-        tally.elected(2, term: 3, at: 700)
-        tally.saw(leader: 2, term: 3, at: 712)
-        #expect(tally.elections == [.init(term: 3, leader: 2, at: 700, leaderlessMilliseconds: 200)])
-        // Handed over: no moment without one.
-        tally.saw(leader: 3, term: 4, at: 900)
-        #expect(tally.elections.last == .init(term: 4, leader: 3, at: 900, leaderlessMilliseconds: 0))
-        // Out of sight for a moment, and back.
-        tally.saw(leader: nil, term: 0, at: 1_000)
-        #expect(tally.longestLeaderless(at: 1_050) == 200)
-        tally.saw(leader: 3, term: 4, at: 1_300)
-        #expect(tally.elections.count == 2 && tally.leaderless == [200, 300] && tally.longestLeaderless(at: 9_000) == 300)
-        // An old term is none.
-        tally.saw(leader: 1, term: 2, at: 1_400)
-        #expect(tally.leader == 3)
-    }
-
+@Suite struct WriteRecordTests {
     @Test func gapsAndResumptionFollowFromTheCanary() {
         var record = WriteRecord()
         #expect(record.resumed(after: 0) == nil && record.longestGap(since: 0, until: nil) == 0)

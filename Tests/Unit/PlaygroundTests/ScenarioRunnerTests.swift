@@ -1,3 +1,4 @@
+import Client
 import Foundation
 import QuarterdeckTestSupport
 import Synchronization
@@ -38,16 +39,20 @@ private final class FakeStage: ScenarioStage {
         guard state.electsAtOnce, state.leader == nil || state.down.union(state.paused).contains(state.leader!) else { return }
         state.leader = nodes.map(\.id).first { !state.down.contains($0) && !state.paused.contains($0) }
         state.term = state.term.next
-        let (leader, term) = (state.leader, state.term)
-        log.change { facts in
-            facts.tally.saw(leader: leader, term: term, at: Clock.now().milliseconds)
-        }
+        report(state.leader, state.term)
+    }
+
+    private func report(_ leader: MemberID?, _ term: Term) {
+        guard let leader else { return }
+        let kind = ObservedEvent.Kind.elected(votes: 3, voters: 5)
+        let event = RaftEvent(node: leader, atMicroseconds: Clock.nowMicroseconds(), term: term, kind: kind)
+        log.receive(.raft([event]), at: Clock.now())
     }
 
     func begin() async throws {
         let (failure, leader, term) = state.withLock { ($0.failsToBegin, $0.leader, $0.term) }
         if let failure { throw NodeHostError(failure) }
-        log.change { $0.tally.saw(leader: leader, term: term, at: Clock.now().milliseconds) }
+        report(leader, term)
     }
 
     func views() -> [NodeView] {
@@ -101,7 +106,10 @@ private final class FakeStage: ScenarioStage {
 
     func setLoad(_ settings: WorkloadSettings?) async throws {
         state.withLock { $0.done.append(settings.map { "load \($0.putsPerSecond)" } ?? "load off") }
-        log.receive(.workload(WorkloadSample(at: Clock.now(), put: nil, read: nil, failed: 0, putBuckets: [], verdict: ConsistencyVerdict(acknowledgedWrites: 500, confirmedWrites: 500, checkedReads: 9), isFinal: settings == nil)))
+        let verdict = ConsistencyVerdict(acknowledgedWrites: 500, confirmedWrites: 500, checkedReads: 9)
+        let sample = WorkloadSample(
+            at: Clock.now(), put: nil, read: nil, failed: 0, putBuckets: [], verdict: verdict, isFinal: settings == nil)
+        log.receive(.workload(sample), at: Clock.now())
     }
 
     func put(_ key: String, _ value: String, timeoutMilliseconds: Int64) async throws {

@@ -65,18 +65,19 @@ extension ScenarioRunner {
         case .output: state.withLock(\.output)
         case .lastWord: String(state.withLock(\.output).split(separator: " ").last ?? "")
         case .ctl: ctlCommand
-        case .voters: listed(try await election().voters)
+        case .voters: listed(try await election().supporters)
         case .firstToNotice: try await election().notice.map { name($0.node) } ?? "no node"
         case .sign: try await election().notice.map { $0.isByTimer ? "its timer" : "a closed connection" } ?? "a transfer"
-        case .outage: ScenarioText.milliseconds(try await election { $0.outageMilliseconds != nil }.outageMilliseconds ?? 0)
+        case .outage: ScenarioText.milliseconds((try await election { $0.noWrites != nil }.noWrites ?? 0) / 1_000)
         }
     }
 
     /// The election of the present leader.
-    private func election(_ isComplete: (ElectionReports.Election) -> Bool = { _ in true }) async throws -> ElectionReports.Election {
-        var found: ElectionReports.Election?
+    private func election(_ isComplete: (Election) -> Bool = { _ in true }) async throws -> Election {
+        var found: Election?
         try await until("until the nodes have reported the election", Self.reportMilliseconds) {
-            found = self.stage.views().agreedLeader.flatMap { self.stage.log.facts.reports.election(of: $0.term) }
+            let term = self.stage.views().agreedLeader?.term
+            found = self.stage.log.facts.elections.elections.last { $0.term == term && !$0.isOutline }
             return found.map(isComplete) ?? false
         }
         return found!

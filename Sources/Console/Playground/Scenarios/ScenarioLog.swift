@@ -1,11 +1,13 @@
+import QuarterdeckConnections
 import QuarterdeckModel
 import Synchronization
 
 /// The reports of the nodes, the canary and the load during a scenario. Any thread may add to it. The runner reads it.
 package final class ScenarioLog: Sendable {
     package struct Facts: Sendable {
-        package var tally = ElectionTally()
-        package var reports = ElectionReports()
+        package var elections = ElectionHistory()
+        fileprivate var cluster = ClusterState(name: "", kind: .playground)
+        fileprivate var faults: [ActiveFault] = []
         package var canary = WriteRecord()
         package var canaryCheck = CanaryCheck()
         /// The results of loads that have ended, and of the running one.
@@ -18,6 +20,8 @@ package final class ScenarioLog: Sendable {
         /// The first problem of the nodes themselves.
         package var trouble: String?
 
+        /// The times without a leader, in milliseconds.
+        package var leaderless: [Int64] { elections.vacancies(at: Clock.nowMicroseconds()).map { $0 / 1_000 } }
         package var verdicts: [ConsistencyVerdict] { pastLoads + [load].compactMap { $0 } }
         package var acknowledgedWrites: Int { verdicts.reduce(0) { $0 + $1.acknowledgedWrites } }
         package var violations: [String] { verdicts.flatMap(\.violations) }
@@ -33,8 +37,16 @@ package final class ScenarioLog: Sendable {
     package func change(_ body: (inout Facts) -> Void) { state.withLock { body(&$0) } }
 
     /// Takes each event that is posted to the console.
-    package func receive(_ event: DataEvent) {
+    package func receive(_ event: DataEvent, at now: Moment) {
         switch event {
+        case .cluster(let cluster):
+            change { facts in
+                facts.cluster = cluster
+                facts.elections.observe(cluster, at: now)
+            }
+        case .faults(let active):
+            change { $0.elections.heard(active, before: exchange(&$0.faults, with: active), at: now) }
+        case .samples(let samples): change { $0.elections.heard(samples) }
         case .canary(let writes): change { $0.canary.add(writes) }
         case .canaryCheck(let check): change { $0.canaryCheck = check }
         case .workload(let sample):
@@ -48,16 +60,10 @@ package final class ScenarioLog: Sendable {
             }
         case .raft(let events):
             change { facts in
-                facts.reports.add(events)
-                for event in events {
-                    switch event.kind {
-                    case .elected: facts.tally.elected(event.node, term: event.term, at: event.atMicroseconds / 1_000)
-                    case .snapshotInstalled: facts.snapshotsInstalled += 1
-                    default: break
-                    }
-                }
+                facts.elections.heard(events, cluster: facts.cluster)
+                for case .snapshotInstalled? in events.map(\.kind) { facts.snapshotsInstalled += 1 }
             }
-        case .events(let events): change { facts in for event in events { facts.reports.add(event) } }
+        case .events(let events): change { $0.elections.heard(events, cluster: $0.cluster) }
         case .notice(let text, isBad: true): change { $0.trouble = $0.trouble ?? text }
         default: break
         }

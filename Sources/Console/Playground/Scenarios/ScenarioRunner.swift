@@ -491,7 +491,7 @@ package final class ScenarioRunner: Sendable {
             let found = isEmpty ? "nothing was written or read" : facts.violations.first ?? "clean, \(ScenarioText.count(facts.verdicts.reduce(0) { $0 + $1.checkedReads })) reads checked"
             return result("consistency", "clean", found, !isEmpty && facts.violations.isEmpty)
         case .elections(let range):
-            let count = log.facts.tally.elections.count
+            let count = log.facts.elections.changes.count
             let wanted = range.lowerBound == range.upperBound ? "\(range.lowerBound)" : range.upperBound == .max ? "at least \(range.lowerBound)" : "at most \(range.upperBound)"
             return result("elections", wanted, "\(count)", range.contains(count))
         case .writesResumed(let within):
@@ -514,7 +514,7 @@ package final class ScenarioRunner: Sendable {
             let gap = log.facts.canary.longestGap(since: startedAt, until: isComplete ? nil : Clock.now().milliseconds)
             return result("write gap", "at most \(ScenarioText.milliseconds(most))", ScenarioText.milliseconds(gap), gap <= most)
         case .leaderless(let most):
-            let longest = log.facts.tally.longestLeaderless(at: Clock.now().milliseconds)
+            let longest = log.facts.leaderless.max() ?? 0
             return result("leaderless", "at most \(ScenarioText.milliseconds(most))", ScenarioText.milliseconds(longest), longest <= most)
         case .leaderUnchanged(let wanted):
             let leader = stage.views().agreedLeader?.id
@@ -575,13 +575,20 @@ package final class ScenarioRunner: Sendable {
         let facts = stage.log.facts
         let state = state.withLock { $0 }
         let verdicts = facts.verdicts
-        let elections = facts.tally.elections.map {
-            ScenarioReport.Election(term: $0.term, leader: name($0.leader), atSeconds: rounded(Double($0.at - state.startedAt) / 1_000), leaderlessMilliseconds: $0.leaderlessMilliseconds)
+        let elections = facts.elections.changes.map { election in
+            let at = election.electedAt ?? election.lostAt
+            return ScenarioReport.Election(
+                term: election.term, leader: name(election.leader ?? .none),
+                atSeconds: rounded(Double(at / 1_000 - state.startedAt) / 1_000),
+                leaderlessMilliseconds: (election.vacancy(at: at) ?? 0) / 1_000)
         }
+        let leaderless = facts.leaderless
         return ScenarioReport(
             scenario: scenario.name, title: scenario.title, engine: engine, nodes: stage.nodes.count, outcome: outcome,
             failure: outcome == .stopped ? nil : state.firstFailure, seconds: rounded(seconds), steps: state.steps, elections: elections,
-            leaderless: .init(count: facts.tally.leaderless.count, longestMilliseconds: facts.tally.longestLeaderless(at: end), totalMilliseconds: facts.tally.leaderless.reduce(0, +)),
+            leaderless: .init(
+                count: leaderless.count, longestMilliseconds: leaderless.max() ?? 0,
+                totalMilliseconds: leaderless.reduce(0, +)),
             canary: .init(acknowledged: facts.canary.acknowledged, retried: facts.canary.retried, failed: facts.canary.failed,
                           longestGapMilliseconds: facts.canary.acknowledged == 0 ? 0 : facts.canary.longestGap(since: state.startedAt, until: nil),
                           confirmed: facts.canaryCheck.confirmed, lost: facts.canaryCheck.lost),

@@ -54,14 +54,8 @@ package final class SessionStage: ScenarioStage {
     package func begin() async throws {
         guard await board.active.isEmpty else { throw NodeHostError("faults are on: heal all of them first") }
         guard !session.isLoading else { throw NodeHostError("the workload runs: stop it first") }
-        session.mailbox.tap("scenario") { [log, nodes] event in
-            log.receive(event)
-            guard case .events(let events) = event else { return }
-            for event in events {
-                let (member, at) = (event.kind.endedMember, event.at.milliseconds)
-                if let node = nodes.first(where: { $0.name == member }) { log.change { $0.tally.died(node.id, at: at) } }
-            }
-        }
+        log.receive(.cluster(session.monitor.cluster), at: Clock.now())
+        session.mailbox.tap("scenario") { [log] in log.receive($0, at: Clock.now()) }
         let pause = Duration.milliseconds(isLesson ? SessionStage.lessonLookMilliseconds : SessionStage.lookMilliseconds)
         var tasks = nodes.map { node in
             session.tasks.start { [self] in
@@ -74,8 +68,7 @@ package final class SessionStage: ScenarioStage {
         tasks.append(session.tasks.start { [self] in
             var count = 0
             while !Task.isCancelled {
-                let leader = self.views().agreedLeader, now = Clock.now().milliseconds
-                self.log.change { $0.tally.saw(leader: leader?.id, term: leader?.term ?? 0, at: now) }
+                let leader = self.views().agreedLeader
                 // The canary stops by itself after some time without trouble.
                 if count % 50 == 0, leader != nil || count > 0 { self.armCanary() }
                 count += leader != nil || count > 0 ? 1 : 0
@@ -185,15 +178,4 @@ package final class SessionStage: ScenarioStage {
 
     /// Called before the session stops during a scenario.
     package func abandon() { state.withLock { $0.isAbandoned = true } }
-}
-
-extension ClusterEvent.Kind {
-    /// The member in an event that reports its end or pause.
-    fileprivate var endedMember: String? {
-        switch self {
-        case .memberDown(let member, _, _, _): member
-        case .paused(let member): member
-        default: nil
-        }
-    }
 }

@@ -23,17 +23,6 @@ package enum RoleLanes {
         case .starting: ("·", "starting", .dim)
         }
     }
-
-    package static func state(of role: MemberState.Role) -> State {
-        switch role {
-        case .leader: .leader
-        case .follower: .follower
-        case .preCandidate: .preCandidate
-        case .candidate: .candidate
-        case .learner: .learner
-        case .unknown: .starting
-        }
-    }
 }
 
 extension ClusterReader {

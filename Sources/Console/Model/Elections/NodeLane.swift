@@ -1,13 +1,10 @@
-import QuarterdeckModel
-
 import Algorithms
-import QuarterdeckWidgets
 
 /// The role of a node over time, as it reports it, and its state as seen from outside. Times are microseconds since 1970.
 package struct NodeLane: Hashable, Sendable {
     package struct Change: Hashable, Sendable {
         package var at: Int64
-        package var state: RoleLanes.State
+        package var state: MemberVerdict.State
     }
 
     static let changeLimit = 2_048
@@ -21,9 +18,9 @@ package struct NodeLane: Hashable, Sendable {
     /// The last report of the node itself, which is better than those of others.
     var toldAt: Int64?
 
-    mutating func setRole(_ state: RoleLanes.State, at: Int64) { NodeLane.insert(Change(at: at, state: state), into: &roles) }
+    mutating func setRole(_ state: MemberVerdict.State, at: Int64) { NodeLane.insert(Change(at: at, state: state), into: &roles) }
 
-    mutating func setHealth(_ state: RoleLanes.State, at: Int64) {
+    mutating func setHealth(_ state: MemberVerdict.State, at: Int64) {
         let before = NodeLane.state(healths, at)
         NodeLane.insert(Change(at: at, state: state), into: &healths)
         // Its role is unknown until its next report.
@@ -45,13 +42,13 @@ package struct NodeLane: Hashable, Sendable {
         if list.count > changeLimit { list.removeFirst(changeLimit / 4) }
     }
 
-    private static func state(_ list: [Change], _ at: Int64) -> RoleLanes.State? {
+    private static func state(_ list: [Change], _ at: Int64) -> MemberVerdict.State? {
         let low = list.partitioningIndex { $0.at > at }
         return low == 0 ? nil : list[low - 1].state
     }
 
     /// nil: before its first report.
-    package func state(at: Int64) -> RoleLanes.State? {
+    package func state(at: Int64) -> MemberVerdict.State? {
         if let health = NodeLane.state(healths, at), health != .starting { return health }
         return NodeLane.state(roles, at)
     }
@@ -75,41 +72,16 @@ package struct NodeLane: Hashable, Sendable {
     }
 }
 
-extension Canvas {
-    /// A lane: one glyph for each stretch of time. A short candidacy is not hidden by what came of it, except by winning or dying.
-    package mutating func lane(_ lane: NodeLane, _ axis: TimeAxis, _ row: Int, until end: Int64) {
-        let changes = lane.changes(from: axis.start, to: min(end, axis.end))
-        var next = 0
-        var state: RoleLanes.State?
-        for column in axis.column..<axis.endColumn where axis.time(of: column) <= end {
-            let stop = axis.time(of: column + 1)
-            var entered: [RoleLanes.State] = []
-            while next < changes.count, changes[next].at < stop {
-                // A leader that was out of sight and still reports that role has not won an election.
-                let isBack = changes[next].state == .leader && [.cutOff, .paused, .hung, .unreachable].contains(state)
-                if changes[next].at > axis.start, state != nil, !isBack { entered.append(changes[next].state) }
-                state = changes[next].state
-                next += 1
+extension MemberVerdict.State {
+    init(_ role: MemberState.Role) {
+        self =
+            switch role {
+            case .leader: .leader
+            case .follower: .follower
+            case .preCandidate: .preCandidate
+            case .candidate: .candidate
+            case .learner: .learner
+            case .unknown: .starting
             }
-            guard let state else { continue }
-            let shown = entered.contains(.leader) ? .leader : entered.contains(.down) ? .down : entered.contains(.candidate) ? .candidate : entered.contains(.preCandidate) ? .preCandidate : state
-            let (scalar, slot): (Unicode.Scalar, Slot) = switch shown {
-            case .leader: (entered.contains(.leader) ? "♛" : "━", .leader)
-            case .follower: ("─", .follower)
-            case .preCandidate: ("◌", .candidate)
-            case .candidate: ("╌", .candidate)
-            case .learner: ("─", .learner)
-            case .paused: ("‖", .warn)
-            case .cutOff: ("≠", .warn)
-            case .hung: ("‖", .down)
-            case .down: entered.contains(.down) ? ("✕", .down) : ("╎", .faint)
-            case .noLeader: ("┄", .warn)
-            case .answers: ("·", .dim)
-            case .unreachable: ("─", .faint)
-            case .unknown: ("?", .faint)
-            case .starting: ("·", .faint)
-            }
-            glyph(scalar, column, row, .ink(slot, scalar == "♛" || scalar == "✕" ? .bold : []))
-        }
     }
 }

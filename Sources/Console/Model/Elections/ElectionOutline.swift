@@ -1,5 +1,3 @@
-import QuarterdeckModel
-
 /// An election of a cluster that is polled: its outcome, and the events around it.
 struct ElectionOutline {
     /// `.elected`.
@@ -28,7 +26,7 @@ struct ElectionOutline {
         if election.previous == nil, election.cause != .firstLeader { election.previous = before?.leader }
         election.steps = (related.filter { $0.at.microseconds >= election.lostAt - 250_000 } + [event]).map { event in
             let text = EventText(event)
-            return Election.Step(at: event.at.microseconds, glyph: text.glyph, slot: text.slot, text: text.long)
+            return Election.Step(at: event.at.microseconds, glyph: text.glyph, tone: text.tone, text: text.long)
         }
         return election
     }

@@ -1,16 +1,14 @@
-import QuarterdeckModel
-
 /// A time in which no write of this console succeeded.
 package struct Outage: Hashable, Sendable {
     var since: Moment
-    var milliseconds: Int64
+    package var milliseconds: Int64
 
     package init(since: Moment, milliseconds: Int64) {
         self.since = since
         self.milliseconds = milliseconds
     }
 
-    var until: Moment { since.advanced(byMilliseconds: milliseconds) }
+    package var until: Moment { since.advanced(byMilliseconds: milliseconds) }
 }
 
 package enum OutageNews: Hashable, Sendable {
@@ -23,7 +21,7 @@ package enum OutageNews: Hashable, Sendable {
 
 /// Computes how long no write succeeded around each election. The writes of this console measure it. Without them, it is the time without a leader that could
 /// commit. All pages show this figure.
-struct OutageCosts {
+package struct OutageCosts: Sendable {
     /// A reported election, with the time in which no leader could commit, by the members' own reports.
     private struct Election {
         var event: ClusterEvent
@@ -39,12 +37,14 @@ struct OutageCosts {
     /// Shorter outages without an election are normal and are not reported.
     private static let noteMilliseconds: Int64 = 1_000
 
+    package init() {}
+
     /// - Parameters:
     ///   - event: `.elected`, with the figure from the members' reports.
     ///   - since: when the leader was lost, as far as is known.
     ///   - until: when the new one could commit.
     /// - Returns: the event to report now. While writes wait it has no figure, which follows later.
-    mutating func report(_ event: ClusterEvent, since: Moment?, until: Moment) -> ClusterEvent {
+    package mutating func report(_ event: ClusterEvent, since: Moment?, until: Moment) -> ClusterEvent {
         let election = Election(event: event, since: since, until: until)
         elections.removeAll { $0.event.id == event.id }
         elections.append(election)
@@ -56,7 +56,7 @@ struct OutageCosts {
     private func measured(_ election: Election) -> Int64? { outages.filter { Self.belongs(election, to: $0) }.map(\.milliseconds).max() }
 
     /// - Returns: changed events, and the outage itself if no election explains it.
-    mutating func receive(_ news: OutageNews) -> (changed: [ClusterEvent], unexplained: Outage?) {
+    package mutating func receive(_ news: OutageNews) -> (changed: [ClusterEvent], unexplained: Outage?) {
         switch news {
         case .began(let since):
             waitingSince = since

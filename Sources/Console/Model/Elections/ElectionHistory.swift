@@ -1,6 +1,4 @@
 import Algorithms
-import QuarterdeckModel
-import QuarterdeckWidgets
 
 /// The roles of the nodes over time, and the elections, from the reports of nodes, canary and faults. Times are microseconds since 1970. All lists are bounded.
 package struct ElectionHistory: Hashable, Sendable {
@@ -32,6 +30,8 @@ package struct ElectionHistory: Hashable, Sendable {
     /// Ten minutes of the canary; those around elections stay longer, as many again.
     static let writeLimit = 30_000
     static let timersPerNode = 128
+    /// Ten minutes of the checks of workload and canary.
+    static let checkLimit = 600
     /// A write that took longer than this waited for the cluster.
     package static let waitMicroseconds: Int64 = 100_000
 
@@ -56,11 +56,13 @@ package struct ElectionHistory: Hashable, Sendable {
     private var canaryChecks: [CanaryMark] = []
     /// How long no write succeeded, by the term of the election.
     private var outages: [Term: Int64] = [:]
-    private var faultHealth: [MemberID: RoleLanes.State] = [:]
+    private var faultHealth: [MemberID: MemberVerdict.State] = [:]
     /// Leaders whose election was not seen. They are not listed, but elections have predecessors.
     private var incumbents: [Election] = []
     private var names = NodeNames()
     private var lastNumber = 0
+
+    package init() {}
 
     /// A new state of the cluster: members, and for clusters that are polled their roles too.
     package mutating func observe(_ cluster: ClusterState, at now: Moment) {
@@ -77,7 +79,7 @@ package struct ElectionHistory: Hashable, Sendable {
                 place = index
             }
             lanes[place].name = member.name
-            let away: (state: RoleLanes.State, since: Moment)? =
+            let away: (state: MemberVerdict.State, since: Moment)? =
                 switch member.health {
                 case .down(let since, _): (.down, since)
                 case .paused(let since): (.paused, since)
@@ -129,7 +131,7 @@ package struct ElectionHistory: Hashable, Sendable {
             if let place = lanes.firstIndex(where: { $0.member == event.node }) {
                 lanes[place].toldAt = max(lanes[place].toldAt ?? 0, event.atMicroseconds)
                 switch event.kind {
-                case .roleChanged(let role): lanes[place].setRole(RoleLanes.state(of: MemberState.Role(role)), at: event.atMicroseconds)
+                case .roleChanged(let role): lanes[place].setRole(MemberVerdict.State(MemberState.Role(role)), at: event.atMicroseconds)
                 case .elected: lanes[place].setRole(.leader, at: event.atMicroseconds)
                 default: break
                 }
@@ -160,7 +162,7 @@ package struct ElectionHistory: Hashable, Sendable {
             // Also corrects the role after missed events.
             if lanes[place].toldAt.map({ $0 <= sample.atMicroseconds }) ?? true {
                 lanes[place].toldAt = sample.atMicroseconds
-                lanes[place].setRole(RoleLanes.state(of: sample.role), at: sample.atMicroseconds)
+                lanes[place].setRole(MemberVerdict.State(sample.role), at: sample.atMicroseconds)
                 if sample.role == .leader {
                     heard(term: sample.term, at: sample.atMicroseconds)
                     heardLeader(sample.node, sample.term)
@@ -212,9 +214,9 @@ package struct ElectionHistory: Hashable, Sendable {
         marks.sort { $0.at < $1.at }
         if marks.count > ElectionHistory.markLimit { marks.removeFirst(ElectionHistory.markLimit / 4) }
 
-        var health: [MemberID: (state: RoleLanes.State, since: Int64)] = [:]
+        var health: [MemberID: (state: MemberVerdict.State, since: Int64)] = [:]
         for fault in active {
-            let state: RoleLanes.State
+            let state: MemberVerdict.State
             var nodes = fault.fault.nodes
             switch fault.fault {
             case .kill, .stop, .tornTail: state = .down
@@ -247,12 +249,12 @@ package struct ElectionHistory: Hashable, Sendable {
         guard verdict.acknowledgedWrites > 0 else { return }
         verdicts.append(
             VerdictMark(at: sample.at.microseconds, confirmed: verdict.confirmedWrites, violations: verdict.violations.count),
-            limit: WorkloadSeries.seconds)
+            limit: ElectionHistory.checkLimit)
         for index in elections.indices.suffix(4) { elections[index].check = check(elections[index]) ?? elections[index].check }
     }
 
     package mutating func heard(_ check: CanaryCheck, at now: Moment) {
-        canaryChecks.append(CanaryMark(at: now.microseconds, check: check), limit: WorkloadSeries.seconds)
+        canaryChecks.append(CanaryMark(at: now.microseconds, check: check), limit: ElectionHistory.checkLimit)
         for index in elections.indices.suffix(4) { elections[index].check = self.check(elections[index]) ?? elections[index].check }
     }
 
@@ -394,7 +396,7 @@ package struct ElectionHistory: Hashable, Sendable {
     package func steps(of election: Election) -> [Election.Step] {
         var steps = election.steps
         if let at = election.clients?.firstAcknowledged {
-            let step = Election.Step(at: at, glyph: "●", slot: .ok, text: "first client write acknowledged")
+            let step = Election.Step(at: at, glyph: "●", tone: .ok, text: "first client write acknowledged")
             steps.insert(step, at: steps.firstIndex { $0.at > at } ?? steps.count)
         }
         return steps
@@ -402,8 +404,16 @@ package struct ElectionHistory: Hashable, Sendable {
 
     /// The middle of all elections with a loss and an end, first leaders left out.
     package func median(_ value: (Election) -> Int64?) -> Int64? {
-        let values = elections.filter { $0.cause != .firstLeader }.compactMap(value).sorted()
+        let values = changes.compactMap(value).sorted()
         return values.isEmpty ? nil : values[values.count / 2]
+    }
+
+    /// The elections after the first known leader.
+    package var changes: [Election] { elections.filter { $0.cause != .firstLeader } }
+
+    /// The times without a leader, in microseconds. The last one may still last at `now`.
+    package func vacancies(at now: Int64) -> [Int64] {
+        (changes + [pending].compactMap(\.self)).compactMap { $0.vacancy(at: now) }
     }
 
     /// Followers receive heartbeats while the lanes have a leader.
@@ -412,15 +422,6 @@ package struct ElectionHistory: Hashable, Sendable {
     }
 
     package func term(at: Int64) -> Term? { terms.last { $0.at <= at }?.term }
-
-    /// Rare states. The legends name them only if a lane has them.
-    package var rareStates: [(glyph: String, slot: Slot, text: String)] {
-        func has(_ state: RoleLanes.State) -> Bool { lanes.contains { $0.roles.suffix(16).contains { $0.state == state } } }
-        var found: [(glyph: String, slot: Slot, text: String)] = []
-        if has(.noLeader) { found.append(("┄", .warn, "no leader")) }
-        if has(.unknown) { found.append(("?", .faint, "unreached")) }
-        return found
-    }
 }
 
 extension ClusterEvent {

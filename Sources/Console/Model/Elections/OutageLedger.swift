@@ -2,8 +2,8 @@
 ///
 /// An outage begins when the first write was due that was not answered in time, and ends with the next write that succeeds. Times are nanoseconds of the monotonic
 /// clock.
-struct OutageLedger: Sendable {
-    enum News: Hashable, Sendable {
+package struct OutageLedger: Sendable {
+    package enum News: Hashable, Sendable {
         /// Writes are waiting.
         case began(Int64)
         /// A write has succeeded again.
@@ -26,9 +26,11 @@ struct OutageLedger: Sendable {
     private var lastCall: Int64?
     private var isOpen = false
 
-    mutating func join() { writers += 1 }
+    package init() {}
 
-    mutating func leave() -> News? {
+    package mutating func join() { writers += 1 }
+
+    package mutating func leave() -> News? {
         writers -= 1
         guard writers == 0 else { return nil }
         let wasOpen = isOpen
@@ -36,20 +38,20 @@ struct OutageLedger: Sendable {
         return wasOpen ? .abandoned : nil
     }
 
-    mutating func began(_ due: Int64, at now: Int64) -> News? {
+    package mutating func began(_ due: Int64, at now: Int64) -> News? {
         waiting.append(due)
         return look(at: now)
     }
 
     /// Each writer calls this regularly.
-    mutating func look(at now: Int64) -> News? {
+    package mutating func look(at now: Int64) -> News? {
         noticeStandstill(at: now)
         guard !isOpen, let start, now - start >= Self.noticed else { return nil }
         isOpen = true
         return .began(start)
     }
 
-    mutating func ended(_ due: Int64, succeeded: Bool, at now: Int64) -> News? {
+    package mutating func ended(_ due: Int64, succeeded: Bool, at now: Int64) -> News? {
         noticeStandstill(at: now)
         let start = start
         if let index = waiting.firstIndex(of: due) { waiting.swapAt(index, waiting.count - 1); waiting.removeLast() }

@@ -1,21 +1,18 @@
-import QuarterdeckModel
-import QuarterdeckWidgets
-
 /// How an event of the cluster reads: a glyph, its colour and one line.
-struct EventText {
-    var glyph: Unicode.Scalar
-    var slot: Slot
+package struct EventText {
+    package var glyph: Unicode.Scalar
+    package var tone: EventTone
     /// From the fewest columns to all that is known.
-    var brief: String
-    var short: String
-    var long: String
+    package var brief: String
+    package var short: String
+    package var long: String
 
-    init(_ event: ClusterEvent) {
-        func make(_ glyph: Unicode.Scalar, _ slot: Slot, _ short: String, _ long: String? = nil) -> (Unicode.Scalar, Slot, String, String) {
-            (glyph, slot, short, long ?? short)
+    package init(_ event: ClusterEvent) {
+        func make(_ glyph: Unicode.Scalar, _ tone: EventTone, _ short: String, _ long: String? = nil) -> (Unicode.Scalar, EventTone, String, String) {
+            (glyph, tone, short, long ?? short)
         }
         brief = ""
-        (glyph, slot, short, long) = switch event.kind {
+        (glyph, tone, short, long) = switch event.kind {
         case .elected(let leader, let previous, _, let term, let gap, let tolerance): EventText.elected(leader, previous, term, gap, tolerance)
         case .leaderLost(let previous, let term):
             make("✕", .warn, "\(previous) no longer leads", "\(previous) no longer leads term \(term): writes wait")
@@ -47,11 +44,14 @@ struct EventText {
         if case .elected(let leader, _, _, _, let gap?, _) = event.kind { brief = "\(leader) leads; no writes for \(Format.span(milliseconds: gap))" }
     }
 
-    private static func elected(_ leader: String, _ previous: String?, _ term: Term, _ gap: Int64?, _ tolerance: Int64?) -> (Unicode.Scalar, Slot, String, String) {
+    private static func elected(_ leader: String, _ previous: String?, _ term: Term, _ gap: Int64?, _ tolerance: Int64?) -> (Unicode.Scalar, EventTone, String, String) {
         let short = "\(leader) leads term \(term)" + (previous.flatMap { $0 == leader ? nil : ", after \($0)" } ?? ""), around = tolerance.map { " ± \(Format.span(milliseconds: $0))" } ?? ""
         return ("♛", .leader, short, short + (gap.map { "; no writes for \(Format.span(milliseconds: $0))\(around)" } ?? ""))
     }
+}
 
-    /// The most that fits `width`, behind the sign.
-    func spans(width: Int) -> [Span] { [Span("\(glyph)  ", slot), Span([long, brief].first { $0.cellWidth + 3 <= width } ?? short, slot == .dim ? .dim : .text)] }
+/// The meaning of a line's colour. The screens' theme has the colour itself.
+package enum EventTone: Hashable, Sendable {
+    case ok, warn, bad, dim, accent
+    case leader, follower, candidate, down
 }

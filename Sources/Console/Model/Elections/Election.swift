@@ -1,6 +1,4 @@
 import Base
-import QuarterdeckModel
-import QuarterdeckWidgets
 
 /// A change of the leader, or the attempt at one, and its cost. Times are microseconds since 1970.
 package struct Election: Hashable, Sendable, Identifiable {
@@ -30,13 +28,13 @@ package struct Election: Hashable, Sendable, Identifiable {
     package struct Step: Hashable, Sendable {
         package var at: Int64
         package var glyph: Unicode.Scalar
-        package var slot: Slot
+        package var tone: EventTone
         package var text: String
 
-        package init(at: Int64, glyph: Unicode.Scalar, slot: Slot, text: String) {
+        package init(at: Int64, glyph: Unicode.Scalar, tone: EventTone, text: String) {
             self.at = at
             self.glyph = glyph
-            self.slot = slot
+            self.tone = tone
             self.text = text
         }
     }
@@ -53,6 +51,13 @@ package struct Election: Hashable, Sendable, Identifiable {
     package struct WriteCheck: Hashable, Sendable {
         package var lost: Int
         package var checked: Int
+    }
+
+    /// The first node that missed the leader.
+    package struct Notice: Hashable, Sendable {
+        package var node: MemberID
+        /// False: its connection to the leader was closed.
+        package var isByTimer: Bool
     }
 
     /// Counts from 1 in a session.
@@ -73,6 +78,12 @@ package struct Election: Hashable, Sendable, Identifiable {
 
     package var votes = 0
     package var voters = 0
+    /// The leader, and the nodes that voted for it. Empty for an outline.
+    package var supporters: [MemberID] = []
+    /// nil: the leadership was transferred, or this is an outline.
+    package var notice: Notice?
+    /// When the members had no leader any more. A leader with slow or broken links stays in office until they notice.
+    var vacantAt: Int64?
     /// Rounds of voting without a winner.
     package var splitVotes = 0
     package var steps: [Step] = []
@@ -90,6 +101,15 @@ package struct Election: Hashable, Sendable, Identifiable {
     package var id: Int { number }
 
     package var noLeader: Int64? { electedAt.map { max(0, $0 - lostAt) } }
+
+    /// The time in which no node led a majority. nil: the leadership was handed over.
+    package func vacancy(at now: Int64) -> Int64? {
+        switch cause {
+        case .transfer, .stopped, .firstLeader: nil
+        default: max(0, (electedAt ?? now) - (vacantAt ?? lostAt))
+        }
+    }
+
     /// The end of all known effects.
     package var end: Int64 { max(committedAt ?? electedAt ?? lostAt, clients?.firstAcknowledged ?? 0) }
 
@@ -103,6 +123,16 @@ package struct Election: Hashable, Sendable, Identifiable {
         case .preVote: span(detectedAt, votingAt)
         case .vote: span(votingAt, electedAt)
         case .firstCommit: span(electedAt, committedAt)
+        }
+    }
+}
+
+extension Election.Notice {
+    fileprivate init?(_ event: RaftEvent) {
+        switch event.kind {
+        case .electionTimeout: self.init(node: event.node, isByTimer: true)
+        case .leaderConnectionLost: self.init(node: event.node, isByTimer: false)
+        default: return nil
         }
     }
 }
@@ -197,9 +227,14 @@ struct ElectionFacts {
 
         let signs = series.filter { $0.atMicroseconds >= election.lostAt - 1_000 }
         election.detectedAt = signs.first?.atMicroseconds
+        let hasEnded = lanes.first { $0.member == previous }?.lossBefore(end).map { $0.state != .cutOff } ?? false
+        election.vacantAt = hasEnded ? nil : election.detectedAt
+        election.notice = signs.lazy.compactMap(Election.Notice.init).first
         election.votingAt = signs.first { if case .voteAsked = $0.kind { true } else { false } }?.atMicroseconds
         if election.votingAt == nil, let electedAt, election.detectedAt != nil { election.votingAt = max(election.detectedAt!, min(electedAt, election.votingAt ?? electedAt)) }
         if let leader, let electedAt {
+            let others = supporters(of: leader, election.term, mine, until: electedAt).filter { $0 != leader }
+            election.supporters = [leader] + others.sorted { names[$0] < names[$1] }
             election.committedAt = mine.first { if case .firstCommit = $0.kind { $0.node == leader && $0.term == election.term && $0.atMicroseconds >= electedAt } else { false } }?.atMicroseconds
         }
         let rounds = Set(series.compactMap { event -> Term? in if case .voteAsked = event.kind { event.term } else { nil } })
@@ -332,7 +367,7 @@ struct ElectionFacts {
     private struct Draft {
         var at: Int64
         var glyph: Unicode.Scalar
-        var slot: Slot
+        var tone: EventTone
         var nodes: [MemberID]
         var text: (String) -> String
     }
@@ -340,14 +375,14 @@ struct ElectionFacts {
     private func steps(_ election: Election, _ mine: [RaftEvent], _ now: Int64) -> [Election.Step] {
         var drafts: [Draft] = []
         var groups: [String: Int] = [:]
-        func add(_ at: Int64, _ glyph: Unicode.Scalar, _ slot: Slot, _ text: String) { drafts.append(Draft(at: at, glyph: glyph, slot: slot, nodes: [], text: { _ in text })) }
+        func add(_ at: Int64, _ glyph: Unicode.Scalar, _ tone: EventTone, _ text: String) { drafts.append(Draft(at: at, glyph: glyph, tone: tone, nodes: [], text: { _ in text })) }
         /// The same event of several nodes is one line.
-        func group(_ key: String, _ at: Int64, _ glyph: Unicode.Scalar, _ slot: Slot, _ node: MemberID, _ text: @escaping (String) -> String) {
+        func group(_ key: String, _ at: Int64, _ glyph: Unicode.Scalar, _ tone: EventTone, _ node: MemberID, _ text: @escaping (String) -> String) {
             if let index = groups[key] {
                 if !drafts[index].nodes.contains(node) { drafts[index].nodes.append(node) }
             } else {
                 groups[key] = drafts.count
-                drafts.append(Draft(at: at, glyph: glyph, slot: slot, nodes: [node], text: text))
+                drafts.append(Draft(at: at, glyph: glyph, tone: tone, nodes: [node], text: text))
             }
         }
         func verb(_ nodes: String, _ verb: String) -> String { "\(nodes) \(verb)\(nodes.contains(" ") ? "" : "s")" }
@@ -410,7 +445,7 @@ struct ElectionFacts {
             }
         }
         let sorted = drafts.enumerated().sorted { $0.element.at != $1.element.at ? $0.element.at < $1.element.at : $0.offset < $1.offset }.map(\.element)
-        return sorted.prefix(ElectionFacts.stepLimit).map { Election.Step(at: $0.at, glyph: $0.glyph, slot: $0.slot, text: $0.text(names.list($0.nodes))) }
+        return sorted.prefix(ElectionFacts.stepLimit).map { Election.Step(at: $0.at, glyph: $0.glyph, tone: $0.tone, text: $0.text(names.list($0.nodes))) }
     }
 
     /// The nodes that voted for a leader: those that it counted, or else those that reported their vote by then.
