@@ -65,6 +65,8 @@ package final class TLSHandler: ChannelDuplexHandler {
 
     /// The certificate of the other side.
     package var peerCertificate: X509Certificate? { session?.peerCertificate }
+    /// For a client: all certificates that the server has presented, its own first.
+    package var peerChain: [X509Certificate] { session?.peerChain ?? [] }
 
     // MARK: Handshake
 

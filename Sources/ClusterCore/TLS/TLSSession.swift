@@ -174,4 +174,12 @@ final class TLSSession {
     }
 
     var peerCertificate: X509Certificate? { SSL_get1_peer_certificate(raw).map { X509Certificate($0) } }
+
+    /// The certificates that a server has presented, its own first. A server's session does not list the client's own.
+    var peerChain: [X509Certificate] {
+        ChainLink.elements(SSL_get_peer_cert_chain(raw)).map { element in
+            X509_up_ref(OpaquePointer(element))
+            return X509Certificate(OpaquePointer(element))
+        }
+    }
 }
