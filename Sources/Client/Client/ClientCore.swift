@@ -31,7 +31,11 @@ final class ClientCore: @unchecked Sendable {
         case fetching([(Result<MetadataField?, EtcdError>) -> Void])
         /// nil: the cluster runs without authentication.
         case known(MetadataField?)
+        /// The password was refused. Until then, calls fail with that error.
+        case refused(EtcdError, until: NIODeadline)
     }
+    /// The pause after the last refused password. Zero: the last login was not refused.
+    private var loginBackoff = TimeSpan.zero
     private var token = Token.missing
     /// Whom tokens are for; nil: calls come from nobody.
     private(set) var login: (user: String, password: String)?
@@ -76,29 +80,78 @@ final class ClientCore: @unchecked Sendable {
         switch token {
         case .known(let field): answer(.success(field))
         case .fetching(let others): token = .fetching(others + [answer])
-        case .missing:
-            token = .fetching([answer])
-            var request = PBAuthenticateRequest()
-            request.name = login.user
-            request.password = login.password
+        case .refused(let error, let until) where NIODeadline.now() < until: answer(.failure(error))
+        case .missing, .refused: fetchToken(login, answer)
+        }
+    }
+
+    /// The token for a call that does not wait for a login.
+    var presentToken: MetadataField? {
+        guard login != nil else { return configuration.token.map { MetadataField("token", $0) } }
+        return if case .known(let field) = token { field } else { nil }
+    }
+
+    /// Logs in now, or joins a login that is under way. Other calls use the old token meanwhile.
+    func renewToken(_ answer: @escaping (Result<MetadataField?, EtcdError>) -> Void) {
+        guard let login else { return withToken(answer) }
+        switch token {
+        case .fetching: withToken(answer)
+        case .missing, .refused: fetchToken(login, answer)
+        case .known:
             let count = loginCount
-            UnaryCall(core: self, .authenticate, request.encoded(), CallOptions()).start { [self] result in
-                guard count == loginCount, case .fetching(let waiting) = token else { return }
-                let outcome: Result<MetadataField?, EtcdError>
-                switch result {
-                case .success(let bytes):
-                    do {
-                        outcome = .success(MetadataField("token", try PBAuthenticateResponse(decoding: bytes).token))
-                    } catch {
-                        outcome = .failure(.malformedResponse("\(error)"))
-                    }
-                case .failure(let error as EtcdError):
-                    // Without authentication there is nothing to prove.
-                    outcome = error.isService(.authNotEnabled) ? .success(nil) : .failure(error)
-                case .failure: outcome = .failure(.closed)
+            authenticate(login) { [self] outcome in
+                // The result for a replaced password says nothing about the new one.
+                guard count == loginCount else { return withToken(answer) }
+                // Without an answer, the old token may still be good.
+                if case .known = token { token = nextToken(after: outcome) ?? token }
+                answer(outcome)
+            }
+        }
+    }
+
+    private func fetchToken(
+        _ login: (user: String, password: String), _ answer: @escaping (Result<MetadataField?, EtcdError>) -> Void
+    ) {
+        token = .fetching([answer])
+        let count = loginCount
+        authenticate(login) { [self] outcome in
+            guard count == loginCount, case .fetching(let waiting) = token else { return }
+            token = nextToken(after: outcome) ?? .missing
+            for answer in waiting { answer(outcome) }
+        }
+    }
+
+    /// nil: the cluster has not decided about the password.
+    private func nextToken(after outcome: Result<MetadataField?, EtcdError>) -> Token? {
+        switch outcome {
+        case .success(let field):
+            loginBackoff = .zero
+            return .known(field)
+        case .failure(let error):
+            guard error.isService(.authFailed) else { return nil }
+            loginBackoff = min(max(loginBackoff * 2, .seconds(1)), configuration.maximumLoginBackoff)
+            return .refused(error, until: .now() + .nanoseconds(loginBackoff.nanoseconds))
+        }
+    }
+
+    private func authenticate(
+        _ login: (user: String, password: String), _ answer: @escaping (Result<MetadataField?, EtcdError>) -> Void
+    ) {
+        var request = PBAuthenticateRequest()
+        request.name = login.user
+        request.password = login.password
+        UnaryCall(core: self, .authenticate, request.encoded(), CallOptions()).start { result in
+            switch result {
+            case .success(let bytes):
+                do {
+                    answer(.success(MetadataField("token", try PBAuthenticateResponse(decoding: bytes).token)))
+                } catch {
+                    answer(.failure(.malformedResponse("\(error)")))
                 }
-                if case .success(let field) = outcome { token = .known(field) } else { token = .missing }
-                for answer in waiting { answer(outcome) }
+            case .failure(let error as EtcdError):
+                // Without authentication there is nothing to prove.
+                answer(error.isService(.authNotEnabled) ? .success(nil) : .failure(error))
+            case .failure: answer(.failure(.closed))
             }
         }
     }
@@ -108,6 +161,7 @@ final class ClientCore: @unchecked Sendable {
         loop.assertInEventLoop()
         self.login = login
         loginCount += 1
+        loginBackoff = .zero
         var waiting: [(Result<MetadataField?, EtcdError>) -> Void] = []
         if case .fetching(let list) = token { waiting = list }
         token = .missing

@@ -79,6 +79,9 @@ public struct ClientConfiguration: Sendable {
     public var minimumBackoff: TimeSpan = .milliseconds(25)
     /// The wait doubles up to this.
     public var maximumBackoff: TimeSpan = .seconds(2)
+    /// After a refused password, calls fail without another login for a second. That time doubles up to this limit,
+    /// since each login costs a member a password hash. Zero: each call tries again.
+    public var maximumLoginBackoff: TimeSpan = .zero
     /// Watch events that a reader has not taken: above this many bytes the server is made to wait.
     public var watchBufferBytes = 4 << 20
     /// A larger answer, or message of a stream, is not taken: the call ends with RESOURCE_EXHAUSTED. Bounds the memory of reads whose size nobody knows.
@@ -126,6 +129,11 @@ public struct CallOptions: Sendable {
     public var requiresLeader = false
     /// A wait for a lock or an election ends as with a broken connection when its member loses its leader.
     var endsWithoutLeader = false
+    /// The call carries the token that the client has, or none. It neither waits for a login nor begins one, because a
+    /// login needs a quorum. `renewLogin` gets a token for such calls.
+    package var skipsLogin = false
+    /// The call makes its own connection to `endpoint`, as a new client would, and closes it afterwards.
+    package var connectsAnew = false
     /// Called once when a unary call has ended, on the client's loop and before the caller goes on: how many attempts it took.
     public var onAttempts: (@Sendable (Int) -> Void)?
     /// Settings that are not named stay as they are for every call.

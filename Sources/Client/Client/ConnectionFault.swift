@@ -30,6 +30,12 @@ extension EtcdError {
         if case .transport(_, let reason, false) = self { reason == refusal || reason.hasPrefix(refusal + " (") } else { false }
     }
 
+    /// The server or this client has rejected the other's certificate.
+    package var isCertificateRefused: Bool {
+        guard case .transport(_, let reason, _) = self else { return false }
+        return reason.hasPrefix("TLS") && reason.contains("certificate")
+    }
+
     /// No answer came in time, whichever timer ended the call.
     public var isTimeout: Bool {
         switch self {

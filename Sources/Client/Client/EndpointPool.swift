@@ -321,6 +321,11 @@ final class EndpointPool {
         }
     }
 
+    /// Begins a connection that the pool gives to no other call. The caller closes it.
+    func dialOutside(_ endpoint: Endpoint, _ prepare: (ClientConnection) -> Void) {
+        dialer.dial(endpoint, isTLS: endpoint.isTLS ?? (configuration.tls != nil), prepare)
+    }
+
     private func becameReady(_ index: Int, _ connection: ClientConnection) {
         let slot = slots[index]
         guard case .connecting(let current?) = slot.link, current === connection else { return }

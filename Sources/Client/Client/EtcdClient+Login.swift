@@ -1,3 +1,5 @@
+import Base
+import NIOCore
 import QuarterdeckWire
 
 extension EtcdClient {
@@ -15,6 +17,27 @@ extension EtcdClient {
         }
         let core = self.core
         core.loop.execute { core.logIn(login) }
+    }
+
+    /// Logs in again with the client's own user, whatever the back-off. Later calls carry the new token.
+    /// - Parameter timeout: the wait ends then, and the login itself continues.
+    package func renewLogin(timeout: TimeSpan) async throws {
+        let core = self.core
+        let promise = core.loop.makePromise(of: Void.self)
+        core.loop.execute {
+            let timer = core.loop.scheduleTask(in: .nanoseconds(timeout.nanoseconds)) {
+                promise.fail(EtcdError.deadlineExceeded(last: nil))
+            }
+            core.renewToken { outcome in
+                timer.cancel()
+                promise.completeWith(outcome.map { _ in }.mapError { $0 })
+            }
+        }
+        try await withTaskCancellationHandler {
+            try await promise.futureResult.get()
+        } onCancel: {
+            promise.fail(CancellationError())
+        }
     }
 
     /// Proves a password without using it: throws `authFailed` when it is wrong, and `authNotEnabled` while authentication is off and nobody looks at it.

@@ -35,6 +35,8 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
     private var lastFailure: EtcdError?
     private var waiter: EndpointPool.Waiter?
     private var running: (connection: ClientConnection, stream: StreamID, since: NIODeadline)?
+    /// Of a call that connects anew.
+    private var ownConnection: ClientConnection?
     private var sentinel: LeaderSentinel?
     private var answer: [UInt8]?
     /// Also set before the start, when the task was cancelled early.
@@ -100,6 +102,10 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
 
     private func timeUp() {
         guard completion != nil else { return }
+        if let ownConnection, !ownConnection.isReady {
+            let (endpoint, reason) = (ownConnection.endpoint.text, ConnectionTimeout.dial)
+            return complete(.failure(EtcdError.transport(endpoint: endpoint, reason: reason, wasSent: false)))
+        }
         // Before the call is taken back: servers count probes of connections without calls.
         if let running, !method.stays { core.pool.gaveNoAnswer(running.connection, within: NIODeadline.now() - running.since) }
         abandonAttempt()
@@ -124,6 +130,10 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
         retryTimer?.cancel()
         let completion = self.completion
         self.completion = nil
+        // Later, because the connection may be calling us.
+        if let connection = ownConnection.take() {
+            core.loop.assumeIsolated().execute { connection.close("the call has ended") }
+        }
         if completion != nil {
             options.onAttempts?(attempt)
             core.metrics?.ended(method, StatusCode(result), after: NIODeadline.now() - began, attempts: attempt)
@@ -136,6 +146,7 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
         guard !core.isClosed else { return complete(.failure(EtcdError.closed)) }
         attempt += 1
         if method == .authenticate { return findConnection(nil) }
+        if options.skipsLogin { return findConnection(core.presentToken) }
         core.withToken { [self] result in
             guard completion != nil else { return }
             switch result {
@@ -147,6 +158,7 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
 
     private func findConnection(_ token: MetadataField?) {
         usedToken = token
+        if options.connectsAnew, let endpoint = options.endpoint { return connect(to: endpoint) }
         if let connection = core.pool.ready(options.endpoint) { return findRoom(on: connection) }
         waiter = core.pool.connection(options.endpoint) { [self] result in
             waiter = nil
@@ -154,6 +166,18 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
             switch result {
             case .success(let connection): findRoom(on: connection)
             case .failure(let error): failed(error, mayRepeat: true)
+            }
+        }
+    }
+
+    private func connect(to endpoint: Endpoint) {
+        core.pool.dialOutside(endpoint) { connection in
+            ownConnection = connection
+            connection.onReady = { [self] in if $0 === ownConnection { run(on: $0) } }
+            connection.onClosed = { [self] closed, reason in
+                // A call that has begun gets its own end from the connection.
+                guard closed === ownConnection, self.endpoint == nil else { return }
+                complete(.failure(EtcdError.transport(endpoint: endpoint.text, reason: reason, wasSent: false)))
             }
         }
     }
@@ -218,10 +242,10 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
         case .anotherMember where options.endpoint == nil:
             core.pool.avoid(connection.endpoint, .learner)
             return failed(.service(error), mayRepeat: true)
-        case .newToken where method != .authenticate && remedies < UnaryCall.maxRemedies:
+        case .newToken where method != .authenticate && !options.skipsLogin && remedies < UnaryCall.maxRemedies:
             core.discardToken(usedToken)
             return meet(error)
-        case .again where remedies < UnaryCall.maxRemedies: return meet(error)
+        case .again where !options.connectsAnew && remedies < UnaryCall.maxRemedies: return meet(error)
         default: break
         }
         if error.isUnavailability {
