@@ -95,8 +95,21 @@ groups:
         expr: quarterdeck_problem{problem="quarterdeckMemberNotServing"}
         for: 1m
         annotations:
-          summary: "{{ $labels.subject }} does not serve linearizable reads"
-          description: Look at its disk, and at its links to the leader.
+          summary: "{{ or $labels.subject $labels.cluster $labels.instance }} does not serve new clients"
+          description: A connection, a login, a read or a commit fails. quarterdeck attach shows which.
+
+      - alert: quarterdeckAnswersLost
+        expr: quarterdeck_problem{problem="quarterdeckAnswersLost"}
+        for: 1m
+        annotations:
+          summary: "{{ $labels.subject }} no longer answers a question of the exporter"
+          description: Look at what has changed on the member, and on the way there.
+
+      - alert: quarterdeckOpenFilesNearLimit
+        expr: quarterdeck_problem{problem="quarterdeckOpenFilesNearLimit"}
+        annotations:
+          summary: "{{ $labels.subject }} is near its limit of open files"
+          description: Find the client that leaks connections, or raise the limit.
 
       - alert: quarterdeckLinkDown
         expr: quarterdeck_problem{problem="quarterdeckLinkDown"}

@@ -98,7 +98,7 @@ struct AlertsReport {
             _ = qd_wait([opened.mailbox.descriptor, signals.descriptor], 2, min(left, 250_000_000))
             if let signal = signals.take().first(where: \.asksToEnd) { return (cluster, signal) }
             for case .cluster(let state) in opened.mailbox.take() { cluster = state }
-            if !hasAnswered, cluster.connection == .connected, !cluster.members.isEmpty {
+            if !hasAnswered, cluster.isSeen {
                 hasAnswered = true
                 start = Clock.monotonicNanoseconds()
             }
@@ -128,7 +128,8 @@ struct AlertsReport {
         case .lost(_, let reason): unknown.append("the cluster: \(ConnectionState.silence(reason))")
         case .refused(_, let reason): unknown.append("the cluster: it does not accept the login: \(reason)")
         }
-        let isKnown = cluster.connection == .connected
+        // Without a login, a cluster can be found broken, and cannot be found healthy.
+        let isKnown = cluster.connection == .connected || cluster.isSeen && alerts.first?.severity == .critical
         let notes = health.problems.filter { isKnown && $0.severity == .note }.map { "\($0.cause) \($0.remedy)" }
         let status = !isKnown ? "unknown" : alerts.first?.severity.rawValue ?? "ok"
         if flags.json {

@@ -108,6 +108,7 @@ extension ConnectionOptions {
         configuration.keepAliveInterval = .seconds(5)
         configuration.keepAliveTimeout = .seconds(2)
         configuration.maximumBackoff = .milliseconds(500)
+        configuration.maximumLoginBackoff = .seconds(60)
         return configuration
     }
 

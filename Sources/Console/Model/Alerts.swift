@@ -32,12 +32,15 @@ public struct Alert: Hashable, Codable, Sendable {
         case notServing = "quarterdeckMemberNotServing"
         case linkDown = "quarterdeckLinkDown"
         case restarts = "quarterdeckMemberRestarts"
+        case descriptors = "quarterdeckOpenFilesNearLimit"
+        case answersLost = "quarterdeckAnswersLost"
 
         /// Whether `ClusterState.problems` shows the condition from its first moment. The other rules need several minutes of samples.
         public var isSeenAtOnce: Bool {
             switch self {
             case .noLeader, .insufficientMembers, .membersDown, .alarm, .databaseNearQuota, .membersUnseen, .memberBehind, .notStarted, .versions, .badRelease, .clocks,
-                .neverCompacted, .twoClusters, .unknownEndpoint, .dataDiffer, .notServing, .linkDown, .restarts:
+                .neverCompacted, .twoClusters, .unknownEndpoint, .dataDiffer, .notServing, .linkDown, .restarts,
+                .descriptors, .answersLost:
                 true
             case .leaderChanges, .failedProposals, .slowFsync, .slowCommit, .slowPeers, .databaseGrows, .fragmentedDatabase, .certificateExpires, .backup: false
             }

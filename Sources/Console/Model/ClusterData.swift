@@ -217,7 +217,7 @@ public struct ClusterState: Hashable, Codable, Sendable {
     public var keptDirectory: String?
     /// true: a playground of another process, which continues after this console.
     package var isGuest: Bool?
-    /// nil: no collector runs, as in a simulation or a recording of an earlier version.
+    /// nil: no observer runs, as in a simulation or a recording of an earlier version.
     package var checks: ClusterChecks?
     /// The TLS settings of this console, for the etcdctl lines that it shows. nil: it does not use TLS.
     package var tls: ClientTLS?

@@ -19,7 +19,7 @@ package final class NamedClusterMonitor: Sendable {
         var memory: TroubleMemory?
     }
 
-    /// The polling period of a cluster. Each poll takes four small requests to each member.
+    /// The polling period of a cluster. Each poll takes three small requests to each member.
     private static let periodMilliseconds: Int64 = 5_000
     /// Between two attempts to open a tunnel.
     private static let tunnelPauseMilliseconds = 30_000
@@ -89,10 +89,11 @@ package final class NamedClusterMonitor: Sendable {
         var probe: ClusterProbe
         do { probe = try ClusterProbe(file, name: name, password: nil) } catch { return update(name, round) { $0.fault = "\(error)" } }
         var hasLoggedIn = false
+        var passwordFailure: String?
         while !Task.isCancelled {
             var view = await probe.look(within: lookMilliseconds)
             // Try without a login first: many clusters answer everything, and the command may ask the person for input.
-            if !hasLoggedIn, case .success(let sight) = view, sight.refusal != nil, file.user != nil, let command = file.passwordCommand {
+            if !hasLoggedIn, probe.lacksRights, file.user != nil, let command = file.passwordCommand {
                 hasLoggedIn = true
                 do {
                     let password = try await PasswordCommand.run(command)
@@ -100,7 +101,11 @@ package final class NamedClusterMonitor: Sendable {
                     await probe.close()
                     probe = other
                     view = await probe.look(within: lookMilliseconds)
-                } catch { update(name, round) { $0.sight?.refusal = "\(error)" } }
+                } catch { passwordFailure = "\(error)" }
+            }
+            if let passwordFailure, case .success(var sight) = view {
+                sight.refusal = sight.refusal.map { _ in passwordFailure }
+                view = .success(sight)
             }
             update(name, round) { cluster in
                 switch view {

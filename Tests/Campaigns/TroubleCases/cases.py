@@ -1,7 +1,7 @@
 """Generates the case of a seed. The Swift tests read the same cases through `trouble --list`."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, TypeVar
 
 Fault = dict[str, Any]
@@ -41,6 +41,10 @@ class Case:
     busy: bool
     endpoints: str
     faults: list[Fault]
+    # The operator's user, who has a password: "root", "plain" (who may read one prefix), or "none".
+    login: str = "none"
+    # An intermediate signs the members' certificates.
+    chain: bool = False
 
     @property
     def size(self) -> int:
@@ -101,6 +105,18 @@ def generate(seed: int) -> Case:
         fault = draw_fault(kind, case, random)
         if all(are_compatible(fault, other, case.engine) for other in case.faults):
             case.faults.append(fault)
+    return add_access(case, Random(~seed))
+
+
+def add_access(case: Case, random: Random) -> Case:
+    """Draws from its own numbers, so that a seed keeps the cluster and the faults that recorded cases have."""
+    case = replace(case, login=random.pick(["none", "none", "root", "plain"]), chain=case.tls and random.chance(50))
+    for fault in case.faults_of("expired"):
+        if case.chain and random.chance(50):
+            fault["link"] = "intermediate"
+    # Our engine sends heartbeats behind its entries, so it would elect another leader.
+    if not case.faults and case.engine == "etcd" and case.voters > 1 and random.chance(30):
+        case.faults.append({"kind": "no-commit"})
     return case
 
 

@@ -30,6 +30,15 @@ rand_serial = yes
 unique_subject = no
 default_md = sha256
 policy = policy
+[intermediate]
+certificate = intermediate.pem
+private_key = intermediate-key.pem
+database = index.txt
+new_certs_dir = .
+rand_serial = yes
+unique_subject = no
+default_md = sha256
+policy = policy
 [policy]
 commonName = supplied
 """
@@ -50,24 +59,40 @@ def create_authority() -> None:
     (DIRECTORY / "index.txt").touch()
     openssl("req", "-x509", *NEW_KEY, "-keyout", "ca-key.pem", "-out", "ca.pem", "-days", "7300", "-subj", "/CN=ca")
     openssl("req", *NEW_KEY, "-keyout", str(KEY), "-out", "request.pem", "-subj", "/CN=request")
+    openssl("req", *NEW_KEY, "-keyout", "intermediate-key.pem", "-out", "intermediate-request.pem", "-subj", "/CN=i")
     KEY.chmod(0o644)
     # As in real life, peer ports do not accept the operator's certificate from the operator's address.
     issue(OPERATOR, [network.ROUTER], time.time() + LONG_LIFE_SECONDS)
 
 
-def issue_for_member(member: int, port: str, life_seconds: float = LONG_LIFE_SECONDS) -> None:
+def issue_for_member(
+    member: int, port: str, life_seconds: float = LONG_LIFE_SECONDS, intermediate_seconds: float | None = None
+) -> None:
+    """With `intermediate_seconds`, a new intermediate of that life signs it, and follows it in its file."""
     addresses = [network.address(member)] + ([network.BALANCER] if port == "client" else [])
-    issue(path(member, port), addresses, time.time() + life_seconds)
+    intermediate_end = None if intermediate_seconds is None else time.time() + intermediate_seconds
+    issue(path(member, port), addresses, time.time() + life_seconds, intermediate_end)
 
 
-def issue(target: Path, addresses: list[str], end: float) -> None:
+def issue(target: Path, addresses: list[str], end: float, intermediate_end: float | None = None) -> None:
+    chain = ""
+    if intermediate_end:
+        extensions = "basicConstraints=critical,CA:TRUE\nkeyUsage=keyCertSign\n"
+        chain = sign("intermediate-request.pem", "intermediate", "authority", extensions, intermediate_end)
+        (DIRECTORY / "intermediate.pem").write_text(chain)
     alternatives = ",".join(f"IP:{address}" for address in addresses)
     extensions = f"subjectAltName={alternatives}\nextendedKeyUsage=serverAuth,clientAuth\n"
-    (DIRECTORY / "extensions.cnf").write_text(extensions)
-    arguments = ["-config", "ca.cnf", "-extfile", "extensions.cnf", "-in", "request.pem", "-out", "new.pem"]
-    dates = ["-startdate", timestamp(time.time() - DAY_SECONDS), "-enddate", timestamp(end)]
-    openssl("ca", "-batch", "-notext", "-subj", f"/CN={target.stem}", *arguments, *dates)
+    leaf = sign("request.pem", target.stem, "intermediate" if chain else "authority", extensions, end)
+    (DIRECTORY / "new.pem").write_text(leaf + chain)
     (DIRECTORY / "new.pem").replace(target)
+
+
+def sign(request: str, common_name: str, issuer: str, extensions: str, end: float) -> str:
+    (DIRECTORY / "extensions.cnf").write_text(extensions)
+    arguments = ["-config", "ca.cnf", "-name", issuer, "-extfile", "extensions.cnf", "-in", request, "-out", "new.pem"]
+    dates = ["-startdate", timestamp(time.time() - DAY_SECONDS), "-enddate", timestamp(end)]
+    openssl("ca", "-batch", "-notext", "-subj", f"/CN={common_name}", *arguments, *dates)
+    return (DIRECTORY / "new.pem").read_text()
 
 
 def timestamp(moment: float) -> str:

@@ -3,8 +3,10 @@
 from dataclasses import dataclass
 
 from . import certificates, network
-from .grpc import Connection
+from .grpc import Connection, Refused
 from .protobuf import Message, encode
+
+PASSWORD = "trouble-password"
 
 
 @dataclass(frozen=True)
@@ -34,22 +36,60 @@ class Client:
         self.host = network.address(member)
         self.tls = tls
         self.idle: list[Connection] = []
+        # Root's. Empty: the cluster needs no login.
+        self.token = ""
 
     def call(self, method: str, requests: list[bytes], seconds: float = 5, verify: bool = False) -> list[Message]:
         """Returns no messages on failure. With `verify`, it connects anew and checks the certificate."""
+        try:
+            return self.attempt(method, requests, seconds, verify, self.token)
+        except Refused:
+            # A member forgets its tokens when it restarts.
+            if not self.token or not self.log_in(seconds):
+                return []
+        try:
+            return self.attempt(method, requests, seconds, verify, self.token)
+        except Refused:
+            return []
+
+    def log_in(self, seconds: float = 5) -> bool:
+        try:
+            responses = self.attempt("Auth/Authenticate", [encode({1: b"root", 2: PASSWORD.encode()})], seconds)
+        except Refused:
+            return False
+        for response in responses:
+            self.token = response.string(2).decode()
+        return bool(responses)
+
+    def enable_authentication(self) -> bool:
+        """Adds the users root and plain, and logs in. A step that an earlier try has done is refused."""
+        for user in (b"root", b"plain"):
+            self.call("Auth/RoleAdd", [encode({1: user})])
+            self.call("Auth/UserAdd", [encode({1: user, 2: PASSWORD.encode()})])
+            self.call("Auth/UserGrantRole", [encode({1: user, 2: user})])
+        self.call("Auth/RoleGrantPermission", [encode({1: b"plain", 2: encode({2: b"data/", 3: b"data0"})})])
+        self.call("Auth/AuthEnable", [b""])
+        return self.log_in()
+
+    def attempt(
+        self, method: str, requests: list[bytes], seconds: float, verify: bool = False, token: str = ""
+    ) -> list[Message]:
+        """Raises Refused if the server answers with an error."""
         connection = None if verify else self.borrow()
         reused = connection is not None
         try:
             context = certificates.client_context(verify) if self.tls else None
             connection = connection or Connection(self.host, network.CLIENT_PORT, context, seconds)
             connection.socket.settimeout(seconds)
-            responses = connection.call(method, requests)
+            responses = connection.call(method, requests, token)
         except OSError as error:
             if connection:
                 connection.close()
+            if isinstance(error, Refused):
+                raise
             # An idle connection may belong to an earlier process of this member.
             stale = reused and isinstance(error, ConnectionError)
-            return self.call(method, requests, seconds) if stale else []
+            return self.attempt(method, requests, seconds, token=token) if stale else []
         if verify:
             connection.close()
         else:

@@ -26,9 +26,10 @@ class Cluster:
     def found(self) -> None:
         """Returns when every member works and member 0 leads."""
         if self.case.tls:
+            intermediate = certificates.LONG_LIFE_SECONDS if self.case.chain else None
             for member in self.members:
-                certificates.issue_for_member(member.number, "client")
-                certificates.issue_for_member(member.number, "peer")
+                certificates.issue_for_member(member.number, "client", intermediate_seconds=intermediate)
+                certificates.issue_for_member(member.number, "peer", intermediate_seconds=intermediate)
         differing = self.case.faults_of("old-data", "other-data")
         snapshots = self.take_snapshots() if differing else {}
         for member in self.voters:
@@ -48,9 +49,18 @@ class Cluster:
             write_keys(self.leader, range(KEY_COUNT), b"current")
         for learner in self.members[self.case.voters:]:
             self.add_learner(learner)
+        if self.case.login != "none":
+            self.require_logins()
         require(lambda: self.leader.client.put("ready"), "the first write")
         require(lambda: all(member.client.has("ready") for member in self.present(self.members)), "replication")
         require(self.move_leader, "m0 to lead")
+
+    def require_logins(self) -> None:
+        """The judge logs in as root now, since a login needs a quorum."""
+        client = self.leader.client
+        require(client.enable_authentication, "authentication to be enabled")
+        for member in self.members:
+            member.client.token = client.token
 
     def present(self, members: list[Member]) -> list[Member]:
         """Leaves out the members that have stopped themselves because the data differ."""

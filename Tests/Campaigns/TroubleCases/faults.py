@@ -39,6 +39,14 @@ def lag(cluster: Cluster, fault: Fault) -> None:
         raise SetupError("the lagging member caught up")
 
 
+def no_commit(cluster: Cluster, fault: Fault) -> None:
+    """A wrong MTU: the followers get heartbeats, so reads succeed, and one large entry blocks all later ones."""
+    for member in cluster.members[1:]:
+        network.drop_large_packets(member.number)
+    if cluster.leader.client.put("large", os.urandom(LARGE_VALUE_BYTES)):
+        raise SetupError("the large write was committed")
+
+
 def full(cluster: Cluster, fault: Fault) -> None:
     leader = cluster.leader.client
 
@@ -67,9 +75,13 @@ def force_new_cluster(cluster: Cluster, fault: Fault) -> None:
 def expired(cluster: Cluster, fault: Fault) -> None:
     """Both engines reload certificates while they run. Established connections stay open."""
     members = [cluster.members[number] for number in fault["members"]]
+    long_life = certificates.LONG_LIFE_SECONDS
+    leaf, intermediate = (long_life, SHORT_LIFE_SECONDS) if "link" in fault else (SHORT_LIFE_SECONDS, long_life)
     for _ in range(3):
         for member in members:
-            certificates.issue_for_member(member.number, fault["port"], SHORT_LIFE_SECONDS)
+            certificates.issue_for_member(
+                member.number, fault["port"], leaf, intermediate if cluster.case.chain else None
+            )
         if eventually(lambda: all([has_expired(member, fault["port"]) for member in members]), 20):
             return
     raise SetupError("a member did not load its short-lived certificate")
@@ -125,6 +137,7 @@ def crash_loop(cluster: Cluster, fault: Fault) -> None:
 FAULTS: dict[str, Callable[[Cluster, Fault], None]] = {
     "lag": lag,
     "full": full,
+    "no-commit": no_commit,
     "new-cluster": new_cluster,
     "force-new-cluster": force_new_cluster,
     "expired": expired,

@@ -53,9 +53,9 @@ class Connection:
         self.reader.close()
         self.socket.close()
 
-    def call(self, method: str, requests: list[bytes]) -> list[bytes]:
+    def call(self, method: str, requests: list[bytes], token: str = "") -> list[bytes]:
         """Makes one concurrent call for each request. Returns the response messages of all of them."""
-        streams = [self.send(method, request) for request in requests]
+        streams = [self.send(method, request, token) for request in requests]
         while self.open_streams:
             self.receive_frame()
         messages = []
@@ -68,7 +68,7 @@ class Connection:
                 del body[:end]
         return messages
 
-    def send(self, method: str, request: bytes) -> int:
+    def send(self, method: str, request: bytes, token: str = "") -> int:
         assert len(request) <= MAX_REQUEST_BYTES, len(request)
         stream = self.next_stream
         self.next_stream += 2
@@ -81,6 +81,7 @@ class Connection:
             ":authority": self.authority,
             "content-type": "application/grpc",
             "te": "trailers",
+            **({"token": token} if token else {}),
         }
         output = frame(HEADERS, END_HEADERS, stream, b"".join(literal_header(*item) for item in headers.items()))
         body = struct.pack(">BI", 0, len(request)) + request

@@ -65,6 +65,8 @@ class Member:
         ]
         if self.case.faults_of("full"):
             flags.append(f"--quota-backend-bytes={SMALL_QUOTA_BYTES}")
+        if self.case.login != "none":
+            flags += ["--bcrypt-cost=4", "--auth-token-ttl=3600"]
         if self.case.tls:
             for prefix, port in (("--", "client"), ("--peer-", "peer")):
                 flags.append(f"{prefix}cert-file={certificates.path(self.number, port)}")

@@ -8,6 +8,7 @@ from collections.abc import Callable
 
 from . import answers, certificates, network
 from .answers import Answer
+from .client import PASSWORD
 from .cluster import Cluster
 from .programs import Programs, run
 from .sandbox import HOME, LOGS
@@ -47,7 +48,11 @@ class Outlets:
         self.ended = threading.Semaphore(0)
         self.prefix = [*network.on_host("operator"), *programs.as_user]
         self.tmux = [*self.prefix, "tmux", "-u", "-f", "/dev/null", "-S", str(HOME / "tmux")]
-        run([*self.prefix, self.quarterdeck, "clusters", "add", "trouble", *self.flags])
+        user = cluster.case.login
+        login = [] if user == "none" else ["--user", user, "--password-command", f"echo {PASSWORD}"]
+        run([*self.prefix, self.quarterdeck, "clusters", "add", "trouble", *self.flags, *login])
+        if login:
+            self.flags += ["--user", f"{user}:{PASSWORD}"]
 
     def ask(self) -> list[Answer]:
         recorder = self.start("record", ["record", "--to", str(RECORDING), *self.flags])

@@ -24,7 +24,8 @@ class Score:
 def excuses(finding: Finding, case: Case) -> frozenset[str]:
     """A green outlet is not wrong about this finding if it names one of these claims as not checked."""
     is_hidden = case.endpoints != "all" or bool(finding.members & case.members_with("unreachable"))
-    return finding.claims if is_hidden else frozenset()
+    # Only root may ask for hashes.
+    return finding.claims if is_hidden else finding.claims & ({"data"} if case.login == "plain" else set())
 
 
 def is_excused(answer: Answer, finding: Finding, case: Case) -> bool:

@@ -27,6 +27,8 @@ def names(members: Iterable[int]) -> str:
 def describe(case: Case) -> str:
     parts = [f"{case.engine} {case.voters}" + ("+1" if case.learners else "")]
     parts += ["TLS"] if case.tls else []
+    parts += ["chains"] if case.chain else []
+    parts += [] if case.login == "none" else [f"as {case.login}"]
     parts += ["busy"] if case.busy else []
     parts.append(ENDPOINTS[case.endpoints])
     faults = "; ".join(describe_fault(fault) for fault in case.faults)
@@ -37,10 +39,12 @@ def describe_fault(fault: Fault) -> str:
     kind = fault["kind"]
     if kind == "full":
         return "the database is full"
+    if kind == "no-commit":
+        return "large packets do not reach the followers"
     if kind == "links":
         return f"{fault['how']} {fault['level']} {describe_cuts(fault['cuts'])}"
     if kind == "expired":
-        return f"expired {fault['port']} certificate on {names(fault['members'])}"
+        return f"expired {fault['port']} {fault.get('link', 'certificate')} on {names(fault['members'])}"
     member = name(fault["member"])
     if kind == "crash-loop":
         return f"{member} crashes every {fault['period_seconds']} s"

@@ -93,7 +93,9 @@ extension Integration {
                 let terminal = try attach(cluster, ["--user", "root:wrong"])
                 try terminal.wait("the refusal", seconds: 30) { $0.text.contains("Log in as root") && $0.text.contains("invalid user ID or password") }
                 terminal.send("secret\r")
-                try terminal.wait("the member", seconds: 30) { $0.leaderRow == "n1" }
+                try terminal.wait("the login", seconds: 30) {
+                    $0.leaderRow == "n1" && !$0.text.contains("Log in as root")
+                }
                 terminal.send("2")
                 try terminal.wait("its keys") { $0.line(with: "there") != nil }
                 try end(terminal)

@@ -3,9 +3,9 @@ import Foundation
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import QuarterdeckConnections
 import QuarterdeckTestSupport
 import Testing
+@testable import QuarterdeckConnections
 
 @testable import QuarterdeckTestServers
 
@@ -66,7 +66,7 @@ import Testing
         let client = try EtcdClient(configuration: configuration)
         let endpoint = configuration.endpoints[0]
         #expect(try await client.get("who", options: CallOptions(endpoint: endpoint))?.valueText == "here")
-        #expect(await CertificateDates(configuration).read(at: endpoint, subject: "n1") != nil)
+        #expect(await CertificateReader(configuration).read(at: endpoint).value != nil)
         await client.close()
         try await server.stop()
     }

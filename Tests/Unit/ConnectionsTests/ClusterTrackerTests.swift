@@ -353,17 +353,17 @@ import Testing
     /// An attach begins with questions that nobody has answered yet.
     @Test func theFirstConnectionIsNoReturn() {
         var tracker = Self.attached()
-        tracker.setConnected(false, reason: "connecting", at: Self.at(0))
-        tracker.setConnected(true, reason: "", at: Self.at(300))
+        tracker.setLost("connecting", at: Self.at(0))
+        tracker.setConnected(at: Self.at(300))
         #expect(tracker.takeEvents().isEmpty)
     }
 
     @Test func lostConnectionIsToldOnceAndItsReturnToo() {
         var tracker = Self.attached()
-        tracker.setConnected(true, reason: "", at: Self.at(0))
-        tracker.setConnected(false, reason: "refused", at: Self.at(1_000))
-        tracker.setConnected(false, reason: "refused", at: Self.at(2_000))
-        tracker.setConnected(true, reason: "", at: Self.at(5_000))
+        tracker.setConnected(at: Self.at(0))
+        tracker.setLost("refused", at: Self.at(1_000))
+        tracker.setLost("refused", at: Self.at(2_000))
+        tracker.setConnected(at: Self.at(5_000))
         #expect(tracker.takeEvents().map(\.kind) == [.note("no endpoint answers: refused", isBad: true), .note("connected again after 4 s", isBad: false)])
     }
 }

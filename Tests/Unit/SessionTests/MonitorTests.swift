@@ -195,6 +195,7 @@ private final class Watched {
         try await server.start()
         try await server.perform { server in
             server.unary[.authenticate] = { connection, stream, _, _ in connection.finish(stream, .authFailed) }
+            server.unary[.status] = { connection, stream, _, _ in connection.finish(stream, .userEmpty) }
         }
         var configuration = quick(server.endpoint)
         (configuration.user, configuration.password) = ("root", "wrong")

@@ -8,7 +8,7 @@ package final class ClusterProbe: Sendable {
     package struct Silence: Error, Hashable { package var reason: String }
 
     private let client: EtcdClient
-    private let collector: EvidenceCollector
+    private let observer: LiveObserver
 
     /// - Parameter password: of the file's user. nil: without a login.
     /// - Throws: `CommandFailure` or `EtcdError` when the certificates cannot be used. Connects to nothing yet.
@@ -16,19 +16,23 @@ package final class ClusterProbe: Sendable {
         let connection = try file.connection(password: password)
         let configuration = try connection.configurationForMembers()
         client = try EtcdClient(configuration: configuration)
-        var options = EvidenceCollector.Options()
-        (options.metricsEndpoints, options.pageMilliseconds) = (connection.metricsEndpoints, 30_000)
-        let access = ClientAccess(client, metricsEndpoints: connection.metricsEndpoints)
-        collector = EvidenceCollector(access, name: name, given: configuration.endpoints, options: options)
+        let pace = Observer.Pace.onDemand(pageMilliseconds: 30_000)
+        let options = Observer.Options(pace, metricsEndpoints: connection.metricsEndpoints)
+        observer = LiveObserver(client, cluster: ClusterState(name: name, kind: .attached), options: options)
     }
 
-    package func close() async { await client.close() }
+    /// Whether a question was refused that another login might get answered.
+    package var lacksRights: Bool { observer.read(\.lacksRights) }
+
+    package func close() async {
+        await observer.stop()
+        await client.close()
+    }
 
     /// - Parameter milliseconds: the time for deciding all claims.
     package func look(within milliseconds: Int64) async -> Result<ClusterSight, Silence> {
-        let look = await collector.settle(within: milliseconds)
-        let login = look.visits.compactMap(\.silence).first { $0.cause == .login }
-        guard look.isAnswered || login != nil else {
+        let look = await observer.inspect(.verdict(withinMilliseconds: milliseconds))
+        guard look.isAnswered else {
             let reasons = look.visits.filter { client.configuration.endpoints.contains($0.endpoint) }.map {
                 "\($0.endpoint.text): \($0.silence?.reason ?? "no answer")"
             }
@@ -37,9 +41,8 @@ package final class ClusterProbe: Sendable {
         if look.cluster.members.isEmpty, look.visits.contains(where: { $0.status?.isLearner == true }) {
             return .failure(Silence(reason: ConnectionState.silence(ConnectionState.onlyLearner)))
         }
-        let isKnown = look.isAnswered && !look.cluster.members.isEmpty
-        var sight = isKnown ? ClusterSight(look.cluster, at: look.at) : ClusterSight(at: look.at)
-        sight.refusal = sight.refusal ?? look.visits.lazy.compactMap(\.refusal).first ?? (isKnown ? nil : login?.reason)
+        var sight = look.members.isEmpty ? ClusterSight(at: look.at) : ClusterSight(look.cluster, at: look.at)
+        if case .refused(_, let reason) = look.cluster.connection { sight.refusal = reason }
         return .success(sight)
     }
 }
@@ -63,10 +66,10 @@ extension ClusterSight {
         let largest = reported.max { ($0.limitedBytes ?? 0) < ($1.limitedBytes ?? 0) }
         (databaseBytes, quotaBytes, version) = (largest?.limitedBytes, largest?.quotaBytes, reported.first?.version)
         health = Health(cluster, verdict, at: now)
-        let problems = health?.problems.filter { $0.severity > .note } ?? []
+        let problems = health?.problems.filter { $0.severity > .note && $0.kind != .loginRefused } ?? []
         self.problems = problems.map { "\($0.cause) \($0.remedy)" }
-        worst = problems.first
+        worst = health?.status == .unknown ? nil : problems.first
         isUrgent = problems.first?.severity == .critical
-        refusal = cluster.members.lazy.compactMap(\.refusal).first
+        refusal = cluster.isBehindProxy ? nil : cluster.members.lazy.compactMap(\.refusal).first
     }
 }

@@ -2,121 +2,190 @@ import Base
 import Client
 import QuarterdeckModel
 
-/// Decides which ports to read certificates from, and checks their dates. Open connections outlive a certificate, so a
+/// Decides which ports to read certificates from, and checks their chains. Open connections outlive a certificate, so a
 /// cluster works until a member has to connect again.
 struct CertificateChecks: Sendable {
     /// A port of a member that uses TLS.
-    struct Port: Hashable, Sendable {
+    private struct Port {
         var member: MemberID
+        var name: String
         var topic: Check.Topic
         var endpoint: Endpoint
-        /// `m1's peer certificate`.
-        var subject: String
-        /// Why its member does not answer. nil: it does.
-        var absence: String?
+        /// A port that cannot be read now keeps its last known certificates.
+        var found: (certificates: PortCertificates, at: Moment)?
+        var triedAt: Moment?
+        /// The reasons of the tries in a row that have failed, the last two at most.
+        var failures: [String] = []
 
-        /// A member's absence does not make it another port.
-        static func == (a: Port, b: Port) -> Bool { (a.endpoint, a.subject) == (b.endpoint, b.subject) }
-        func hash(into hasher: inout Hasher) { hasher.combine(subject) }
-    }
-
-    private struct Reading {
-        /// A certificate that cannot be read now keeps its last known dates.
-        var certificate: AlertSample.Certificate?
-        var readAt: Moment
-        var triedAt: Moment
-        /// Tries in a row that have failed.
-        var failures = 0
+        /// `m1's peer certificate`, and the same for its intermediates.
+        var dates: [AlertSample.Certificate] {
+            let noun = topic == .peerCertificates ? "peer certificate" : "certificate"
+            return (found?.certificates.chain ?? []).enumerated().map { place, link in
+                var link = link
+                link.subject = place == 0 ? "\(name)'s \(noun)" : "\(name)'s intermediate \(noun) \"\(link.subject)\""
+                return link
+            }
+        }
     }
 
     /// etcd logs a warning for each of these connections to its peer port.
     private static let periodMilliseconds: Int64 = 3_600_000
-    /// The period for a certificate that is not valid, or cannot be read.
+    /// The period for a certificate that ends soon, has a fault or cannot be read, and for this client's files.
     private static let retryMilliseconds: Int64 = 60_000
+    /// The period for an invalid one, and while the member does not answer: a new certificate may be the cause.
+    private static let troubleMilliseconds: Int64 = 15_000
 
-    private var readings: [Port: Reading] = [:]
+    private var ports: [Port] = []
     private var own: [AlertSample.Certificate] = []
-    private var ownReadAt: Moment?
+    private var ownAskedAt: Moment?
 
-    /// - Parameter place: the endpoint at which the member has answered last.
-    static func ports(of sighting: Sighting, place: Endpoint?, usesTLS: Bool) -> [Port] {
-        var ports: [Port] = []
-        if let client = place ?? sighting.member.clientEndpoints.first, client.isTLS ?? usesTLS {
-            let subject = "\(sighting.name)'s certificate"
-            ports.append(Port(member: sighting.id, topic: .clientCertificates, endpoint: client, subject: subject))
+    mutating func questions(about sightings: [Sighting], given: [Endpoint], usesTLS: Bool, at now: Moment) -> [Question]
+    {
+        ports = sightings.flatMap { ports(of: $0, usesTLS: usesTLS) }
+        var questions: [Question] = []
+        if ownAskedAt.map({ !(0..<Self.retryMilliseconds).contains(now - $0) }) ?? true {
+            ownAskedAt = now
+            questions.append(.ownCertificates)
         }
-        if let peer = sighting.member.peerURLs.compactMap({ try? Endpoint($0) }).first(where: { $0.isTLS == true }) {
-            let subject = "\(sighting.name)'s peer certificate"
-            ports.append(Port(member: sighting.id, topic: .peerCertificates, endpoint: peer, subject: subject))
+        guard sightings.contains(where: { $0.visit != nil }) else { return questions }
+        // Through a forwarded port or a container's, a member's 127.0.0.1 is not ours.
+        let isLocal = sightings.contains { sighting in
+            sighting.visit.map { MemberAddress(endpoint: $0.endpoint, advertised: sighting.member.endpoints).isOwn }
+                == true
         }
-        for place in ports.indices where sighting.visit == nil { ports[place].absence = sighting.absence }
-        return ports
+        for port in ports where isLocal || given.contains(port.endpoint) || !port.endpoint.isLoopback {
+            guard let sighting = sightings.first(where: { $0.id == port.member }) else { continue }
+            let period = period(of: port, sighting, at: now)
+            if port.triedAt.map({ !(0..<period).contains(now - $0) }) ?? true {
+                questions.append(.certificates(port.endpoint))
+            }
+        }
+        return questions
     }
 
-    func due(_ ports: [Port], at now: Moment) -> [Port] {
-        ports.filter { port in
-            guard let reading = readings[port] else { return true }
-            // A busy machine may miss the time limit once.
-            if reading.failures == 1, port.absence == nil { return true }
-            let isFine = reading.failures == 0 && reading.certificate.map { $0.alert(at: now) == nil } == true
-            return now - reading.triedAt >= (isFine ? Self.periodMilliseconds : Self.retryMilliseconds)
-        }
+    private func period(of port: Port, _ sighting: Sighting, at now: Moment) -> Int64 {
+        // A busy machine may miss the time limit once.
+        if port.failures.count == 1, sighting.visit != nil { return 0 }
+        let isInTrouble = sighting.visit == nil || sighting.visit?.read?.silence != nil
+        let isInvalid = port.dates.contains { !$0.isValid(at: now) }
+        // A new connection has just accepted it, so it was renewed, or this client does not verify.
+        if isInvalid, port.topic == .clientCertificates, sighting.hasServed { return 0 }
+        if isInTrouble || isInvalid, port.found != nil { return Self.troubleMilliseconds }
+        let isFine = port.failures.isEmpty && port.dates.allSatisfy { $0.alert(at: now) == nil }
+        return isFine && objection(to: port) == nil ? Self.periodMilliseconds : Self.retryMilliseconds
     }
 
-    func areOwnDue(at now: Moment) -> Bool { ownReadAt.map { now - $0 >= Self.retryMilliseconds } ?? true }
+    private func ports(of sighting: Sighting, usesTLS: Bool) -> [Port] {
+        let client = (sighting.place ?? sighting.member.endpoints.first).flatMap { $0.isTLS ?? usesTLS ? $0 : nil }
+        let peer = sighting.member.peerURLs?.compactMap { try? Endpoint($0) }.first { $0.isTLS == true }
+        return [(Check.Topic.clientCertificates, client), (.peerCertificates, peer)].compactMap { topic, endpoint in
+            guard let endpoint else { return nil }
+            var port =
+                ports.first { $0.member == sighting.id && $0.endpoint == endpoint }
+                ?? Port(member: sighting.id, name: "", topic: topic, endpoint: endpoint)
+            port.name = sighting.name
+            return port
+        }
+    }
 
     /// The member has restarted, perhaps with new certificates.
     mutating func forget(_ member: MemberID) {
-        for port in readings.keys where port.member == member { readings[port]?.triedAt = Moment(milliseconds: 0) }
+        for place in ports.indices where ports[place].member == member {
+            (ports[place].triedAt, ports[place].failures) = (nil, [])
+        }
     }
 
-    mutating func take(_ certificate: AlertSample.Certificate?, from port: Port, at now: Moment) {
-        let old = readings[port]
-        let readAt = certificate == nil ? old?.readAt ?? now : now
-        readings[port] = Reading(
-            certificate: certificate ?? old?.certificate, readAt: readAt, triedAt: now,
-            failures: certificate == nil ? (old?.failures ?? 0) + 1 : 0)
+    mutating func take(_ outcome: Outcome<PortCertificates>, from endpoint: Endpoint, at now: Moment) {
+        for place in ports.indices where ports[place].endpoint == endpoint {
+            ports[place].triedAt = now
+            ports[place].failures = outcome.failure.map { ports[place].failures.suffix(1) + [$0] } ?? []
+            if let found = outcome.value { ports[place].found = (found, now) }
+        }
     }
 
-    mutating func take(own found: [AlertSample.Certificate], at now: Moment) {
+    mutating func take(own found: [AlertSample.Certificate]) {
         own = found + own.filter { old in !found.contains { $0.subject == old.subject } }
-        ownReadAt = now
     }
 
+    /// Of a bundle of authorities, the one in use that ends first.
     var certificates: [AlertSample.Certificate] {
-        (own + readings.values.compactMap(\.certificate)).sorted { $0.subject < $1.subject }
+        let all = own + ports.flatMap(\.dates) + ports.compactMap(\.found?.certificates.authority)
+        return Dictionary(grouping: all, by: \.subject).values.compactMap { $0.min { $0.notAfter < $1.notAfter } }
+            .sorted { $0.subject < $1.subject }
     }
 
-    mutating func check(_ ports: [Port], into checks: inout RoundChecks) {
-        readings = readings.filter { ports.contains($0.key) }
-        let now = checks.now
-        guard !ports.isEmpty else { return checks.add(.peerCertificates, .holds, [], "the members do not use TLS") }
+    // MARK: Judging
+
+    func check(_ sightings: [Sighting], into checks: inout RoundChecks) {
+        if sightings.contains(where: { $0.member.peerURLs == nil }) {
+            checks.add(.peerCertificates, .unchecked, [], "the members are listed only after a login")
+        } else if ports.isEmpty {
+            checks.add(.peerCertificates, .holds, [], "the members do not use TLS")
+        }
         for (topic, side) in [(Check.Topic.clientCertificates, "client"), (.peerCertificates, "peer")] {
             let own = ports.filter { $0.topic == topic }
-            let unread = own.filter { readings[$0]?.certificate == nil }
-            for port in unread {
-                let place = unread.count == own.count ? port.endpoint.portText : port.endpoint.text
-                let isOpen = readings[port]?.failures == 1 && port.absence == nil
-                let reason = port.absence ?? "\(place) is not reachable from here"
-                checks.add(topic, isOpen ? .open : .unchecked, [port.member], reason)
+            let sound = own.filter { port in
+                guard let sighting = sightings.first(where: { $0.id == port.member }) else { return false }
+                return check(port, of: sighting, isAnyRead: own.contains { $0.found != nil }, into: &checks)
             }
-            var valid: [(member: MemberID, end: Moment, at: Moment)] = []
-            for port in own {
-                guard let reading = readings[port], let certificate = reading.certificate else { continue }
-                if certificate.isValid(at: now) {
-                    valid.append((port.member, certificate.notAfter, reading.readAt))
-                } else {
-                    let fault = now < certificate.notBefore ? "is not valid yet" : "has expired"
-                    checks.add(topic, .fails, [port.member], "\(port.subject) \(fault)", at: reading.readAt)
-                }
-            }
-            guard let end = valid.map(\.end).min() else { continue }
+            guard let end = sound.flatMap(\.dates).map(\.notAfter).min() else { continue }
             let text = "\(side) certificates last until \(Format.day(end, zone: 0))"
-            checks.add(topic, .holds, valid.map(\.member), text, at: valid.map(\.at).min())
+            checks.add(topic, .holds, sound.map(\.member), text, at: sound.compactMap(\.found?.at).min())
         }
+    }
+
+    /// - Returns: whether nothing is wrong with it.
+    private func check(_ port: Port, of sighting: Sighting, isAnyRead: Bool, into checks: inout RoundChecks) -> Bool {
+        let isPresent = sighting.visit != nil
+        guard let (found, at) = port.found else {
+            let place = isAnyRead ? port.endpoint.text : port.endpoint.portText
+            let reason = isPresent ? "\(place) is not reachable from here" : sighting.absence
+            checks.add(port.topic, port.failures.count == 1 && isPresent ? .open : .unchecked, [port.member], reason)
+            return false
+        }
+        if isPresent, port.failures.count > 1, let reason = port.failures.last {
+            let text = "\(port.dates[0].subject) cannot be read any more (\(reason))"
+            checks.add(.answers, .fails, [port.member], text)
+        }
+        let links = port.dates + [found.authority].compactMap(\.self)
+        if let invalid = links.first(where: { !$0.isValid(at: checks.now) }) {
+            let fault = checks.now < invalid.notBefore ? "is not valid yet" : "has expired"
+            checks.add(port.topic, .fails, [port.member], "\(invalid.subject) \(fault)", at: at)
+            return false
+        }
+        guard let (text, isCertain) = objection(to: port) else { return true }
+        // The member has started with this certificate, and its peers have accepted it.
+        let hasRejoined =
+            sighting.hasServed && sighting.metrics?.reading.startMoment.map { $0 > links[0].notBefore } == true
+        let state: Check.State = isCertain || !hasRejoined ? .fails : .unchecked
+        checks.add(port.topic, state, [port.member], "\(port.dates[0].subject) \(text)", at: at)
+        return false
+    }
+
+    /// Why the peers may reject a certificate. Each round's new connection tries those of the client ports.
+    ///
+    /// Only a member's flags show whether it connects with another certificate, and which authorities it trusts.
+    private func objection(to port: Port) -> (text: String, isCertain: Bool)? {
+        guard port.topic == .peerCertificates, let found = port.found?.certificates, !found.isSelfSigned else {
+            return nil
+        }
+        if !found.namesHost { return ("does not name the host of \(port.endpoint.text)", true) }
+        if !found.allowsServer { return ("lacks the usage serverAuth", true) }
+        if !found.allowsClient { return ("lacks the usage clientAuth", false) }
+        let peers = ports.filter { $0.topic == .peerCertificates }
+        let others = peers.compactMap(\.found?.certificates).filter { other in
+            let areKeysKnown = !other.issuerKey.isEmpty && !found.issuerKey.isEmpty
+            return other.issuer != found.issuer || areKeysKnown && other.issuerKey != found.issuerKey
+        }
+        guard others.count > peers.count / 2 else { return nil }
+        return ("is from another authority than most of the others (\(found.issuer))", false)
     }
 }
 
 extension Endpoint {
     fileprivate var portText: String { if case .tcp(_, let port) = address { "port \(port)" } else { text } }
+
+    fileprivate var isLoopback: Bool {
+        if case .tcp(let host, _) = address { MemberAddress.isLoopback(host) } else { true }
+    }
 }

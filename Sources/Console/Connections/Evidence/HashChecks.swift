@@ -7,7 +7,18 @@ import QuarterdeckModel
 /// etcd reads its whole database for a hash, and writes may wait for that. So a large store is hashed rarely, and never
 /// by a command that looks only once.
 struct HashChecks: Sendable {
-    typealias Hashes = [MemberID: Result<KeyValueHash, EtcdError>]
+    typealias Hashes = [MemberID: Outcome<KeyValueHash>]
+
+    /// One comparison, from its first question to its last answer.
+    private struct Run {
+        var sightings: [Sighting]
+        /// 0: each member's newest.
+        var revision: Revision
+        var isLarge: Bool
+        var hashes: Hashes = [:]
+
+        var missing: [Sighting] { HashChecks.candidates(sightings).filter { hashes[$0.id] == nil } }
+    }
 
     /// A store up to this size takes about a tenth of a second.
     private static let smallBytes: Int64 = 100 << 20
@@ -24,6 +35,10 @@ struct HashChecks: Sendable {
     private var hasDiffered = false
     /// The voters that were asked last, and have answered in each round since. A restart may bring other data.
     private var covered: Set<MemberID> = []
+    /// The members that have returned a hash before, and those of them that have failed the last time.
+    private var hashed: Set<MemberID> = []
+    private var failing: Set<MemberID> = []
+    private var run: Run?
     private let start: Moment
 
     init(at now: Moment) { start = now }
@@ -33,11 +48,46 @@ struct HashChecks: Sendable {
     }
 
     /// Learners refuse the call.
-    static func candidates(_ sightings: [Sighting]) -> [Sighting] { sightings.filter { $0.status?.isLearner == false } }
+    private static func candidates(_ sightings: [Sighting]) -> [Sighting] {
+        sightings.filter { $0.status?.isLearner == false }
+    }
 
-    func isDue(_ sightings: [Sighting], isLarge: Bool, at now: Moment) -> Bool {
+    var isRunning: Bool { run != nil }
+    /// A large store may take minutes, so it is hashed beside the rounds.
+    var delaysRound: Bool { run?.isLarge == false }
+
+    /// Hashes a large store on one member after the other, so that only one is busy at a time.
+    var questions: [Question] {
+        guard let run else { return [] }
+        return run.missing.prefix(run.isLarge ? 1 : .max).compactMap(\.visit?.endpoint).map {
+            .hash($0, run.revision, isLarge: run.isLarge)
+        }
+    }
+
+    mutating func beginIfDue(_ sightings: [Sighting], allowsLarge: Bool, at now: Moment) {
+        let isLarge = Self.size(sightings) > Self.smallBytes
+        guard run == nil, allowsLarge || !isLarge, isDue(sightings, isLarge: isLarge, at: now) else { return }
+        // All have this revision. One that is far behind may be at a revision that the others have compacted.
         let candidates = Self.candidates(sightings)
-        guard candidates.count > 1, isLarge == (Self.size(sightings) > Self.smallBytes) else { return false }
+        let serving = candidates.filter(\.hasServed)
+        let revision = (serving.count > 1 ? serving : candidates).map(\.statusRevision).min() ?? 0
+        run = Run(sightings: sightings, revision: revision, isLarge: isLarge)
+    }
+
+    mutating func take(_ outcome: Outcome<KeyValueHash>, to question: Question, at now: Moment) {
+        guard var run, questions.contains(question), case .hash(let endpoint, _, _) = question,
+            let member = run.missing.first(where: { $0.visit?.endpoint == endpoint })
+        else { return }
+        run.hashes[member.id] = outcome
+        // Earlier releases refuse the compacted revision itself.
+        if outcome.refusal?.cause == .compacted, run.revision != 0 { (run.revision, run.hashes) = (0, [:]) }
+        self.run = run.missing.isEmpty ? nil : run
+        if run.missing.isEmpty { take(run.hashes, revision: run.revision, run.sightings, at: now) }
+    }
+
+    private func isDue(_ sightings: [Sighting], isLarge: Bool, at now: Moment) -> Bool {
+        let candidates = Self.candidates(sightings)
+        guard candidates.count > 1 else { return false }
         if isOpen { return true }
         if isLarge { return now - (lastAt ?? start) >= Self.largePeriodMilliseconds }
         guard let lastAt, covered.isSuperset(of: candidates.ids) else { return true }
@@ -45,9 +95,14 @@ struct HashChecks: Sendable {
         return now - lastAt >= (isSettled ? Self.smallPeriodMilliseconds : Self.retryMilliseconds)
     }
 
-    var isOpen: Bool { results.contains { $0.state == .open } }
+    private var isOpen: Bool { results.contains { $0.state == .open } }
 
     mutating func forget(_ member: MemberID) { covered.remove(member) }
+
+    mutating func forgetRights() {
+        (hashed, failing) = ([], [])
+        if results.contains(where: { $0.state == .unchecked || $0.topic == .answers }) { covered = [] }
+    }
 
     /// - Parameter revision: the one that was asked for. 0: each member's newest.
     mutating func take(_ hashes: Hashes, revision: Revision, _ sightings: [Sighting], at now: Moment) {
@@ -55,11 +110,18 @@ struct HashChecks: Sendable {
         var answers: [(sighting: Sighting, hash: KeyValueHash)] = []
         for sighting in sightings {
             switch hashes[sighting.id] {
-            case .success(let hash)? where hash.header.memberID == sighting.member.id: answers.append((sighting, hash))
-            case .success?: add(.unchecked, [sighting.id], "another member answers at \(sighting.name)'s endpoint")
-            case .failure(.service(let refusal))? where MemberProbe.isAboutRights(refusal):
+            case .answered(let hash)? where hash.header.memberID == sighting.id:
+                answers.append((sighting, hash))
+                hashed.insert(sighting.id)
+                failing.remove(sighting.id)
+            case .answered?: add(.unchecked, [sighting.id], "another member answers at \(sighting.name)'s endpoint")
+            case let outcome? where hashed.contains(sighting.id):
+                let text = "\(sighting.name) does not return a hash any more (\(outcome.failure ?? ""))"
+                let state: Check.State = failing.insert(sighting.id).inserted ? .open : .fails
+                results.append(Check(.answers, state, [sighting.id], text, at: now))
+            case .refused(let refusal)? where refusal.isAboutUser:
                 add(.unchecked, [sighting.id], "they need the root role")
-            case .failure(let error)?: add(.unchecked, [sighting.id], "\(sighting.name): \(error)")
+            case let outcome?: add(.unchecked, [sighting.id], "\(sighting.name): \(outcome.failure ?? "")")
             case nil: break
             }
         }
@@ -77,9 +139,9 @@ struct HashChecks: Sendable {
                 tries < Self.maxTries ? .open : .unchecked, members.ids, "the members have compacted differently")
         }
         let groups = Dictionary(grouping: answers, by: \.hash.hash).values.map { $0.map(\.sighting) }
-        let hashed = Format.count(revision != 0 ? revision : first.header.revision)
+        let hashedAt = Format.count(revision != 0 ? revision : first.header.revision)
         let wasSuspected = exchange(&hasDiffered, with: groups.count > 1)
-        guard groups.count > 1 else { return add(.holds, members.ids, "the same hash at revision \(hashed)") }
+        guard groups.count > 1 else { return add(.holds, members.ids, "the same hash at revision \(hashedAt)") }
         // Releases differ in whether they hash a deletion at the compacted revision. (etcd's issue 18089)
         guard first.compactRevision <= 0 || Set(members.compactMap(\.status?.version)).count == 1 else {
             return add(.unchecked, members.ids, "the members' releases hash differently")
@@ -87,7 +149,7 @@ struct HashChecks: Sendable {
         let odd = sightings.outliers(groups)
         let names = sightings.filter { odd.contains($0.id) }.subject("has", "have")
         let difference = odd.isEmpty ? "no majority has the same hash" : "\(names) another hash than the majority"
-        add(wasSuspected ? .fails : .open, odd, "the members' data differ: \(difference) at revision \(hashed)")
+        add(wasSuspected ? .fails : .open, odd, "the members' data differ: \(difference) at revision \(hashedAt)")
     }
 
     private mutating func add(_ state: Check.State, _ members: [MemberID], _ text: String) {
@@ -99,8 +161,9 @@ struct HashChecks: Sendable {
         covered.formIntersection(sightings.filter { $0.status != nil }.ids)
         // The member that differed may have been replaced.
         results.removeAll { !$0.members.isEmpty && Set($0.members).isDisjoint(with: sightings.ids) }
+        results.removeAll { $0.topic == .answers && covered.isDisjoint(with: $0.members) }
         if Self.candidates(sightings).count < 2 { results.removeAll { $0.state == .open } }
-        for result in results { checks.add(.hashes, result.state, result.members, result.text, at: result.at) }
+        for result in results { checks.add(result.topic, result.state, result.members, result.text, at: result.at) }
         let size = Self.size(sightings)
         for sighting in sightings where !covered.contains(sighting.id) || results.isEmpty {
             let reason: String

@@ -4,15 +4,17 @@ import QuarterdeckModel
 
 /// Decides which cluster the endpoints mean, and checks that all of them lead to its members.
 struct IdentityChecks: Sendable {
-    private let given: [Endpoint]
+    /// nil: no member has named its cluster yet.
+    private(set) var clusterID: ClusterID?
+    /// False: `clusterID` is only that of the first answer.
+    private(set) var isChosen = false
     /// The members of that cluster that have answered in the last round.
-    private(set) var home: [EndpointIdentity] = []
-    /// The answers of other clusters that count against it.
-    private(set) var strangers: [EndpointIdentity] = []
+    private var home: [EndpointIdentity] = []
+    /// The answers of other clusters, and those of them that count against it.
+    private var outsiders: [EndpointIdentity] = []
+    private var strangers: [EndpointIdentity] = []
     /// The member that has answered last at each given endpoint.
     private var owners: [Endpoint: MemberID] = [:]
-
-    init(given: [Endpoint]) { self.given = given }
 
     /// The leader's list, which is the newest.
     var members: [Member]? {
@@ -21,40 +23,44 @@ struct IdentityChecks: Sendable {
             .members
     }
 
-    func isAtHome(_ identity: EndpointIdentity) -> Bool { home.allSatisfy(identity.isOfSameCluster) }
+    func isForeign(_ header: ResponseHeader) -> Bool { isForeign(header.clusterID, header.memberID) }
+    func isForeign(_ identity: EndpointIdentity) -> Bool { isForeign(identity.clusterID, identity.memberID) }
+
+    /// `--force-new-cluster` keeps the cluster's ID, so the member counts, too.
+    private func isForeign(_ cluster: ClusterID, _ member: MemberID) -> Bool {
+        cluster != clusterID ?? cluster || outsiders.contains { $0.clusterID == cluster && $0.memberID == member }
+    }
 
     var mismatch: ClusterMismatch? {
         strangers.isEmpty ? nil : ClusterMismatch([home] + EndpointIdentity.clusters(among: strangers))
     }
 
+    mutating func assume(_ first: EndpointIdentity) { clusterID = first.clusterID }
+
     /// Keeps the cluster of the last round while one of its members answers. Otherwise takes the one with most members.
-    /// - Parameter answers: those of the given endpoints.
-    mutating func choose(among answers: [EndpointIdentity]) {
+    ///
+    /// Addresses that only the members advertise may mean another machine here, as a container's 127.0.0.1 does. So
+    /// another cluster at one of them counts only if a member has answered at its own advertised address.
+    mutating func choose(given: [EndpointIdentity], advertised: [EndpointIdentity]) {
         func rank(_ group: [EndpointIdentity]) -> (Int, Int, Int, UInt64) {
-            let isKnown = !home.isEmpty && group.allSatisfy { $0.clusterID == home[0].clusterID }
+            let isKnown = isChosen && group[0].clusterID == clusterID
             let listed = group.compactMap(\.members?.count).max() ?? 0
             return (isKnown ? 1 : 0, Set(group.map(\.memberID)).count, listed, group[0].clusterID.rawValue)
         }
-        let clusters = EndpointIdentity.clusters(among: answers)
-        strangers = []
-        guard let best = clusters.max(by: { rank($0) < rank($1) }) else { return }
-        strangers = clusters.filter { $0 != best }.flatMap(\.self)
-        home = best
+        // If no given endpoint answers now, the members that were found earlier still know their cluster.
+        let clusters = EndpointIdentity.clusters(among: given.isEmpty ? advertised.filter { !isForeign($0) } : given)
+        guard let best = clusters.max(by: { rank($0) < rank($1) }) else { return (home, strangers) = ([], []) }
+        (clusterID, isChosen) = (best[0].clusterID, true)
         for identity in best { owners[identity.endpoint] = identity.memberID }
+        let others = clusters.filter { $0 != best }.flatMap(\.self)
+        let foreign = advertised.filter { !best.allSatisfy($0.isOfSameCluster) }
+        home = best + advertised.filter { !foreign.contains($0) && !best.contains($0) }
+        outsiders = others + foreign
+        strangers = !given.isEmpty && home.contains { $0.members != nil && $0.isAdvertised } ? outsiders : others
     }
 
-    /// Takes the answers at addresses that only the members advertise.
-    ///
-    /// These may mean another machine here, as a container's 127.0.0.1 does. So another cluster at one of them counts
-    /// only if a member has answered at its own advertised address.
-    mutating func add(advertised answers: [EndpointIdentity]) {
-        let foreign = answers.filter { !isAtHome($0) }
-        home += answers.filter(isAtHome)
-        if home.contains(where: { $0.members != nil && $0.isAdvertised }) { strangers += foreign }
-    }
-
-    func check(_ sightings: [Sighting], _ visits: [Visit], checksStrays: Bool, into checks: inout RoundChecks) {
-        let present = sightings.filter { $0.visit?.member != nil }
+    func check(_ sightings: [Sighting], _ directory: Directory, checksStrays: Bool, into checks: inout RoundChecks) {
+        let present = sightings.filter { $0.visit?.identity != nil }
         let displaced = sightings.filter { sighting in
             sighting.visit == nil && strangers.contains { sighting.member.advertises($0.endpoint) }
         }
@@ -69,17 +75,17 @@ struct IdentityChecks: Sendable {
             let text = "\(present.subject("answers", "answer")) for cluster \(Format.hex(id))"
             checks.add(.clusters, .holds, present.ids, text)
         }
-        for sighting in sightings where sighting.visit?.member == nil {
+        for sighting in sightings where sighting.visit?.identity == nil {
             checks.add(.endpoints, .unchecked, [sighting.id], sighting.absence)
         }
-        if checksStrays { checkStrays(sightings, visits, into: &checks) }
+        if checksStrays, directory.isListed { checkStrays(sightings, directory, into: &checks) }
     }
 
     /// A given endpoint that is silent may be a forwarded port of a member. If there are more of those than members
     /// without an endpoint, the cluster lacks a member that the user expects.
-    private func checkStrays(_ sightings: [Sighting], _ visits: [Visit], into checks: inout RoundChecks) {
-        let ids = Set(sightings.ids)
-        let strays = visits.filter { visit in
+    private func checkStrays(_ sightings: [Sighting], _ directory: Directory, into checks: inout RoundChecks) {
+        let (ids, given) = (Set(sightings.ids), directory.given)
+        let strays = directory.visits.filter { visit in
             guard given.contains(visit.endpoint), visit.silence != nil else { return false }
             guard !strangers.contains(where: { $0.endpoint == visit.endpoint }) else { return false }
             if let owner = owners[visit.endpoint], ids.contains(owner) || checks.excused.contains(owner) {
@@ -96,13 +102,5 @@ struct IdentityChecks: Sendable {
         guard strays.count > uncovered else { return checks.add(.endpoints, .unchecked, [], silence) }
         let text = "\(silence) (\(reason)), and the cluster has only \(sightings.names)"
         checks.suspect(.endpoints, [], text, milliseconds: 1_000)
-    }
-}
-
-extension Member {
-    var clientEndpoints: [Endpoint] { clientURLs.compactMap { try? Endpoint($0) } }
-
-    package func advertises(_ endpoint: Endpoint) -> Bool {
-        clientEndpoints.contains { $0.address == endpoint.address }
     }
 }

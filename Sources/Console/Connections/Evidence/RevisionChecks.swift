@@ -10,6 +10,13 @@ struct RevisionChecks: Sendable {
 
     private var comparedAt: [MemberID: Moment] = [:]
 
+    /// A second read through each member whose first one has returned less than another's.
+    static func questions(about sightings: [Sighting]) -> [Question] {
+        guard let highest = sightings.compactMap({ $0.revision(\.read) }).max() else { return [] }
+        let low = sightings.filter { $0.revision(\.read) ?? highest < highest }
+        return low.compactMap(\.visit?.endpoint).map(Question.reread)
+    }
+
     mutating func check(_ sightings: [Sighting], into checks: inout RoundChecks) {
         guard sightings.count > 1 else {
             return checks.add(.revisions, .holds, sightings.ids, "there is only one copy")
@@ -18,12 +25,15 @@ struct RevisionChecks: Sendable {
         comparedAt = comparedAt.filter { id, at in
             now - at < Self.lifeMilliseconds && sightings.contains { $0.id == id && $0.visit != nil }
         }
-        let read = sightings.filter { $0.revision(\.secondRead) != nil }
-        if let floor = sightings.compactMap({ $0.revision(\.read) }).max(), read.count > 1 {
-            let low = read.filter { $0.revision(\.secondRead) ?? floor < floor }
+        let floor = sightings.compactMap { $0.revision(\.read) }.max()
+        let read = sightings.filter {
+            $0.revision(\.read) != nil && $0.revision(\.read) == floor || $0.revision(\.reread) != nil
+        }
+        if let floor, read.count > 1 {
+            let low = read.filter { $0.revision(\.read) != floor && $0.revision(\.reread) ?? floor < floor }
             guard low.isEmpty else {
                 let high = read.filter { !low.ids.contains($0.id) }
-                let groups = [(low, low.compactMap { $0.revision(\.secondRead) }.max() ?? 0), (high, floor)]
+                let groups = [(low, low.compactMap { $0.revision(\.reread) }.max() ?? 0), (high, floor)]
                 let (odd, text) = Self.difference(groups.filter { !$0.0.isEmpty }, among: sightings)
                 return checks.add(.revisions, .fails, odd, text)
             }
@@ -66,8 +76,8 @@ extension Sighting {
     var statusRevision: Revision { status?.header.revision ?? 0 }
 
     /// nil: the read failed, or a load balancer has passed it to another member.
-    fileprivate func revision(_ read: KeyPath<Visit, ReadResult?>) -> Revision? {
-        guard case .served(let header?)? = visit?[keyPath: read], header.memberID == member.id else { return nil }
+    fileprivate func revision(_ read: KeyPath<Visit, Outcome<ResponseHeader?>?>) -> Revision? {
+        guard case .answered(let header?)? = visit?[keyPath: read], header.memberID == member.id else { return nil }
         return header.revision
     }
 }

@@ -2,65 +2,75 @@ import Base
 import Client
 import QuarterdeckModel
 
-/// Everything that one endpoint has answered in one round.
+/// The last answers at one endpoint.
 package struct Visit: Sendable {
     package var endpoint: Endpoint
-    package var answer: Result<MemberProbe.Answer, MemberSilence>
-    package var list: MemberList?
-    /// nil: it was not read in this round.
-    package var page: Result<MemberPage, MetricsProbe.Failure>?
-    /// nil: it was not asked, as a learner is not.
-    var read: ReadResult?
+    /// To Status.
+    var answer: Outcome<MemberStatus>
+    var askedAt: Moment?
+    /// Another cluster answers there. That counts as silence.
+    var isForeign = false
+    /// The member that advertises the endpoint, or has answered there last.
+    package var expected: MemberID?
+    /// nil, here and below: it was not asked.
+    var list: Outcome<MemberList>?
+    var read: Outcome<ResponseHeader?>?
     /// Begun after the first reads of all members have ended, so it must not return a lower revision than any of them.
-    var secondRead: ReadResult?
+    var reread: Outcome<ResponseHeader?>?
+    /// Only a `Look` has it.
+    package var page: Outcome<MemberPage>?
 
-    package init(_ endpoint: Endpoint, _ answer: Result<MemberProbe.Answer, MemberSilence>) {
-        self.endpoint = endpoint
-        self.answer = answer
-    }
-
-    package var status: MemberStatus? { if case .success(.status(let status)) = answer { status } else { nil } }
-    package var member: MemberID? { (try? answer.get())?.member }
-    package var identity: EndpointIdentity? { EndpointIdentity(endpoint, status: status, list: list) }
-    package var silence: MemberSilence? { if case .failure(let silence) = answer { silence } else { nil } }
-    package var reply: ClusterSurvey.Reply { (endpoint, answer) }
-
+    package var status: MemberStatus? { isForeign ? nil : answer.value }
+    package var silence: Silence? { isForeign ? .otherCluster : answer.silence }
     /// Why the member does not report its state to this user.
-    package var refusal: String? { if case .success(.refusal(_, let reason, _)) = answer { reason } else { nil } }
-}
+    package var refusal: String? { answer.refusal?.reason }
 
-/// A member's `/metrics`.
-package struct MemberPage: Sendable {
-    package var text: String
-    var reading: MetricsReading
-    /// Where it was found.
-    package var endpoint: Endpoint
-    var at: Moment
-    /// By the member's own clock, if its answer has a date. nil: not reported.
-    var uptimeMilliseconds: Int64?
+    /// The member that names itself there.
+    var namedMember: MemberID? { status?.header.memberID ?? answer.refusal?.member }
+    /// Some releases do not even name their member without a login, and a proxy names any of those behind it.
+    package var member: MemberID? { silence != nil ? nil : isProxy ? expected : namedMember ?? expected }
+    /// `etcd grpc-proxy` lists only itself, without a header.
+    var isProxy: Bool { list?.value?.header.clusterID.rawValue == 0 && list?.value?.header.memberID == MemberID.none }
+    /// A learner refuses the list.
+    var mayList: Bool { answer.value?.isLearner == false || answer.refusal?.member != nil }
 
-    init(_ page: MetricsProbe.Page, from endpoint: Endpoint, at now: Moment) {
-        (text, reading, self.endpoint, at) = (page.text, MetricsReading(page.text), endpoint, now)
-        let serverNow = page.time.map { Moment(milliseconds: $0.seconds * 1_000 + 999) } ?? now
-        uptimeMilliseconds = reading.startMoment.map { max(0, serverNow - $0) }
+    /// Also of another cluster.
+    var identity: EndpointIdentity? {
+        guard answer.silence == nil else { return nil }
+        return EndpointIdentity(endpoint, status: answer.value, list: mayList ? list?.value : nil)
     }
 }
 
-/// A member in one round, as the checks see it.
+/// A member at the end of a round, as the checks see it.
 struct Sighting: Sendable {
-    var member: Member
-    /// nil: it did not answer for this cluster.
+    var member: KnownMember
+    /// nil: it does not answer for this cluster.
     var visit: Visit?
-    /// Its newest page, which may be from an earlier round.
-    var page: Result<MemberPage, MetricsProbe.Failure>?
+    /// Why it does not.
+    var silence: Silence?
+    /// Its newest page, which may be from before the round.
+    var page: Outcome<MemberPage>?
+    /// Where it has answered last.
+    var place: Endpoint?
+    /// The user has named one of its addresses.
+    var isGiven = false
+    /// It has refused a read for a token that the cluster gave out.
+    var rejectsToken = false
 
     var id: MemberID { member.id }
     var name: String { member.name.isEmpty ? Format.hex(id) : member.name }
     var status: MemberStatus? { visit?.status }
-    var metrics: MemberPage? { try? page?.get() }
+    var metrics: MemberPage? { page?.value }
+
+    /// A server looks at the user only after a majority has confirmed the read.
+    var hasServed: Bool { visit?.read?.value != nil || visit?.read?.refusal?.isAboutUser == true && !rejectsToken }
 
     /// Why it has no status.
-    var absence: String { visit == nil ? "\(name) does not answer here" : "\(name) shows its state only to root" }
+    var absence: String {
+        guard let visit else { return "\(name) does not answer here" }
+        return "\(name) shows its state only \(visit.answer.refusal?.cause == .rights ? "to root" : "after a login")"
+    }
+
     /// Why it has no page.
     var metricsAbsence: String { visit == nil ? absence : "\(name)'s /metrics cannot be read" }
 }

@@ -34,6 +34,24 @@ package struct ClusterTracker: Sendable {
         }
     }
 
+    /// News that arrives without a question.
+    package enum Report: Sendable {
+        // From the streams of our own nodes.
+        case streamOpened(MemberID)
+        /// `isUnsupported`: the member has no such stream.
+        case streamEnded(MemberID, isUnsupported: Bool)
+        case raft([RaftEvent])
+        case samples([NodeSample])
+        case clock(MemberID, ClockOffset)
+        // From the owner of the nodes.
+        case process(NodeEvent)
+        case willEnd(MemberID)
+        // From other parts of the session.
+        case event(ClusterEvent.Kind)
+        case outage(OutageNews)
+        case revision(Revision)
+    }
+
     package private(set) var state: ClusterState
     private var wasConnected = false
     /// Events that the caller has not taken yet.
@@ -71,6 +89,8 @@ package struct ClusterTracker: Sendable {
     private var awaited: [Term: (event: ClusterEvent, gapStart: Moment?)] = [:]
     private var costs = OutageCosts()
     private var failures: [MemberID: Int] = [:]
+    /// As each member has reported it last.
+    private var revisions: [MemberID: Revision] = [:]
     private var downSince: [MemberID: Moment] = [:]
     /// Members that the person has just changed, so that the event names the person as the cause.
     private var ownDoing: Set<MemberID> = []
@@ -109,6 +129,25 @@ package struct ClusterTracker: Sendable {
     private func isHosted(_ id: MemberID) -> Bool { hosted.contains(id) }
     package func name(_ id: MemberID) -> String { index(id).map { state.members[$0].name } ?? Format.hex(id) }
 
+    package mutating func receive(_ report: Report, at now: Moment) {
+        switch report {
+        case .streamOpened(let id): streamOpened(id, at: now)
+        case .streamEnded(let id, isUnsupported: false): streamEnded(id, at: now)
+        case .streamEnded(let id, isUnsupported: true):
+            let text = "state is polled: elections show within ±\(Observer.Pace.beatMilliseconds.quick) ms"
+            if silent.isEmpty { note(.note(text, isBad: false), at: now) }
+            hasNoStream(id)
+        case .raft(let events): for event in events { receive(event) }
+        case .samples(let samples): receive(samples, at: now)
+        case .clock(let id, let offset): setClock(offset, of: id)
+        case .process(let event): receive(event)
+        case .willEnd(let id): willChange(id)
+        case .event(let kind): note(kind, at: now)
+        case .outage(let news): receive(news)
+        case .revision(let revision): sawRevision(revision)
+        }
+    }
+
     /// An event that has no other source (workload switched, connection notes).
     package mutating func note(_ kind: ClusterEvent.Kind, at now: Moment) { report(kind, at: now) }
 
@@ -128,6 +167,8 @@ package struct ClusterTracker: Sendable {
             if new.isLearner { member.role = .learner } else if member.role == .learner { member.role = .follower }
             return member
         }
+        // A member may have led before its name was known.
+        if let member = state.members.first(where: { $0.id == leader?.id }) { leader?.name = member.name }
     }
 
     private mutating func reportChanges(from before: [MemberState], at now: Moment) {
@@ -171,7 +212,10 @@ package struct ClusterTracker: Sendable {
         // Our own nodes push the rest sooner and more exactly. Do not guess between their reports.
         if streaming.contains(answer.member) || state.isPushed { return }
         if isHosted(answer.member), !state.members[index].isUp { return }
-        if followsWrites, state.members[index].applied != answer.appliedIndex { unstableUntil = max(unstableUntil, now.advanced(byMilliseconds: 2_000)) }
+        // Not by the applied index, which the observer's own commits move.
+        if followsWrites, revisions.updateValue(answer.revision, forKey: answer.member) != answer.revision {
+            unstableUntil = max(unstableUntil, now.advanced(byMilliseconds: 2_000))
+        }
         state.members[index].term = answer.term
         // Status reports the newest entry that the member knows. In real etcd this is its commit index.
         state.members[index].commit = answer.raftIndex
@@ -283,7 +327,10 @@ package struct ClusterTracker: Sendable {
 
     /// Takes a missing answer. `isRefusal` proves that the member does not run, since its own address refuses connections. Any other failure shows only that it
     /// cannot be reached from here, and counts from the second time on.
-    package mutating func missed(_ id: MemberID, reason: String, isRefusal: Bool, at now: Moment) {
+    /// - Parameter isFinal: no second question follows soon, so the first time counts.
+    package mutating func missed(
+        _ id: MemberID, reason: String, isRefusal: Bool, isFinal: Bool = false, at now: Moment
+    ) {
         guard let index = index(id) else { return }
         failures[id, default: 0] += 1
         state.members[index].latencyMicroseconds = nil
@@ -294,7 +341,7 @@ package struct ClusterTracker: Sendable {
         if isRefusal, !firewalled.contains(id) {
             return wentDown(index, reason: reason, at: now, since: brokenAt[id] ?? now)
         }
-        if failures[id]! >= 2 { becameUnreachable(index, reason: reason, at: now) }
+        if isFinal || failures[id]! >= 2 { becameUnreachable(index, reason: reason, at: now) }
     }
 
     private func isHeardByPeers(_ id: MemberID, since: Moment) -> Bool {
@@ -347,27 +394,40 @@ package struct ClusterTracker: Sendable {
         report(.memberDown(member: member.name, reason: reason, byYou: ownDoing.remove(member.id) != nil, wasLeader: wasLeader), at: now)
     }
 
-    /// Whether any endpoint answers.
-    package mutating func setConnected(_ isConnected: Bool, reason: String, at now: Moment) {
-        if isConnected {
-            if case .lost(let since, _) = state.connection, wasConnected {
-                report(.note("connected again after \((now - since) / 1_000) s", isBad: false), at: now)
-            }
-            state.connection = .connected
-            wasConnected = true
-        } else if case .lost(let since, let old) = state.connection {
-            if reason != old { state.connection = .lost(since: since, reason: reason) }
-        } else {
-            if state.connection == .connected { report(.note("no endpoint answers: \(reason)", isBad: true), at: now) }
-            state.connection = .lost(since: now, reason: reason)
+    // MARK: The whole cluster
+
+    mutating func setConnected(at now: Moment) {
+        if case .lost(let since, _) = state.connection, wasConnected {
+            report(.note("connected again after \((now - since) / 1_000) s", isBad: false), at: now)
         }
+        (state.connection, wasConnected) = (.connected, true)
+    }
+
+    /// No endpoint answers.
+    mutating func setLost(_ reason: String, at now: Moment) {
+        if case .lost(let since, _) = state.connection { return state.connection = .lost(since: since, reason: reason) }
+        if state.connection != .connecting { report(.note("no endpoint answers: \(reason)", isBad: true), at: now) }
+        state.connection = .lost(since: now, reason: reason)
+    }
+
+    /// The cluster answers, and does not accept the login.
+    mutating func setRefused(_ reason: String, at now: Moment) {
+        if case .refused(let since, _) = state.connection {
+            return state.connection = .refused(since: since, reason: reason)
+        }
+        report(.note("the cluster does not accept the login: \(reason)", isBad: true), at: now)
+        state.connection = .refused(since: now, reason: reason)
     }
 
     package mutating func setKeyCount(_ count: Int64) { state.keyCount = count.clamped(to: 0...Int64(Bounds.index.upperBound)) }
     package mutating func setServerVersion(_ version: String) { state.serverVersion = version }
     package mutating func sawRevision(_ revision: Revision) { state.revision = max(state.revision ?? 0, revision.clamped(to: 0...Bounds.revision.upperBound)) }
 
-    package mutating func setAlarms(_ alarms: [ClusterState.Alarm], at now: Moment) {
+    mutating func setAlarms(_ raised: [(member: MemberID, kind: String)], at now: Moment) {
+        var seen: Set<ClusterState.Alarm> = []
+        let alarms = raised.sorted { ($0.member, $0.kind) < ($1.member, $1.kind) }
+            .map { ClusterState.Alarm(member: name($0.member), kind: $0.kind, id: $0.member) }
+            .filter { seen.insert($0).inserted }
         for alarm in alarms where !state.alarms.contains(alarm) { report(.alarm(member: alarm.member, kind: alarm.kind, isRaised: true), at: now) }
         for alarm in state.alarms where !alarms.contains(alarm) { report(.alarm(member: alarm.member, kind: alarm.kind, isRaised: false), at: now) }
         state.alarms = alarms
@@ -412,6 +472,8 @@ package struct ClusterTracker: Sendable {
         if !isHosted(id) { isUp(index, at: now) }
         state.isPushed = silent.isEmpty
     }
+
+    func hasJustLostStream(_ id: MemberID, at now: Moment) -> Bool { brokenAt[id].map { now - $0 < 1_000 } ?? false }
 
     /// The stream broke. It may resume.
     package mutating func streamEnded(_ id: MemberID, at now: Moment) {

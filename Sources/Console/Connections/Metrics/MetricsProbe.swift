@@ -11,6 +11,8 @@ import QuarterdeckTunnels
 package struct MetricsProbe: Sendable {
     package struct Failure: Error, Hashable, CustomStringConvertible {
         package var description: String
+        /// The server has answered with another status than 200.
+        var isRefusal = false
     }
 
     package struct Page: Sendable {
@@ -127,7 +129,7 @@ package struct MetricsProbe: Sendable {
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
             switch unwrapInboundIn(data) {
             case .head(let head):
-                if head.status != .ok { end(context, "HTTP \(head.status.code) for \(path)") }
+                if head.status != .ok { end(context, "HTTP \(head.status.code) for \(path)", isRefusal: true) }
                 time = head.headers.first(name: "Date").flatMap { ServerTime($0, asked: asked, answered: Clock.now()) }
             case .body(var part):
                 body.writeBuffer(&part)
@@ -138,8 +140,8 @@ package struct MetricsProbe: Sendable {
             }
         }
 
-        private func end(_ context: ChannelHandlerContext, _ reason: String) {
-            promise.fail(Failure(description: reason))
+        private func end(_ context: ChannelHandlerContext, _ reason: String, isRefusal: Bool = false) {
+            promise.fail(Failure(description: reason, isRefusal: isRefusal))
             context.close(promise: nil)
         }
 

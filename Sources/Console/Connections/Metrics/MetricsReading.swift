@@ -53,6 +53,22 @@ package struct MetricsReading: Sendable {
     /// Negative: the history has never been compacted. nil: not reported.
     private(set) var compactRevision: Revision?
 
+    /// The revision of its users and roles. nil: not reported.
+    private(set) var authRevision: Int?
+    /// Whether each one is still a member. Releases before 3.6 do not report that.
+    private var knownPeers: [MemberID: Bool] = [:]
+    private var openFiles: Int?
+    private var maxFiles = 0
+
+    /// nil: not reported.
+    var descriptors: (open: Int, limit: Int)? { maxFiles > 0 ? openFiles.map { ($0, maxFiles) } : nil }
+
+    /// The other members, as far as the page names them.
+    var peers: [MemberID] {
+        let all = knownPeers.isEmpty ? connectedPeers.keys : knownPeers.filter(\.value).keys
+        return all.filter { $0 != member }.sorted()
+    }
+
     var startMoment: Moment? {
         guard startedAt > 0 else { return nil }
         return Moment(milliseconds: Int64(Bounds.count(startedAt)) * 1_000 + Int64(startedAt.truncatingRemainder(dividingBy: 1) * 1_000)).bounded
@@ -99,6 +115,11 @@ package struct MetricsReading: Sendable {
         case "etcd_server_quota_backend_bytes": quota = value
         case "quarterdeck_build_info": isOwnEngine = true
         case "process_start_time_seconds": startedAt = value
+        case "process_open_fds": openFiles = Bounds.count(value)
+        case "process_max_fds": maxFiles = Bounds.count(value)
+        case "etcd_debugging_auth_revision": authRevision = Bounds.count(value)
+        case "etcd_network_known_peers":
+            if let peer = MetricsReading.member("Remote", series) { knownPeers[peer] = value > 0 }
         case "etcd_server_id": if value == 1 { member = MetricsReading.member("server_id", series) }
         case "etcd_network_active_peers": if let peer = MetricsReading.member("Remote", series) { connectedPeers[peer] = value > 0 }
         case "etcd_network_disconnected_peers_total":
@@ -113,7 +134,7 @@ package struct MetricsReading: Sendable {
     /// Each name in `read` begins with one of these.
     private static let prefixes = [
         "etcd_disk_wal_fsync_", "etcd_disk_backend_commit_", "etcd_network_peer_r", "etcd_network_active_", "etcd_server_", "etcd_debugging_mvcc_compact_", "process_start_",
-        "etcd_network_disconnected_",
+        "etcd_network_disconnected_", "etcd_network_known_", "etcd_debugging_auth_", "process_open_", "process_max_fds",
     ].map { Array($0.utf8) } + ActivityReading.names.map { Array($0.utf8) }
 
     /// Skips most lines early. Nearly all counts of calls are 0.

@@ -6,14 +6,26 @@ package struct Check: Hashable, Codable, Sendable {
         /// Each given endpoint leads to a member, and each member was identified.
         case endpoints
         case revisions, hashes
+        /// The members have the same revision of their users and roles.
+        case users
+        /// Each client port accepts a new connection, with its whole chain of certificates.
+        case connections
+        /// The cluster accepts the observer's login.
+        case login
         /// Each voter serves a linearizable read.
         case reads
+        /// An entry that a member proposes is committed.
+        case commits
         /// Each member applies what is committed.
         case progress
         case links
         case clientCertificates, peerCertificates
         /// No member restarts again and again.
         case restarts
+        /// No member is near its limit of open files.
+        case descriptors
+        /// Each question that a member has answered before is still answered.
+        case answers
     }
 
     package enum State: String, Hashable, Codable, Sendable {
@@ -34,6 +46,8 @@ package struct Check: Hashable, Codable, Sendable {
     /// When the evidence was read.
     package var at: Moment
 
+    fileprivate var lacksAnswer: Bool { state == .unchecked || state == .fails && topic == .answers }
+
     package init(_ topic: Topic, _ state: State, _ members: [MemberID], _ text: String, at: Moment) {
         self.topic = topic
         self.state = state
@@ -43,9 +57,9 @@ package struct Check: Hashable, Codable, Sendable {
     }
 }
 
-/// The results of the collector's last round. Each topic has a result for each member that it applies to.
+/// The results of the observer's last round. Each topic has a result for each member that it applies to.
 package struct ClusterChecks: Hashable, Codable, Sendable {
-    /// A round counts for this long. The slowest collector makes one in 30 s.
+    /// A round counts for this long. The slowest observer makes one in 30 s.
     package static let lifeMilliseconds: Int64 = 60_000
     /// A recording cannot bring more than this. A cluster of 9 with every link broken has fewer.
     private static let maxCount = 256
@@ -79,7 +93,7 @@ package struct ClusterChecks: Hashable, Codable, Sendable {
     package func reopened(for members: Set<MemberID>) -> ClusterChecks {
         var checks = self
         for place in list.indices
-        where list[place].state == .unchecked && !members.isDisjoint(with: list[place].members) {
+        where list[place].lacksAnswer && !members.isDisjoint(with: list[place].members) {
             (checks.list[place].state, checks.list[place].text) = (.open, "a member has just come back")
         }
         return checks
@@ -118,22 +132,29 @@ extension Check.Topic {
         case .endpoints: "member IDs"
         case .revisions: "revisions"
         case .hashes: "hashes"
+        case .users: "users and roles"
+        case .connections: "new connections"
+        case .login: "logins"
         case .reads: "reads"
+        case .commits: "commits"
         case .progress: "applied entries"
         case .links: "links"
         case .clientCertificates: "client certificates"
         case .peerCertificates: "peer certificates"
         case .restarts: "restarts"
+        case .descriptors: "open files"
+        case .answers: "answers"
         }
     }
 
     package var claim: Claim.Kind {
         switch self {
         case .clusters, .endpoints: .identity
-        case .revisions, .hashes: .data
-        case .reads, .progress: .service
+        case .revisions, .hashes, .users: .data
+        case .connections, .login, .reads, .commits, .progress, .answers: .service
         case .links: .links
         case .clientCertificates, .peerCertificates, .restarts: .restart
+        case .descriptors: .room
         }
     }
 }

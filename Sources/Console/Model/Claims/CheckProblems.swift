@@ -9,7 +9,7 @@ struct CheckProblems {
     var problems: [Problem] {
         guard let checks = cluster.checks else { return [] }
         let certificates = checks.certificates.compactMap { $0.alert(at: now) }.map(Problem.init)
-        return checks.current(at: now).filter { $0.state == .fails && !isExplained($0) }.compactMap(problem)
+        return checks.current(at: now).filter { $0.state == .fails && !isExplained($0) }.map(problem)
             + certificates
     }
 
@@ -17,13 +17,30 @@ struct CheckProblems {
         func has(_ kind: Problem.Kind) -> Bool { others.contains { $0.kind == kind && $0.severity > .note } }
         let isAway = check.members.contains { verdict[$0]?.works != true }
         let isLeaderless = has(.noQuorum) || has(.noLeader)
+        let failures = cluster.checks?.failures ?? []
+        func hasFailed(_ topics: Check.Topic...) -> Bool {
+            failures.contains { other in
+                let isRelated = check.members.isEmpty || check.members.contains(where: other.members.contains)
+                return isRelated && topics.contains(other.topic)
+            }
+        }
+        let isLoginLost = has(.loginRefused) || failures.contains { $0.topic == .login }
         return switch check.topic {
+        case .connections: check.members.contains { verdict[$0]?.hasEnded == true } || hasFailed(.clientCertificates)
+        case .login: isLeaderless || has(.loginRefused) || hasFailed(.commits)
+        case .commits: isLeaderless || has(.corrupt) || check.members.allSatisfy { verdict[$0]?.works != true }
+        case .answers:
+            isAway || isLeaderless || isLoginLost || hasFailed(.connections, .reads, .clientCertificates, .clusters)
+        case .users: has(.corrupt) || failures.contains { $0.topic == .revisions || $0.topic == .hashes }
         case .reads: isAway || isLeaderless || has(.corrupt) || check.members.allSatisfy(isBehind)
         case .progress: isAway || isLeaderless || check.members.allSatisfy { has(.behind($0)) }
         case .links: isAway
         case .revisions: has(.corrupt)
         case .hashes: has(.corrupt) || cluster.checks?.failures.contains { $0.topic == .revisions } == true
-        case .clusters, .endpoints, .restarts, .clientCertificates, .peerCertificates: false
+        // Their dates are problems already.
+        case .clientCertificates, .peerCertificates:
+            cluster.checks?.certificates.contains { !$0.isValid(at: now) && check.text.hasPrefix($0.subject) } == true
+        case .clusters, .endpoints, .restarts, .descriptors: false
         }
     }
 
@@ -31,7 +48,13 @@ struct CheckProblems {
         cluster.checks?.failures.contains { $0.topic == .progress && $0.members == [id] } == true
     }
 
-    private func problem(_ check: Check) -> Problem? {
+    /// Of a fault in the service: critical when fewer than a majority serve.
+    private var severity: Problem.Severity {
+        let serving = verdict.quorum.working.subtracting(verdict.quorum.proof?.failing ?? [])
+        return serving.count < verdict.quorum.facts.needed ? .critical : .warning
+    }
+
+    private func problem(_ check: Check) -> Problem {
         let names = Format.list(check.members.map { verdict[$0]?.name ?? Format.hex($0) })
         func problem(_ severity: Problem.Severity, _ effect: String? = nil, remedy: String) -> Problem {
             let kind = check.topic == .progress ? check.members.first.map(Problem.Kind.behind) : nil
@@ -57,17 +80,32 @@ struct CheckProblems {
                 ? "No majority agrees. Save a snapshot of each member, and compare them."
                 : "Save a snapshot of \(names), then remove it and add it anew."
             return problem(.critical, "Clients get different answers from different members.", remedy: remedy)
-        case .reads:
-            let serving = verdict.quorum.working.subtracting(verdict.quorum.proof?.failing ?? [])
-            let severity: Problem.Severity = serving.count < verdict.quorum.facts.needed ? .critical : .warning
-            return problem(severity, remedy: "Look at the disk of \(names), and at the links to the leader.")
+        case .users:
+            let remedy = "Compare `etcdctl user list` and `role get` at each member, and replace the one that differs."
+            return problem(.critical, "A client may be refused by one member and not by another.", remedy: remedy)
+        case .connections:
+            let remedy = "Look at the certificates, the open files and the firewall of \(names)."
+            return problem(severity, remedy: remedy)
+        case .login:
+            let remedy = "A login needs a commit and a password hash. Look at the members' links, disks and processors."
+            return problem(.critical, "New clients cannot log in.", remedy: remedy)
+        case .reads: return problem(severity, remedy: "Look at the disk of \(names), and at the links to the leader.")
+        case .commits:
+            let remedy = "Look at the members' disks, and at the links between them: their MTU may drop large packets."
+            return problem(severity, "Writes wait.", remedy: remedy)
+        case .descriptors:
+            let remedy = "Find the client that leaks connections, or raise the limit (LimitNOFILE)."
+            return problem(.warning, "At the limit no client can connect, and the member may end.", remedy: remedy)
+        case .answers:
+            return problem(.warning, remedy: "Look at what has changed on \(names), and on the way there.")
         case .progress: return problem(.warning, remedy: "Look at its disk and its links.")
         case .links:
             let remedy = "Look at the network, the firewall and the peer certificates of \(names)."
             return problem(.warning, "The next election may fail.", remedy: remedy)
         case .restarts: return problem(.warning, remedy: "Read its log to see why it ends.")
-        // Their dates are problems already.
-        case .clientCertificates, .peerCertificates: return nil
+        case .clientCertificates, .peerCertificates:
+            let remedy = "Issue it again from the peers' authority, with its address, serverAuth and clientAuth."
+            return problem(.warning, "The next connection between the members may fail.", remedy: remedy)
         }
     }
 }
@@ -77,8 +115,10 @@ extension Check.Topic {
         switch self {
         case .clusters: .twoClusters
         case .endpoints: .unknownEndpoint
-        case .revisions, .hashes: .dataDiffer
-        case .reads: .notServing
+        case .revisions, .hashes, .users: .dataDiffer
+        case .connections, .login, .reads, .commits: .notServing
+        case .descriptors: .descriptors
+        case .answers: .answersLost
         case .progress: .memberBehind
         case .links: .linkDown
         case .clientCertificates, .peerCertificates: .certificateExpires

@@ -37,7 +37,7 @@ package struct Gap: Hashable, Sendable {
     package var member: String?
 }
 
-/// Derives the claims from the collector's checks and the current state of the members, which may be newer.
+/// Derives the claims from the observer's checks and the current state of the members, which may be newer.
 struct ClaimReader {
     let cluster: ClusterState
     let verdict: ClusterVerdict
@@ -77,7 +77,7 @@ struct ClaimReader {
             if !failures.isEmpty { return claim(.fails, failures) }
             let missing = Gap.clauses(gaps.filter { $0.claim == kind })
             if !missing.isEmpty { return claim(.notChecked, missing) }
-            let evidence = kind == .room ? [roomEvidence] : own.map(\.text).filter { !$0.isEmpty }
+            let evidence = (kind == .room ? [roomEvidence] : []) + own.map(\.text).filter { !$0.isEmpty }
             return claim(.holds, evidence.isEmpty ? ["it held when this was recorded"] : evidence)
         }
     }
@@ -140,7 +140,7 @@ extension Problem.Kind {
     /// The claim that the problem contradicts.
     fileprivate var claim: Claim.Kind? {
         switch self {
-        case .noQuorum, .noLeader, .down, .cutOff, .behind, .notStarted: .service
+        case .noQuorum, .noLeader, .down, .cutOff, .behind, .notStarted, .loginRefused: .service
         case .corrupt: .data
         case .noSpace, .nearlyFull, .otherAlarm: .room
         case .check(let topic, _): topic.claim

@@ -12,17 +12,19 @@ package struct Health: Hashable, Sendable {
 
     package init(_ cluster: ClusterState, _ verdict: ClusterVerdict, at now: Moment) {
         problems = cluster.problems(verdict, at: now)
-        let isKnown = cluster.connection == .connected && !cluster.members.isEmpty
+        let isKnown = cluster.isSeen
         let reader = ClaimReader(cluster: cluster, verdict: verdict, problems: problems, now: now)
         gaps = reader.gaps
         claims =
             isKnown
             ? reader.claims
             : Claim.Kind.allCases.map { Claim(kind: $0, state: .notChecked, evidence: "no member answers", at: now) }
-        let dispensable = isKnown ? verdict.quorum.dispensable : []
+        let isLoggedIn = isKnown && cluster.connection == .connected
+        let dispensable = isLoggedIn ? verdict.quorum.dispensable : []
         mayFail = verdict.members.filter { dispensable.contains($0.id) }.map(\.name)
-        let worst = problems.first?.severity
-        status = !isKnown ? .unknown : worst == .critical ? .critical : worst == .warning ? .warning : .ok
+        // Without a login, the observer can find a cluster broken, and cannot find it healthy.
+        let worst = problems.first { $0.kind != .loginRefused }?.severity
+        status = isKnown && worst == .critical ? .critical : !isLoggedIn ? .unknown : worst == .warning ? .warning : .ok
         at = now
     }
 
@@ -60,5 +62,13 @@ package struct Health: Hashable, Sendable {
 }
 
 extension ClusterState {
+    /// Whether members answer, with or without a login.
+    package var isSeen: Bool {
+        switch connection {
+        case .connected, .refused: !members.isEmpty
+        case .connecting, .lost: false
+        }
+    }
+
     package func health(at now: Moment) -> Health { Health(self, verdict(at: now), at: now) }
 }

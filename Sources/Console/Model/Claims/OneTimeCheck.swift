@@ -11,7 +11,7 @@ package struct OneTimeCheck: Sendable {
 
     /// Takes each new state of the cluster.
     package mutating func isDecided(_ cluster: ClusterState, at now: Moment) -> Bool {
-        guard cluster.connection == .connected else { return cluster.connection != .connecting }
+        guard cluster.isSeen else { return cluster.connection != .connecting && cluster.connection != .connected }
         let verdict = cluster.verdict(at: now)
         let passing = cluster.problems(verdict, at: now).filter { $0.kind.mayBeAnElection }
         firstSeen = Dictionary(passing.map { ($0.kind, firstSeen[$0.kind] ?? now) }) { first, _ in first }

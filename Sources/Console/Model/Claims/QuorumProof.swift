@@ -19,14 +19,20 @@ package struct QuorumProof: Hashable, Sendable {
         for check in checks where check.state != .holds && (check.state == .fails || !isOwned) {
             let members = check.members.isEmpty ? voters : voters.intersection(check.members)
             switch (check.topic, check.state == .fails) {
-            case (.clusters, true), (.revisions, true), (.hashes, true), (.peerCertificates, true): isBlocked = true
-            case (.reads, true), (.progress, true), (.restarts, true): failing.formUnion(members)
+            case (.clusters, true), (.revisions, true), (.hashes, true), (.users, true), (.peerCertificates, true):
+                isBlocked = true
+            case (.connections, true), (.login, true), (.reads, true), (.commits, true), (.progress, true),
+                (.restarts, true):
+                failing.formUnion(members)
             case (.reads, false): unproven.formUnion(members)
             case (.links, true): if members.count == 2 { brokenLinks.insert(members) }
             case (.links, false): unlinked.formUnion(members)
-            case (.clusters, false), (.revisions, false), (.hashes, false), (.progress, false), (.restarts, false):
+            case (.clusters, false), (.revisions, false), (.hashes, false), (.progress, false), (.restarts, false),
+                (.users, false), (.connections, false), (.login, false), (.commits, false):
                 if check.state == .open { unproven.formUnion(members) }
-            case (.endpoints, _), (.clientCertificates, _), (.peerCertificates, false): break
+            case (.endpoints, _), (.clientCertificates, _), (.peerCertificates, false), (.descriptors, _),
+                (.answers, _):
+                break
             }
         }
     }

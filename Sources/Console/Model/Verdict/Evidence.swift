@@ -78,7 +78,7 @@ package struct ClusterEvidence: Hashable, Sendable {
     package var faults: [Fault]
     /// The nodes are this console's own: their processes are known.
     package var isOwned: Bool
-    /// nil: no collector has run.
+    /// nil: no observer has run.
     package var checks: ClusterChecks?
     package var hasAlarm = false
 

@@ -26,6 +26,7 @@ package struct Problem: Hashable, Sendable {
         /// A member that was added.
         case notStarted(MemberID), caughtUp(MemberID)
         case noRights
+        case behindProxy
         /// A check has failed for these members.
         case check(Check.Topic, [MemberID])
         /// Found by a rule over the last minutes.
@@ -71,7 +72,7 @@ extension Problem.Kind {
     /// The rule under which alerts, the exporter and scripts know it. nil: never an alert.
     package var rule: Alert.Rule? {
         switch self {
-        case .unanswered, .loginRefused, .caughtUp, .noRights, .unreachable: nil
+        case .unanswered, .loginRefused, .caughtUp, .noRights, .behindProxy, .unreachable: nil
         case .noQuorum: .insufficientMembers
         case .noLeader, .cutOff: .noLeader
         case .corrupt, .noSpace, .otherAlarm: .alarm
@@ -93,7 +94,9 @@ extension Problem.Kind {
     package var patienceMilliseconds: Int64 {
         switch self {
         case .unanswered, .loginRefused, .corrupt, .noSpace, .otherAlarm, .nearlyFull, .badRelease, .neverCompacted, .caughtUp, .noRights, .alert, .unreachable: 0
+        case .behindProxy: 0
         case .check(.clusters, _), .check(.revisions, _), .check(.hashes, _), .check(.restarts, _): 0
+        case .check(.users, _), .check(.descriptors, _), .check(.peerCertificates, _): 0
         case .noLeader, .cutOff, .behind, .clocks, .check: 60_000
         case .noQuorum: 3 * 60_000
         case .down, .unseen, .versions, .notStarted: 20 * 60_000

@@ -24,7 +24,15 @@ extension ClusterState {
     }
 }
 
+extension ClusterState {
+    /// The only "member" is a gRPC proxy.
+    package var isBehindProxy: Bool { members.first?.refusal == MemberState.proxyRefusal }
+}
+
 extension MemberState {
+    /// The `refusal` of a gRPC proxy, which stands in for the members behind it.
+    package static let proxyRefusal = "a gRPC proxy hides the members"
+
     /// The size that its quota limits.
     package var limitedBytes: Int64? { isQuotaOnUsedBytes == true ? dbSizeInUseBytes ?? dbSizeBytes : dbSizeBytes }
 
@@ -66,15 +74,9 @@ private struct Inspection {
             let remedy = "Start the members, or look at the network between here and them."
             return [Problem(.unanswered, .critical, since: since, cause: cause, remedy: remedy)]
         }
-        if case .refused(let since, let reason) = cluster.connection {
-            return [
-                Problem(
-                    .loginRefused, .critical, since: since, cause: "The cluster does not accept the login: \(reason).", remedy: "Log in with the right name and password.")
-            ]
-        }
-        guard !cluster.members.isEmpty else { return [] }
+        guard !cluster.members.isEmpty else { return [login].compactMap(\.self) }
         let quorum = quorumProblem
-        var list = [quorum].compactMap(\.self) + alarms
+        var list = [quorum].compactMap(\.self) + alarms + [login].compactMap(\.self)
         // Without a quorum its line names those that are missing.
         if quorum?.kind != .noQuorum { list += verdict.members.compactMap(awayProblem) }
         list += [unseen].compactMap(\.self) + verdict.members.compactMap(unreachable) + cluster.members.compactMap(joining)
@@ -85,6 +87,13 @@ private struct Inspection {
         // Two clusters or an invalid certificate may be the cause of the other problems.
         return (failed.filter { $0.severity == .critical } + list + failed.filter { $0.severity != .critical })
             .sortedBySeverity
+    }
+
+    private var login: Problem? {
+        guard case .refused(let since, let reason) = cluster.connection else { return nil }
+        return Problem(
+            .loginRefused, .critical, since: since, cause: "The cluster does not accept the login: \(reason).",
+            remedy: "Log in with the right name and password.")
     }
 
     private func names(_ members: [String], _ word: String = "and") -> String { members.isEmpty ? "no member" : Format.list(members, word) }
@@ -279,7 +288,15 @@ private struct Inspection {
     }
 
     private var rights: Problem? {
-        guard let refusal = cluster.members.lazy.compactMap(\.refusal).first else { return nil }
+        guard login == nil, let refusal = cluster.members.lazy.compactMap(\.refusal).first else { return nil }
+        if cluster.isBehindProxy {
+            let cause = "The endpoint is a gRPC proxy, which hides the members."
+            return Problem(.behindProxy, .note, cause: cause, remedy: "Give the members' endpoints to check them.")
+        }
+        // The cause of that is a problem of its own.
+        guard cluster.checks?.list.contains(where: { $0.topic == .login && $0.state != .holds }) != true else {
+            return nil
+        }
         // A refused question is an answer: the member runs.
         let who = refusal.contains("user name is empty") ? "users who log in" : "the root role"
         return Problem(.noRights, .note, cause: "The members answer, but show their figures to \(who) only (\(refusal)).", remedy: "Log in as a user with the root role.")

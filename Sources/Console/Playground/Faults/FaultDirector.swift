@@ -10,11 +10,11 @@ package actor FaultDirector {
 
     private let host: any NodeHost
     private let board: FaultBoard
-    private let survey: NodeSurvey
+    private let survey: PlaygroundNodes
     /// The faults of the latest phrase that added some.
     private var last: [Fault] = []
 
-    package init(host: any NodeHost, board: FaultBoard, survey: NodeSurvey) {
+    package init(host: any NodeHost, board: FaultBoard, survey: PlaygroundNodes) {
         self.host = host
         self.board = board
         self.survey = survey

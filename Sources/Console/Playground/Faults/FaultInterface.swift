@@ -8,13 +8,13 @@ package struct FaultInterface: Sendable {
     private let network: PlaygroundNetwork
     private let host: any NodeHost
     private let board: FaultBoard
-    private let survey: NodeSurvey
+    private let survey: PlaygroundNodes
     private let director: FaultDirector
     private let isReadOnly: Bool
 
     /// - Parameter network: gives the endpoints in the status.
     package init(
-        host: any NodeHost, board: FaultBoard, survey: NodeSurvey, isReadOnly: Bool,
+        host: any NodeHost, board: FaultBoard, survey: PlaygroundNodes, isReadOnly: Bool,
         token: String = PlaygroundCredentials.secret(), network: PlaygroundNetwork = .loopback
     ) {
         self.token = token

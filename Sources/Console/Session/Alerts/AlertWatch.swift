@@ -103,7 +103,7 @@ struct AlertWatch: Sendable {
 
     /// The current problems, each with its start.
     private mutating func present(at now: Moment) -> [Problem] {
-        guard let cluster, cluster.connection == .connected else { return [] }
+        guard let cluster, cluster.isSeen else { return [] }
         let list = cluster.problems(at: now, faults: faults).map { problem in
             var problem = problem
             problem.since = min(problems[problem.kind] ?? now, problem.since ?? now)
@@ -122,7 +122,7 @@ struct AlertWatch: Sendable {
     mutating func close(at now: Moment) {
         defer { (growth, elections, rowStart) = ([:], 0, now) }
         // The state of a cluster that does not answer is not known.
-        guard let cluster, cluster.connection == .connected, !cluster.members.isEmpty else {
+        guard let cluster, cluster.isSeen else {
             (window, problems) = ([], [:])
             return
         }

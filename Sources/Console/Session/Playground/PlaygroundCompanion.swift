@@ -6,7 +6,7 @@ import QuarterdeckPlayground
 package struct RunningPlayground: Sendable {
     package let host: any NodeHost
     package let board: FaultBoard
-    package let survey: NodeSurvey
+    package let survey: PlaygroundNodes
     /// The console's own client, which is root if there is a login.
     package let client: EtcdClient
     package var access: PlaygroundAccess

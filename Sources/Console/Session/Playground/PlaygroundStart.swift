@@ -1,4 +1,5 @@
 import Client
+import QuarterdeckConnections
 import QuarterdeckHTTP
 import QuarterdeckModel
 import QuarterdeckPlatform
@@ -36,14 +37,16 @@ package final class PlaygroundStart: Sendable {
 
     /// If one node does not start, the others serve and the companions begin.
     /// - Throws: the first error.
-    func run(_ host: any NodeHost, _ board: FaultBoard, _ client: EtcdClient, in tasks: TaskTree) async throws {
+    func run(
+        _ host: any NodeHost, _ board: FaultBoard, _ client: EtcdClient, _ observer: LiveObserver, in tasks: TaskTree
+    ) async throws {
         defer { isOver.open() }
         var failure: (any Error)?
         do {
             if let snapshot { try await host.restore(from: snapshot) }
             do { try await host.start() } catch { failure = NodeHostError("nodes did not start: \(error)") }
             var playground = RunningPlayground(
-                host: host, board: board, survey: try NodeSurvey(host, client: client), client: client,
+                host: host, board: board, survey: try PlaygroundNodes(host, observer, client: client), client: client,
                 access: host.access)
             playground.access.control = try await openInterface(of: playground, in: tasks)
             register(playground)

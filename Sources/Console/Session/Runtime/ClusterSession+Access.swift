@@ -136,14 +136,6 @@ extension ClusterSession {
         }
     }
 
-    /// Checks the login with which the console was opened, so that the person can correct a wrong password. Other errors show elsewhere.
-    func proveLogin() async {
-        guard let user = client.configuration.user, let password = client.configuration.password else { return }
-        do { try await client.authenticate(as: user, password: password) } catch let error as EtcdError where error.isService(.authFailed) {
-            mailbox.post(.accounts(.refused(UserName(user), reason: Self.text(of: error))))
-        } catch {}
-    }
-
     // MARK: Changes
 
     private func changeAccess(_ id: RequestID, _ steps: [AccessStep]) async {

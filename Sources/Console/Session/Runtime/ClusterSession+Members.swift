@@ -77,14 +77,14 @@ extension ClusterSession {
             }
         case .compact(let revision):
             do { try await compact(id, revision) } catch let error as EtcdError where error.isService(.compacted) { return "it was compacted that far before" }
-            for member in monitor.reachable().keys { await monitor.lookNow(at: member) }
+            await monitor.lookNow()
         case .defragment(let member, _): return try await defragment(member, id)
         case .disarm(let kind):
-            let alarms = try await client.alarms().filter { ClusterMonitor.name(of: $0.kind) == kind }
+            let alarms = try await client.alarms().filter { $0.kind.name == kind }
             for alarm in alarms {
                 try await write(id, { _ = try await client.disarm(alarm) }) { try await client.alarms().contains(alarm) ? .unchanged : .done(()) }
             }
-            await monitor.readAlarms()
+            await monitor.lookNow()
             if alarms.isEmpty { return "no such alarm was on" }
         case .compareHistories: mailbox.post(.members(.histories(try await compareHistories())))
         case .saveSnapshot, .stopSnapshot: preconditionFailure("\(act) has a task of its own")
@@ -99,7 +99,7 @@ extension ClusterSession {
             let list = try await client.members()
             return isDone(list.members) ? .done(list) : .unchanged
         }
-        await monitor.learn(list)
+        monitor.observer.send(.members(list))
         return list
     }
 
@@ -126,7 +126,7 @@ extension ClusterSession {
             return .hidden("its file has \(Format.bytes(Int(size))), as before")
         }
         let after = await size()
-        await monitor.lookNow(at: member)
+        await monitor.lookNow()
         guard let before, let after else { return nil }
         return "\(Format.bytes(Int(before))) → \(Format.bytes(Int(after)))"
     }
@@ -178,7 +178,7 @@ extension ClusterSession {
                 let limit = CallOptions(timeout: Self.checksumLimit)
                 hashes[member] = try await client.hashKV(of: endpoint, revision: revision, options: limit)
             }
-            monitor.receive(hashes: hashes, revision: revision)
+            monitor.observer.send(.hashes(hashes, revision))
         }
         do { try await hash(at: revision) } catch let error as EtcdError where error.isService(.compacted) {
             // Earlier releases refuse the compacted revision itself.

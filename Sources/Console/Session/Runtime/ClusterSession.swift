@@ -150,7 +150,6 @@ package final class ClusterSession: CommandRunner {
         tasks.add { await monitor.run() }
         if host == nil {
             tasks.add { [client, mailbox] in await DeploymentFeed(client: client, mailbox: mailbox).run() }
-            tasks.add { await self.proveLogin() }
             tasks.add { [past] in await past.run { monitor.cluster } }
         }
         tasks.add { [alerts] in await alerts.run() }
@@ -161,7 +160,7 @@ package final class ClusterSession: CommandRunner {
         if let guest { return await guest.follow { mailbox.post(.faults($0)) } }
         do {
             if let playgroundStart, let faults {
-                try await playgroundStart.run(host, faults, client, in: tasks)
+                try await playgroundStart.run(host, faults, client, monitor.observer, in: tasks)
             } else {
                 try await host.start()
             }
@@ -231,7 +230,7 @@ package final class ClusterSession: CommandRunner {
         case .setCanary(let id, let isOn):
             canary.setWished(isOn)
             finish(id, .done(revision: nil, detail: nil), since: Clock.monotonicNanoseconds())
-        case .scrapeMetrics(let isOn): monitor.scrapeMetrics(isOn)
+        case .scrapeMetrics(let isOn): monitor.observer.send(.watchMetrics(isOn))
         case .registry(.count(let prefix)): replace(.registry) { await self.keys.countRegistry(prefix) }
         case .registry(.stop): end(.registry)
         case .transfer(let command): perform(command)

@@ -6,19 +6,6 @@ import QuarterdeckPlatform
 import QuarterdeckSystem
 import Synchronization
 
-/// Receives the reports of `ObserverFeed`.
-protocol ObserverSink: AnyObject, Sendable {
-    /// The current endpoint of the member. nil: it has none any more.
-    func endpoint(of member: MemberID) -> Endpoint?
-    func streamOpened(_ member: MemberID)
-    func streamEnded(_ member: MemberID, _ error: any Error)
-    /// Called at once, in order for each member.
-    func receive(_ events: [RaftEvent])
-    /// Called several times a second with the latest state of each member.
-    func receive(_ samples: [NodeSample])
-    func receiveClock(of member: MemberID, _ offset: ClockOffset)
-}
-
 /// Follows the consensus reports of our own nodes, with one stream for each member, which is opened again after it breaks. Events are passed on at once, and
 /// states together, at most twenty times a second.
 final class ObserverFeed: Sendable {
@@ -34,20 +21,22 @@ final class ObserverFeed: Sendable {
 
     private let client: EtcdClient
     private let mailbox: Mailbox
+    private let observer: LiveObserver
     private let tasks: TaskTree
     private let pending = Mutex(Pending())
 
-    init(client: EtcdClient, mailbox: Mailbox, in tasks: TaskTree) {
+    init(client: EtcdClient, observer: LiveObserver, mailbox: Mailbox, in tasks: TaskTree) {
+        self.observer = observer
         self.tasks = tasks
         self.client = client
         self.mailbox = mailbox
     }
 
     /// Follows one member until it has no endpoint, reports that it does not support this, or the task is cancelled.
-    func follow(_ member: MemberID, for sink: any ObserverSink) async {
+    func follow(_ member: MemberID) async {
         var position: ObserverPosition?
         var wait = ObserverFeed.shortestWaitMilliseconds
-        while !Task.isCancelled, let endpoint = sink.endpoint(of: member) {
+        while !Task.isCancelled, let endpoint = observer.read({ $0.endpoint(of: member) }) {
             var clock = ClockCorrection()
             var isOpen = false
             do {
@@ -58,22 +47,23 @@ final class ObserverFeed: Sendable {
                     if !isOpen {
                         isOpen = true
                         wait = ObserverFeed.shortestWaitMilliseconds
-                        sink.streamOpened(member)
+                        observer.send(.report(.streamOpened(member)))
                     }
-                    take(update, &clock, sink)
+                    take(update, &clock)
                 }
             } catch {
                 guard !Task.isCancelled else { return }
-                flush(sink)
-                sink.streamEnded(member, error)
-                if (error as? EtcdError)?.isUnimplemented == true { return }
+                flush()
+                let isUnsupported = (error as? EtcdError)?.isUnimplemented == true
+                observer.send(.report(.streamEnded(member, isUnsupported: isUnsupported)))
+                if isUnsupported { return }
             }
             try? await Task.sleep(for: .milliseconds(wait))
             wait = min(wait * 2, ObserverFeed.longestWaitMilliseconds)
         }
     }
 
-    private func take(_ update: MemberObservation, _ clock: inout ClockCorrection, _ sink: any ObserverSink) {
+    private func take(_ update: MemberObservation, _ clock: inout ClockCorrection) {
         let node = update.member
         var correction: Int64 = 0
         if let time = update.state?.time ?? update.events.last?.time { correction = clock.correction(of: time, receivedMicroseconds: Clock.nowMicroseconds()) }
@@ -85,19 +75,20 @@ final class ObserverFeed: Sendable {
         }
         if !events.isEmpty {
             // Send earlier states first.
-            flush(sink)
+            flush()
             mailbox.post(.raft(events))
-            sink.receive(events)
+            observer.send(.report(.raft(events)))
         }
         if let state = update.state {
-            hold(NodeSample(state, node: node, correction: correction), sink)
-            sink.receiveClock(of: node, clock.offset(correctedBy: correction))
+            hold(NodeSample(state, node: node, correction: correction))
+            let offset = clock.offset(correctedBy: correction)
+            if exchange(&clock.reported, with: offset) != offset { observer.send(.report(.clock(node, offset))) }
         }
     }
 
     // MARK: Batches of states
 
-    private func hold(_ sample: NodeSample, _ sink: any ObserverSink) {
+    private func hold(_ sample: NodeSample) {
         let mustWait = pending.withLock { pending in
             if let place = pending.samples.firstIndex(where: { $0.node == sample.node }) {
                 var sample = sample
@@ -114,18 +105,18 @@ final class ObserverFeed: Sendable {
             let pause = Duration.milliseconds(ObserverFeed.sampleIntervalMilliseconds)
             guard (try? await Task.sleep(for: pause)) != nil else { return }
             self.pending.withLock { $0.isFlushDue = false }
-            self.flush(sink)
+            self.flush()
         }
     }
 
-    private func flush(_ sink: any ObserverSink) {
+    private func flush() {
         let samples = pending.withLock { pending in
             defer { pending.samples = [] }
             return pending.samples
         }
         guard !samples.isEmpty else { return }
         mailbox.post(.samples(samples))
-        sink.receive(samples)
+        observer.send(.report(.samples(samples)))
     }
 }
 
@@ -140,6 +131,8 @@ struct ClockCorrection {
     private var offsets: [(at: Int64, offset: Int64)] = []
     /// The member's wall clock minus its monotonic clock, in the last update. It changes when a clock jumps.
     private var wallOffset: Int64 = 0
+    /// The offset that the observer has.
+    var reported: ClockOffset?
 
     /// The clock offset that belongs to a correction. Rounded, so that it changes rarely.
     func offset(correctedBy correction: Int64) -> ClockOffset {

@@ -13,7 +13,7 @@ package final class SessionStage: ScenarioStage {
     private let session: ClusterSession
     private let board: FaultBoard
     private let host: any NodeHost
-    private let survey: NodeSurvey
+    private let survey: PlaygroundNodes
     private let name: String
     /// The nodes are deleted afterwards, so that those that are down need not start again.
     private let isOwner: Bool
@@ -44,7 +44,7 @@ package final class SessionStage: ScenarioStage {
         name = scenario
         self.isOwner = isOwner
         self.isLesson = isLesson
-        survey = try NodeSurvey(host, client: session.client)
+        survey = try PlaygroundNodes(host, session.monitor.observer, client: session.client)
     }
 
     private var endpoints: [MemberID: Endpoint] { survey.endpoints }
@@ -56,16 +56,11 @@ package final class SessionStage: ScenarioStage {
         guard !session.isLoading else { throw NodeHostError("the workload runs: stop it first") }
         log.receive(.cluster(session.monitor.cluster), at: Clock.now())
         session.mailbox.tap("scenario") { [log] in log.receive($0, at: Clock.now()) }
-        let pause = Duration.milliseconds(isLesson ? SessionStage.lessonLookMilliseconds : SessionStage.lookMilliseconds)
-        var tasks = nodes.map { node in
-            session.tasks.start { [self] in
-                while !Task.isCancelled {
-                    await self.survey.ask(node.id)
-                    try? await Task.sleep(for: pause)
-                }
-            }
-        }
-        tasks.append(session.tasks.start { [self] in
+        let period = isLesson ? SessionStage.lessonLookMilliseconds : SessionStage.lookMilliseconds
+        let (pause, observer) = (Duration.milliseconds(period), session.monitor.observer)
+        let task = session.tasks.start { [self] in
+            observer.send(.hurry(milliseconds: period))
+            defer { observer.send(.hurry(milliseconds: nil)) }
             var count = 0
             while !Task.isCancelled {
                 let leader = self.views().agreedLeader
@@ -74,8 +69,8 @@ package final class SessionStage: ScenarioStage {
                 count += leader != nil || count > 0 ? 1 : 0
                 try? await Task.sleep(for: pause)
             }
-        })
-        state.withLock { $0.tasks = tasks }
+        }
+        state.withLock { $0.tasks = [task] }
     }
 
     package func views() -> [NodeView] { survey.views() }

@@ -8,7 +8,7 @@ import Synchronization
 /// What the cluster itself is asked and told.
 struct ClusterLink: Sendable {
     let client: EtcdClient
-    private let collector: EvidenceCollector
+    private let observer: LiveObserver
     /// By the member's name.
     private let endpoints: [String: [Endpoint]]
     /// Where each member answered last.
@@ -32,17 +32,18 @@ struct ClusterLink: Sendable {
             var configuration = try blueprint.connection(besides: former).configurationForMembers()
             configuration.route = route
             client = try EtcdClient(configuration: configuration)
-            var options = EvidenceCollector.Options()
+            var options = Observer.Options(.onDemand())
             options.ownsMembers = true
-            var seen: Set<Endpoint> = []
-            let given = configuration.endpoints.filter { seen.insert($0).inserted }
-            let access = ClientAccess(client, limit: .seconds(1))
-            collector = EvidenceCollector(access, name: blueprint.name, given: given, options: options)
+            let cluster = ClusterState(name: blueprint.name, kind: .attached)
+            observer = LiveObserver(client, cluster: cluster, options: options, limit: .seconds(1))
             endpoints = try Dictionary(uniqueKeysWithValues: blueprint.members.map { ($0.name, try $0.clientURLs.map { try Endpoint($0) }) })
         } catch { throw CommandFailure(description: "\(error)") }
     }
 
-    func close() async { await client.close() }
+    func close() async {
+        await observer.stop()
+        await client.close()
+    }
 
     // MARK: Asking
 
@@ -62,15 +63,18 @@ struct ClusterLink: Sendable {
 
     /// nil: nobody answers.
     func look() async throws -> Findings.Cluster? {
-        var look = await collector.glance()
-        if look.isAnswered || look.isRefused, try await logIn() { look = await collector.glance() }
+        var look = await observer.inspect(.glance)
+        if look.isAnswered, try await logIn() { look = await observer.inspect(.glance) }
         if let mismatch = look.mismatch {
             throw CommandFailure(description: "\(mismatch)")
         }
         let statuses = look.visits.compactMap { visit in visit.status.map { (visit.endpoint, $0) } }
         let answers = Dictionary(statuses) { first, _ in first }
-        if look.isRefused, answers.isEmpty {
-            let reason = look.visits.compactMap(\.refusal).first ?? "the password of root may be wrong"
+        if case .refused = look.cluster.connection, login.isDone.withLock({ $0 }) {
+            let reason = "the password of root may be wrong"
+            throw CommandFailure(description: "the members answer, and refuse to say how they are: \(reason)")
+        }
+        if answers.isEmpty, let reason = look.visits.compactMap(\.refusal).first {
             throw CommandFailure(description: "the members answer, and refuse to say how they are: \(reason)")
         }
         // The leader knows who belongs to the cluster. A learner may still be reading how it began.
@@ -102,7 +106,7 @@ struct ClusterLink: Sendable {
 
     /// Checks the claims of the cluster, until each is decided.
     func examine() async -> ClusterState {
-        await collector.settle(within: ClusterLink.checkMilliseconds, needsMemberStates: false).cluster
+        await observer.inspect(.claims(withinMilliseconds: ClusterLink.checkMilliseconds)).cluster
     }
 
     // MARK: Who asks
@@ -201,9 +205,4 @@ struct ClusterLink: Sendable {
     }
 
     private func endpoint(of member: Findings.Listed) -> Endpoint? { places.byMember.withLock { $0[member.id] } ?? member.clientURLs.first.flatMap { try? Endpoint($0) } }
-}
-
-extension EvidenceCollector.Look {
-    /// A member answers, and does not show its state to this user.
-    fileprivate var isRefused: Bool { visits.contains { $0.refusal != nil || $0.silence?.cause == .login } }
 }

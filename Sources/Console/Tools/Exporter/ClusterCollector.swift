@@ -8,10 +8,6 @@ import Synchronization
 /// The figures of a cluster for Prometheus: each member's own page where it can be read, else what the API tells of it, and what neither has.
 package final class ClusterCollector: Sendable {
     private struct Memory {
-        var round: Round?
-        /// Whose an endpoint was: it still is while it does not answer.
-        var owners: [Endpoint: MemberID] = [:]
-        var cluster: UInt64?
         /// The last line that was logged about an endpoint.
         var remarks: [Endpoint: String] = [:]
     }
@@ -22,7 +18,7 @@ package final class ClusterCollector: Sendable {
     private static let scrapeMilliseconds: Int64 = 4_000
 
     private let client: EtcdClient
-    private let evidence: EvidenceCollector
+    private let observer: LiveObserver
     private let slow: SlowFigures
     private let remark: @Sendable (String) -> Void
     private let tasks = TaskTree.started()
@@ -37,70 +33,35 @@ package final class ClusterCollector: Sendable {
         var configuration = try connection.configurationForMembers()
         configuration.maximumAnswerBytes = SlowFigures.answerLimitBytes
         client = try EtcdClient(configuration: configuration)
-        var options = EvidenceCollector.Options()
-        options.metricsEndpoints = connection.metricsEndpoints
-        let access = ClientAccess(client, metricsEndpoints: options.metricsEndpoints, limit: ClusterCollector.limit)
-        evidence = EvidenceCollector(access, name: "", given: configuration.endpoints, options: options)
+        let pace = Observer.Pace.onDemand(hashesLargeStores: true)
+        let options = Observer.Options(pace, metricsEndpoints: connection.metricsEndpoints)
+        let cluster = ClusterState(name: "", kind: .attached)
+        observer = LiveObserver(client, cluster: cluster, options: options, limit: ClusterCollector.limit, in: tasks)
         slow = SlowFigures(client, prefixes: prefixes, interval: interval, remark: remark)
         self.remark = remark
     }
 
     package func end() async {
-        await tasks.stop()
+        await observer.stop()
         await client.close()
     }
 
     /// Prometheus' text, after this time at the latest. Who asks while somebody else is served gets the same figures.
     package func page(within limit: Duration) async -> String {
         let start = ContinuousClock.now
-        let round = memory.withLock { memory in
-            if let round = memory.round, round.text == nil { return round }
-            let round = Round(evidence.endpoints)
-            memory.round = round
-            tasks.add {
-                let look = await self.look(within: ClusterCollector.scrapeMilliseconds, progress: round.receive)
-                round.end(self.text(look.visits, look.cluster, at: look.at, took: ContinuousClock.now - start))
-            }
-            return round
-        }
-        await round.wait(limit)
-        if let text = round.text { return text }
-        let answers = round.answers
-        return text(answers, evidence.cluster(with: answers), at: Clock.now(), took: ContinuousClock.now - start)
+        let goal = Observer.Goal.verdict(withinMilliseconds: ClusterCollector.scrapeMilliseconds)
+        let look = await observer.inspect(goal, returningAfter: limit)
+        slow.look(in: tasks)
+        return text(look, took: ContinuousClock.now - start)
     }
 
     /// The page of a check that looks only once: after every claim is decided, and with the figures that are slow.
     package func onlyPage() async -> String {
         let start = ContinuousClock.now
-        let look = await look(within: OneTimeCheck.limitMilliseconds) { _ in }
+        let look = await observer.inspect(.verdict())
+        slow.look(in: tasks)
         await slow.ended()
-        return text(look.visits, look.cluster, at: look.at, took: ContinuousClock.now - start)
-    }
-
-    // MARK: Asking
-
-    private func look(
-        within milliseconds: Int64, progress: @escaping @Sendable (Visit) -> Void
-    ) async -> EvidenceCollector.Look {
-        let look = await evidence.settle(within: milliseconds, progress: progress)
-        let members = evidence.members
-        memory.withLock { memory in
-            memory.cluster = look.list?.header.clusterID.rawValue ?? memory.cluster
-            for visit in look.visits {
-                // An endpoint that has never answered belongs to the member that advertises it.
-                let owner = visit.member ?? memory.owners[visit.endpoint]
-                memory.owners[visit.endpoint] = owner ?? members.first { $0.advertises(visit.endpoint) }?.id
-            }
-        }
-        for visit in look.visits where visit.member != nil {
-            guard case .failure(let problem)? = visit.page else {
-                note(visit.endpoint, "")
-                continue
-            }
-            note(visit.endpoint, "its own metrics cannot be read, and fewer come from the API (\(problem))")
-        }
-        slow.look(in: tasks) { [evidence] in await evidence.hashLargeStoreIfDue() }
-        return look
+        return text(look, took: ContinuousClock.now - start)
     }
 
     private func note(_ endpoint: Endpoint, _ text: String) {
@@ -123,24 +84,23 @@ package final class ClusterCollector: Sendable {
         return (host.contains(":") ? "[\(host)]" : host) + ":\(port)"
     }
 
-    static func name(of member: MemberID, _ members: [Member]) -> String {
+    static func name(of member: MemberID, _ members: [KnownMember]) -> String {
         let name = members.first { $0.id == member }?.name ?? ""
         return name.isEmpty ? Format.hex(member) : name
     }
 
     // MARK: Telling
 
-    private func text(_ answers: [Visit], _ state: ClusterState, at now: Moment, took: Duration) -> String {
-        let members = evidence.members
-        let (owners, cluster) = memory.withLock { ($0.owners, $0.cluster) }
+    private func text(_ look: Observer.Look, took: Duration) -> String {
+        let (answers, members, now) = (look.visits, look.members, look.at)
         var page = Exposition()
         var told: Set<MemberID> = [], alarms: Set<String> = []
         var listsAlarms = false
         // Those that answer first: a member that is reached by one of two ways is up.
         for answer in answers.sorted(by: { ($0.member == nil ? 1 : 0, $0.endpoint.text) < ($1.member == nil ? 1 : 0, $1.endpoint.text) }) {
-            let owner = answer.member ?? owners[answer.endpoint]
+            let owner = answer.member ?? answer.expected
             let reason = answer.refusal ?? answer.silence?.reason ?? "no answer"
-            let own = (try? answer.page?.get()).map { MetricsPage($0.text, reserved: ["member", "endpoint"]) }
+            let own = answer.page?.value.map { MetricsPage($0.text, reserved: ["member", "endpoint"]) }
             if let owner, !told.insert(owner).inserted { continue }
             let place = ClusterCollector.place(answer.endpoint), name = owner.map { ClusterCollector.name(of: $0, members) } ?? place
             let labels: [Exposition.Label] = [("member", name), ("endpoint", place)]
@@ -149,6 +109,10 @@ package final class ClusterCollector: Sendable {
                 page.add("quarterdeck_member_unreachable", .gauge, "Why it does not. Only for members that do not answer.", labels + [("reason", reason)], 1)
                 note(answer.endpoint, "no answer: \(reason)")
                 continue
+            }
+            if let outcome = answer.page {
+                let effect = "its own metrics cannot be read, and fewer come from the API"
+                note(answer.endpoint, outcome.failure.map { "\(effect) (\($0))" } ?? "")
             }
             page.add(
                 "quarterdeck_member_metrics_page", .gauge, "Whether the member's own metrics are passed on. Otherwise there are fewer, from the API.", labels,
@@ -168,8 +132,8 @@ package final class ClusterCollector: Sendable {
                 }
             }
         }
-        let backup = cluster.flatMap { BackupState.read($0) }
-        addVerdict(of: state, backup, at: now, to: &page)
+        let backup = look.clusterID.flatMap { BackupState.read($0.rawValue) }
+        addVerdict(of: look.cluster, backup, at: now, to: &page)
         slow.add(to: &page)
         if let at = backup?.newest {
             page.add("quarterdeck_backup_last_success_timestamp_seconds", .gauge, "Up to when the cluster is backed up.", Double(at.milliseconds) / 1_000)
@@ -186,8 +150,11 @@ package final class ClusterCollector: Sendable {
         let verdict = cluster.verdict(at: now), quorum = verdict.quorum.facts
         let health = Health(cluster, verdict, at: now)
         let problems = health.problems + [backup?.alert(at: now)].compactMap { $0.map(Problem.init) }
+        var series: Set<String> = []
         for problem in problems where problem.severity > .note {
             guard let rule = problem.kind.rule else { continue }
+            // Several checks share a rule.
+            guard series.insert("\(rule) \(problem.severity) \(problem.subject ?? "")").inserted else { continue }
             let labels: [Exposition.Label] = [("problem", rule.rawValue), ("severity", "\(problem.severity)"), ("subject", problem.subject ?? "")]
             page.add("quarterdeck_problem", .gauge, "A problem of the cluster now. The same list as in the console and in attach --alerts.", labels, 1)
         }

@@ -44,14 +44,12 @@ final class SlowFigures: Sendable {
     func ended() async { await state.withLock { $0.task }?.ended() }
 
     /// Begins, if it is time for it.
-    /// - Parameter more: other slow work, which runs afterwards.
-    func look(in tasks: TaskTree, and more: @escaping @Sendable () async -> Void) {
+    func look(in tasks: TaskTree) {
         state.withLock { state in
             guard state.task == nil, state.due.map({ ContinuousClock.now >= $0 }) ?? true else { return }
             state.task = tasks.start {
                 let start = ContinuousClock.now
                 await self.read()
-                await more()
                 let now = ContinuousClock.now
                 self.state.withLock { state in
                     state.due = max(start + self.interval, now + (now - start) * SlowFigures.restFactor)

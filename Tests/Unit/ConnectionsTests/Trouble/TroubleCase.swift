@@ -14,6 +14,8 @@ struct TroubleCase: Codable, Sendable, CustomStringConvertible {
         var cuts: [[Int]]?
         /// `peer` or `client`.
         var port: String?
+        /// `intermediate`. nil: the leaf.
+        var link: String?
         var periodSeconds: Double?
     }
 
@@ -25,6 +27,10 @@ struct TroubleCase: Codable, Sendable, CustomStringConvertible {
     var busy = false
     /// `all`, `one` or `balancer`.
     var endpoints = "all"
+    /// The operator's user, with a password: `root`, `plain` or `none`.
+    var login = "none"
+    /// An intermediate signs the members' certificates.
+    var chain = false
     var faults: [Fault] = []
 
     var members: Range<Int> { 0..<voters + learners }

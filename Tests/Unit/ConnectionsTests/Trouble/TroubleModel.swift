@@ -9,7 +9,7 @@ struct TroubleModel {
     private var running: [Bool] = []
     /// Whether the first member has its own connection to the second.
     private var connections: [[Bool]] = []
-    private var leader: Int?
+    private(set) var leader: Int?
 
     /// - Parameter stopped: a member that the judge has stopped.
     init(trouble: TroubleCase, milliseconds: Int64, stopped: Int? = nil) {
@@ -61,8 +61,11 @@ struct TroubleModel {
     func serves(_ member: Int) -> Bool { runs(member) && leader(of: member) != nil && !trouble.has("lag", on: member) }
     var isFull: Bool { trouble.faults.contains { $0.kind == "full" } }
 
-    func isExpired(_ port: String, of member: Int) -> Bool {
-        trouble.faults.contains { $0.kind == "expired" && $0.port == port && $0.members?.contains(member) == true }
+    func commits(_ member: Int) -> Bool { serves(member) && !trouble.faults.contains { $0.kind == "no-commit" } }
+    func isExpired(_ port: String, of member: Int) -> Bool { expiry(port, of: member) != nil }
+
+    func expiry(_ port: String, of member: Int) -> TroubleCase.Fault? {
+        trouble.faults.first { $0.kind == "expired" && $0.port == port && $0.members?.contains(member) == true }
     }
 
     /// nil: the member is sound.
@@ -73,13 +76,13 @@ struct TroubleModel {
             if trouble.members.count > 1 || kind == "crash-loop" { return kind }
         }
         if isExpired("peer", of: member) || isExpired("client", of: member) { return "expired" }
-        return serves(member) ? nil : "no service"
+        return commits(member) ? nil : "no service"
     }
 
     /// Whether writes continue after the voter is stopped, and it can come back.
     func mayFail(_ voter: Int) -> Bool {
         let after = TroubleModel(trouble: trouble, milliseconds: milliseconds, stopped: voter)
-        let writes = (0..<trouble.voters).contains { after.serves($0) && !after.isAlone($0) }
+        let writes = (0..<trouble.voters).contains { after.commits($0) && !after.isAlone($0) }
         return writes && !isFull && !isExpired("peer", of: voter)
     }
 }

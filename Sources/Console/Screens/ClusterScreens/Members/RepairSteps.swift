@@ -25,7 +25,7 @@ extension MembersScreen {
             return [RepairStep(text: "\(verb) \(member.name) again", isManual: true)]
         case .notStarted(let id): return [RepairStep(text: "start \(cluster.members.first { $0.id == id }.map(shownName) ?? "it")", isManual: true)]
         case .caughtUp(let id): return [RepairStep(text: "make \(name(of: id)) a voter", command: MemberAct.promote(id).etcdctl)]
-        case .check: return []
+        case .check, .behindProxy: return []
         case .unanswered, .loginRefused, .otherAlarm, .cutOff, .unseen, .unreachable, .behind, .versions, .badRelease, .clocks, .neverCompacted, .noRights, .alert: return []
         }
     }
@@ -85,6 +85,7 @@ extension MembersScreen {
         case .versions: "how to finish the upgrade"
         case .notStarted: "the command for its machine"
         case .caughtUp: "promote"
+        case .behindProxy: nil
         case .loginRefused, .noRights: "log in as another user"
         case .unanswered, .otherAlarm, .unseen, .unreachable, .badRelease, .clocks, .neverCompacted, .alert: nil
         }

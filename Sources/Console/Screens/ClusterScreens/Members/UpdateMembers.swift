@@ -165,6 +165,7 @@ extension MembersScreen {
         case .caughtUp(let id): if changing(), let member = member(id) { overlay = Confirmation(PromoteMember(member: id, name: member.name)) }
         case .versions: overlay = Guide(upgrading: cluster)
         case .behind(let id), .cutOff(let id): overlay = NodePage(member: id)
+        case .behindProxy: break
         case .loginRefused, .noRights: overlay = Form(LogInForm())
         case .otherAlarm, .unanswered, .unseen, .unreachable, .badRelease, .clocks, .neverCompacted, .alert: say("nothing can be done about that from here", .dim)
         }

@@ -2,7 +2,8 @@ import QuarterdeckModel
 import QuarterdeckWidgets
 
 extension Canvas {
-    /// A lane: one glyph for each stretch of time. A short candidacy is not hidden by what came of it, except by winning or dying.
+    /// A lane: one glyph for each stretch of time.
+    /// A short candidacy is not hidden by what came of it, except by winning or dying.
     package mutating func lane(_ lane: NodeLane, _ axis: TimeAxis, _ row: Int, until end: Int64) {
         let changes = lane.changes(from: axis.start, to: min(end, axis.end))
         var next = 0

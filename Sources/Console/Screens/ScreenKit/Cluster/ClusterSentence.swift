@@ -94,6 +94,7 @@ extension ClusterReader {
     }
 
     package var quorumText: String {
+        if cluster.isBehindProxy { return "The proxy serves." }
         let facts = quorumFacts(), noun = cluster.kind == .playground ? "node" : "member"
         let outlook = outlook(facts).map { "; \($0)" } ?? ""
         switch facts.voters {

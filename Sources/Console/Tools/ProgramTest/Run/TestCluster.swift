@@ -18,7 +18,7 @@ package final class TestCluster: Sendable {
 
     let host: any NodeHost
     let board: FaultBoard
-    let survey: NodeSurvey
+    let survey: PlaygroundNodes
     let client: EtcdClient
     let access: PlaygroundAccess
     private let changeLog = Mutex<[Situation.Change]>([])
@@ -26,7 +26,7 @@ package final class TestCluster: Sendable {
 
     /// - Parameter client: is root if there is a login.
     package init(
-        host: any NodeHost, board: FaultBoard, survey: NodeSurvey, client: EtcdClient, access: PlaygroundAccess
+        host: any NodeHost, board: FaultBoard, survey: PlaygroundNodes, client: EtcdClient, access: PlaygroundAccess
     ) {
         self.host = host
         self.board = board

@@ -2,41 +2,27 @@ import Base
 import Client
 import QuarterdeckConnections
 import QuarterdeckModel
-import Synchronization
 
-/// Asks the nodes of a playground for their roles, and keeps their last answers.
-package final class NodeSurvey: Sendable {
-    private struct Answer {
-        var status: MemberStatus
-        var at: Int64
-    }
-
-    private static let askTimeout = TimeSpan.milliseconds(500)
+/// The nodes of a playground and their roles, as the session's observer knows them.
+package struct PlaygroundNodes: Sendable {
     /// Older answers say nothing about the current state.
-    private static let staleNanoseconds: Int64 = 800_000_000
+    private static let staleMilliseconds: Int64 = 800
 
     package let endpoints: [MemberID: Endpoint]
     private let host: any NodeHost
+    private let observer: LiveObserver
     private let client: EtcdClient
-    private let answers = Mutex<[MemberID: Answer]>([:])
 
-    package init(_ host: any NodeHost, client: EtcdClient) throws {
+    package init(_ host: any NodeHost, _ observer: LiveObserver, client: EtcdClient) throws {
         self.host = host
+        self.observer = observer
         self.client = client
         endpoints = Dictionary(uniqueKeysWithValues: try host.nodes.map { ($0.id, try Endpoint($0.clientEndpoint)) })
     }
 
-    package func ask(_ node: MemberID) async {
-        // The answer may have been given at any time after the request.
-        let began = Clock.monotonicNanoseconds()
-        let status = try? await client.status(of: endpoints[node], options: CallOptions(timeout: Self.askTimeout))
-        answers.withLock { $0[node] = status.map { Answer(status: $0, at: began) } }
-    }
-
     /// The last known view of each node. Never waits.
     package func views() -> [NodeView] {
-        let answers = answers.withLock { $0 }
-        let now = Clock.monotonicNanoseconds()
+        let now = Clock.now()
         return host.statuses().map { node in
             let process: NodeView.Process =
                 switch node.process {
@@ -45,8 +31,9 @@ package final class NodeSurvey: Sendable {
                 case .paused: .paused
                 case .dead: .down
                 }
-            guard let last = answers[node.id], now - last.at < Self.staleNanoseconds,
-                case let status = last.status, status.header.memberID == node.id
+            // The answer may have been given at any time after the request.
+            guard let (status, askedAt) = observer.read({ $0.status(of: node.id) }),
+                now - askedAt < Self.staleMilliseconds
             else { return NodeView(id: node.id, process: process, isAnswering: false) }
             return NodeView(
                 id: node.id, process: process, isAnswering: true, leader: status.leader, term: status.raftTerm,
@@ -56,9 +43,9 @@ package final class NodeSurvey: Sendable {
     }
 
     package func freshViews() async -> [NodeView] {
-        await withDiscardingTaskGroup { group in
-            for view in views() where view.process == .running { group.addTask { await self.ask(view.id) } }
-        }
+        let running = host.statuses().filter { $0.process == .running || $0.process == .isolated }
+        await observer.ask(
+            observer.read { observer in running.compactMap { observer.endpoint(of: $0.id) } }.map(Question.status))
         return views()
     }
 

@@ -1,0 +1,131 @@
+import Base
+import Client
+import NIOCore
+import NIOPosix
+import QuarterdeckCrypto
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckTLS
+
+/// The chain that a port presents.
+package struct PortCertificates: Hashable, Sendable {
+    /// The leaf, then the intermediates on its way to an authority. Their subjects are their common names.
+    var chain: [AlertSample.Certificate]
+    /// The certificate in this client's CA file at which the chain ends. nil: it ends at none of them.
+    var authority: AlertSample.Certificate?
+    /// The topmost issuer: its name, and the identifier of its key.
+    var issuer = ""
+    var issuerKey: [UInt8] = []
+    /// etcd's --auto-tls makes such certificates, and does not verify them.
+    var isSelfSigned = false
+    var namesHost = true
+    var allowsServer = true
+    var allowsClient = true
+}
+
+/// Reads a cluster's certificates: those in the client's files, and those that the members present.
+struct CertificateReader: Sendable {
+    private static let timeout = TimeAmount.seconds(2)
+
+    private let configuration: ClientConfiguration
+
+    init(_ configuration: ClientConfiguration) { self.configuration = configuration }
+
+    /// The client's certificate and its authority, as far as their files can be read. A bundle may keep an old
+    /// authority that signs nothing, so without a known use only the one that ends last counts.
+    func ofFiles() -> [AlertSample.Certificate] {
+        let (trusted, file) = (Self.certificates(in: configuration.tls?.caFile), configuration.tls?.certificateFile)
+        let path = CertificatePath(Self.certificates(in: file), trusted: trusted)
+        let own = path.flatMap { ([$0.leaf] + $0.intermediates).min { $0.notAfter < $1.notAfter } }
+        let authority = path?.authority ?? trusted.max { $0.notAfter < $1.notAfter }
+        return [authority.map(dates), own.map { Self.dates($0, "the client certificate \(file ?? "")") }]
+            .compactMap(\.self)
+    }
+
+    /// Connects once, without sending a request. It does not verify the certificates: an expired one would end the
+    /// handshake, and the peers may have an authority that this client does not know.
+    func read(at endpoint: Endpoint) async -> Outcome<PortCertificates> {
+        let presented: [X509Certificate]
+        do {
+            presented = try await chain(at: endpoint)
+        } catch {
+            return .unanswered(Silence(.noConnection, ClientConfiguration.reason(error)))
+        }
+        guard let path = CertificatePath(presented, trusted: Self.certificates(in: configuration.tls?.caFile)) else {
+            return .unanswered(Silence(.noConnection, "it presents no certificate that can be read"))
+        }
+        // A client ignores the copy of a root that a server sends along.
+        let links =
+            [path.leaf] + path.intermediates.filter { CertificatePath([$0], trusted: [])?.isSelfSigned == false }
+        return .answered(
+            PortCertificates(
+                chain: links.map { Self.dates($0, Format.oneLine(String($0.commonName.prefix(64)))) },
+                authority: path.authority.map(dates),
+                issuer: path.origin.name, issuerKey: path.origin.keyID, isSelfSigned: path.isSelfSigned,
+                namesHost: endpoint.tlsHost(override: nil).map(path.names) ?? true,
+                allowsServer: path.mayBeUsed(by: .server), allowsClient: path.mayBeUsed(by: .client)))
+    }
+
+    /// Empty: there is no such file now. The client itself reports that with its next connection.
+    private static func certificates(in path: String?) -> [X509Certificate] {
+        guard let path, let bytes = try? Data(contentsOf: URL(fileURLWithPath: path)) else { return [] }
+        return (try? PEMFile(bytes).certificates()) ?? []
+    }
+
+    private func dates(ofAuthority certificate: X509Certificate) -> AlertSample.Certificate {
+        Self.dates(certificate, "the CA certificate \(configuration.tls?.caFile ?? "")")
+    }
+
+    private static func dates(_ certificate: X509Certificate, _ subject: String) -> AlertSample.Certificate {
+        AlertSample.Certificate(
+            subject: subject, notBefore: Moment(milliseconds: certificate.notBefore * 1_000),
+            notAfter: Moment(milliseconds: certificate.notAfter * 1_000))
+    }
+
+    private func chain(at endpoint: Endpoint) async throws -> [X509Certificate] {
+        var trusting = configuration
+        trusting.tls = configuration.tls ?? ClientConfiguration.TLS()
+        trusting.tls?.skipsVerification = true
+        let context = try trusting.tlsContext(protocols: ["h2", "http/1.1"])
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        let promise = loop.makePromise(of: [X509Certificate].self)
+        let connected = configuration.connect(to: endpoint, tls: context, on: loop, timeout: Self.timeout) {
+            try $0.addHandler(ChainHandler(promise: promise))
+        }
+        connected.whenFailure(promise.fail)
+        connected.whenSuccess { channel in
+            let limit = channel.eventLoop.scheduleTask(in: Self.timeout) { channel.close(promise: nil) }
+            channel.closeFuture.whenComplete { _ in limit.cancel() }
+        }
+        return try await promise.futureResult.get()
+    }
+
+    /// Keeps the server's certificates and closes the connection. Every path fulfils the promise, and only the first
+    /// result is used.
+    private final class ChainHandler: ChannelInboundHandler {
+        typealias InboundIn = ByteBuffer
+        private let promise: EventLoopPromise<[X509Certificate]>
+
+        init(promise: EventLoopPromise<[X509Certificate]>) { self.promise = promise }
+
+        /// The end of the handshake is one of these events.
+        func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+            if takeChain(context) { context.close(promise: nil) }
+            context.fireUserInboundEventTriggered(event)
+        }
+
+        /// With TLS 1.2, a server that refuses our certificate ends the handshake after it has sent its own.
+        func errorCaught(context: ChannelHandlerContext, error: any Error) {
+            if !takeChain(context) { promise.fail(error) }
+            context.close(promise: nil)
+        }
+
+        func channelInactive(context: ChannelHandlerContext) { promise.succeed([]) }
+
+        private func takeChain(_ context: ChannelHandlerContext) -> Bool {
+            let chain = (try? context.pipeline.syncOperations.handler(type: TLSHandler.self))?.peerChain ?? []
+            if !chain.isEmpty { promise.succeed(chain) }
+            return !chain.isEmpty
+        }
+    }
+}

@@ -1,0 +1,118 @@
+import Base
+import Client
+import QuarterdeckModel
+
+/// Puts an `Observer`'s questions to a real cluster. Every call has a time limit, and none waits for a login.
+struct ClusterCalls: Sendable {
+    /// As long as etcdctl waits.
+    private static let loginLimit = TimeSpan.seconds(5)
+    /// etcd hashes about a gigabyte in a few seconds.
+    private static let hashLimits = (small: TimeSpan.seconds(5), large: TimeSpan.seconds(600))
+
+    private let client: EtcdClient
+    private let limit: TimeSpan
+    private let statusLimit: TimeSpan
+    private let reader: LinearizableRead
+    private let metrics: MetricsProbe
+    private let certificates: CertificateReader
+    private let processes: @Sendable () -> [NodeStatus]
+
+    init(
+        _ client: EtcdClient, _ options: Observer.Options, limit: TimeSpan,
+        processes: @escaping @Sendable () -> [NodeStatus]
+    ) {
+        self.client = client
+        self.limit = limit
+        self.processes = processes
+        statusLimit = options.pace.isLasting ? .milliseconds(Observer.Pace.beatMilliseconds.quiet) : limit
+        reader = LinearizableRead(client)
+        metrics = MetricsProbe(client.configuration, endpoints: options.metricsEndpoints)
+        certificates = CertificateReader(client.configuration)
+    }
+
+    func answer(_ question: Question) async -> Answer {
+        switch question {
+        case .login:
+            .login(
+                await call(nil, limit: Self.loginLimit) { _ in try await client.renewLogin(timeout: Self.loginLimit) })
+        case .status(let endpoint): .status(await status(at: endpoint))
+        case .members(let endpoint):
+            .members(await call(endpoint) { try await client.members(isLinearizable: false, options: $0) })
+        case .others(let known): .others(await client.others(behind: known, timeout: limit))
+        case .read(let endpoint): .read(await call(endpoint, connectsAnew: true, reader.run))
+        case .reread(let endpoint): .read(await call(endpoint, reader.run))
+        case .commit(let endpoint): .commit(await call(endpoint) { try await client.alarms(options: $0) })
+        case .hash(let endpoint, let revision, let isLarge):
+            .hash(
+                await call(endpoint, limit: isLarge ? Self.hashLimits.large : Self.hashLimits.small) {
+                    try await client.hashKV(of: endpoint, revision: revision, options: $0)
+                })
+        case .keyCount:
+            .keyCount(
+                await call(nil) {
+                    let query = RangeQuery(.prefix(Key([])), isSerializable: true, countOnly: true)
+                    return try await client.range(query, options: $0).count
+                })
+        case .page(let endpoint): .page(await page(at: endpoint))
+        case .certificates(let port): .certificates(await certificates.read(at: port))
+        case .ownCertificates: .ownCertificates(certificates.ofFiles())
+        case .backup(let cluster): .backup(BackupState.read(cluster.rawValue))
+        case .processes: .processes(processes())
+        }
+    }
+
+    private func call<Value>(
+        _ endpoint: Endpoint?, limit: TimeSpan? = nil, connectsAnew: Bool = false, requiresLeader: Bool = false,
+        _ body: (CallOptions) async throws -> Value
+    ) async -> Outcome<Value> {
+        let limit = limit ?? self.limit
+        var options = CallOptions(timeout: limit, endpoint: endpoint, requiresLeader: requiresLeader)
+        (options.skipsLogin, options.connectsAnew) = (true, connectsAnew)
+        do {
+            let value = try await body(options)
+            return .answered(value)
+        } catch {
+            return Outcome(error, limit: limit)
+        }
+    }
+
+    private func status(at endpoint: Endpoint) async -> Outcome<MemberStatus> {
+        let outcome = await call(endpoint, limit: statusLimit) { try await client.status(options: $0) }
+        if outcome.value?.header.memberID == MemberID.none {
+            return .unanswered(Silence(.stranger, "the server there does not name its member"))
+        }
+        guard var refusal = outcome.refusal else { return outcome }
+        // Many releases list the members without a login. And a call that requires a leader fails without one, before
+        // the server checks any permission.
+        func list(requiresLeader: Bool) async -> Outcome<MemberList> {
+            await call(endpoint, limit: statusLimit, requiresLeader: requiresLeader) {
+                try await client.members(isLinearizable: false, options: $0)
+            }
+        }
+        var members = await list(requiresLeader: true)
+        if let silence = members.silence { return .unanswered(silence) }
+        let reasons = [refusal.reason, members.refusal?.reason ?? ""]
+        if members.refusal?.cause == .noLeader {
+            refusal.hasLeader = false
+            members = await list(requiresLeader: false)
+        } else if members.refusal?.isAboutUser != false {
+            refusal.hasLeader = true
+        }
+        // Any web server refuses these calls.
+        guard
+            members.value != nil || reasons.contains(where: { $0.hasPrefix("etcdserver: ") || $0.hasPrefix("auth: ") })
+        else { return .unanswered(Silence(.stranger, "the server there is not etcd: \(refusal.reason)")) }
+        refusal.member = members.value.flatMap { $0.header.memberID == .none ? nil : $0.header.memberID }
+        return .refused(refusal)
+    }
+
+    private func page(at endpoint: Endpoint) async -> Outcome<MemberPage> {
+        do throws(MetricsProbe.Failure) {
+            let page = try await metrics.page(at: endpoint)
+            return .answered(MemberPage(page, at: Clock.now()))
+        } catch {
+            let reason = error.description
+            return error.isRefusal ? .refused(Refusal(.other, reason)) : .unanswered(Silence(.unknown, reason))
+        }
+    }
+}

@@ -1,0 +1,136 @@
+import Base
+import Client
+import QuarterdeckModel
+import QuarterdeckSystem
+import Synchronization
+
+/// Connects an `Observer` to the clock and to a cluster. Each question is a task, and so is each deadline.
+package final class LiveObserver: Sendable {
+    private struct State {
+        var observer: Observer
+        var login: [String?]
+        /// The earliest deadline for which a task sleeps.
+        var alarm: Moment?
+        /// Each gets the observer after every input, until it returns true. nil: the observer has stopped.
+        var waiters: [(isOver: @Sendable (Observer) -> Bool, latch: Latch)]? = []
+        var listener: @Sendable (Observer.Output) -> Void = { _ in }
+        var onLost: @Sendable (MemberID) -> Void = { _ in }
+    }
+
+    private let client: EtcdClient
+    private let calls: ClusterCalls
+    private let tasks: TaskTree
+    private let state: Mutex<State>
+
+    /// Asks nothing before the first input.
+    /// - Parameters:
+    ///   - limit: the time limit of one call.
+    ///   - tasks: the parent of its tasks. The observer ends with it.
+    ///   - processes: the states of `options.nodes`.
+    package init(
+        _ client: EtcdClient, cluster: ClusterState, options: Observer.Options, limit: TimeSpan = .seconds(2),
+        in tasks: TaskTree = .started(), processes: @escaping @Sendable () -> [NodeStatus] = { [] }
+    ) {
+        let configuration = client.configuration
+        var options = options
+        (options.usesTLS, options.hasPassword) = (configuration.tls != nil, configuration.password != nil)
+        self.client = client
+        self.tasks = tasks
+        calls = ClusterCalls(client, options, limit: limit, processes: processes)
+        let observer = Observer(cluster, given: configuration.endpoints, options: options, at: Clock.now())
+        state = Mutex(State(observer: observer, login: [configuration.user, configuration.password]))
+    }
+
+    /// - Parameters:
+    ///   - listener: gets the outputs in order, under the observer's lock. It must not call the observer.
+    ///   - onLost: gets each member of `Output.lost` afterwards, without that lock.
+    package func listen(
+        _ listener: @escaping @Sendable (Observer.Output) -> Void, onLost: @escaping @Sendable (MemberID) -> Void
+    ) {
+        state.withLock { ($0.listener, $0.onLost) = (listener, onLost) }
+    }
+
+    package func read<Value: Sendable>(_ body: (Observer) -> Value) -> Value { state.withLock { body($0.observer) } }
+
+    package func send(_ input: Observer.Input) {
+        let configuration = client.configuration
+        let login = [configuration.user, configuration.password]
+        let (lost, onLost, over) = state.withLock { state in
+            var lost: [MemberID] = []
+            if exchange(&state.login, with: login) != login {
+                lost += step(.loginChanged(hasPassword: configuration.password != nil), &state)
+            }
+            lost += step(input, &state)
+            var over: [Latch] = []
+            state.waiters?.removeAll { [observer = state.observer] waiter in
+                guard waiter.isOver(observer) else { return false }
+                over.append(waiter.latch)
+                return true
+            }
+            return (lost, state.onLost, over)
+        }
+        for member in lost { onLost(member) }
+        for latch in over { latch.open() }
+    }
+
+    private func step(_ input: Observer.Input, _ state: inout State) -> [MemberID] {
+        let now = Clock.now()
+        let output = state.observer.handle(input, at: now)
+        for question in output.questions {
+            tasks.add { [self] in
+                let answer = await calls.answer(question)
+                if !Task.isCancelled { send(.answer(question, answer)) }
+            }
+        }
+        if let deadline = output.deadline, state.alarm.map({ deadline < $0 }) ?? true {
+            state.alarm = deadline
+            tasks.add { [self] in await ring(deadline, after: deadline - now) }
+        }
+        state.listener(output)
+        return output.lost
+    }
+
+    private func ring(_ deadline: Moment, after milliseconds: Int64) async {
+        do { try await Task.sleep(for: .milliseconds(milliseconds), tolerance: .milliseconds(1)) } catch { return }
+        // An earlier deadline may have replaced this one.
+        let isCurrent = state.withLock { $0.alarm == deadline && $0.alarm.take() != nil }
+        if isCurrent { send(.time) }
+    }
+
+    // MARK: Waiting
+
+    /// Returns when each question has ended that was asked from now on, and its result was published.
+    package func ask(_ questions: [Question]) async {
+        let mark = read(\.mark)
+        send(.ask(questions))
+        await latch { $0.hasAnswers(to: questions, after: mark) }.wait()
+    }
+
+    /// - Parameter limit: returns what is known after this time. The inspection continues for other callers.
+    package func inspect(_ goal: Observer.Goal, returningAfter limit: Duration? = nil) async -> Observer.Look {
+        send(.inspect(goal))
+        // Another caller may begin the next inspection before this one wakes up.
+        let result = Mutex<Observer.Look?>(nil)
+        let latch = latch { observer in
+            if !observer.isInspecting { result.withLock { $0 = observer.look(at: Clock.now()) } }
+            return !observer.isInspecting
+        }
+        if let limit { await latch.wait(within: limit) } else { await latch.wait() }
+        return result.withLock { $0 } ?? read { $0.look(at: Clock.now()) }
+    }
+
+    private func latch(_ isOver: @escaping @Sendable (Observer) -> Bool) -> Latch {
+        let latch = Latch()
+        state.withLock { state in
+            if state.waiters == nil || isOver(state.observer) { return latch.open() }
+            state.waiters?.append((isOver, latch))
+        }
+        return latch
+    }
+
+    /// Ends its questions, and wakes those who wait for them.
+    package func stop() async {
+        await tasks.stop()
+        for waiter in state.withLock({ $0.waiters.take() }) ?? [] { waiter.latch.open() }
+    }
+}

@@ -1,0 +1,113 @@
+import Base
+import Client
+import QuarterdeckModel
+
+/// A member's `/metrics`.
+package struct MemberPage: Sendable {
+    package var text: String
+    var reading: MetricsReading
+    var serverTime: ServerTime?
+    var at: Moment
+
+    init(_ page: MetricsProbe.Page, at now: Moment) {
+        (text, reading, serverTime, at) = (page.text, MetricsReading(page.text), page.time, now)
+    }
+
+    /// By the member's own clock, if its answer has a date. nil: not reported.
+    var uptimeMilliseconds: Int64? {
+        let serverNow = serverTime.map { Moment(milliseconds: $0.seconds * 1_000 + 999) } ?? at
+        return reading.startMoment.map { max(0, serverNow - $0) }
+    }
+}
+
+/// Finds each member's `/metrics`, and compares each page with the one before.
+struct MetricsPages: Sendable {
+    /// The last page of one member, and the figures that need earlier ones.
+    struct Series {
+        /// Over a shorter time, rates would be noise.
+        private static let shortestSampleMilliseconds: Int64 = 500
+
+        private(set) var page: MemberPage
+        private(set) var peers: [PeerContact] = []
+        private(set) var clock = ServerClock()
+        private(set) var hasSample = false
+        private var contacts = PeerContacts()
+        /// The page at which the last sample has ended.
+        private var base: MemberPage
+
+        init(_ first: MemberPage) { (page, base) = (first, first) }
+
+        fileprivate mutating func take(_ new: MemberPage, of member: MemberID) -> MetricsSample? {
+            page = new
+            peers = contacts.read(new.reading, at: new.at)
+            if let time = new.serverTime { clock.receive(time) }
+            let span = new.at - base.at
+            guard !(0..<Self.shortestSampleMilliseconds).contains(span) else { return nil }
+            let old = exchange(&base, with: new)
+            hasSample = true
+            // A clock that was set back leaves no span.
+            return span < 0 ? nil : new.reading.since(old.reading, node: member, at: new.at, spanMilliseconds: span)
+        }
+    }
+
+    /// Addresses that the user has named for metrics.
+    private let named: [Endpoint]
+    /// If there is one for each given endpoint, they belong together by their order.
+    private let paired: [Endpoint: Endpoint]
+    private(set) var outcomes: [Endpoint: Outcome<MemberPage>] = [:]
+    private(set) var series: [MemberID: Series] = [:]
+
+    init(named: [Endpoint], given: [Endpoint]) {
+        self.named = named
+        paired = named.count == given.count ? Dictionary(zip(given, named)) { first, _ in first } : [:]
+    }
+
+    /// The named addresses, and the client addresses of the members whose page is at none of them.
+    func endpoints(for visits: [Visit]) -> [Endpoint] {
+        guard named.allSatisfy({ outcomes[$0] != nil }) else { return named }
+        let others = visits.filter { $0.silence == nil && !$0.isProxy && page(of: $0, among: named) == nil }
+        return (named + others.map(\.endpoint)).distinct
+    }
+
+    /// nil: it has not been read yet.
+    func page(of visit: Visit) -> Outcome<MemberPage>? {
+        if let page = page(of: visit, among: named + [visit.endpoint]) { return .answered(page) }
+        guard let own = outcomes[visit.endpoint] else { return nil }
+        let place = paired[visit.endpoint] ?? visit.endpoint
+        let reason = (outcomes[place] ?? own).failure ?? "it has the page of another member"
+        return .unanswered(Silence(.unknown, "\(place.text): \(reason)"))
+    }
+
+    /// A page names its member. Behind a load balancer, that may not be the expected one.
+    private func page(of visit: Visit, among places: [Endpoint]) -> MemberPage? {
+        places.lazy.compactMap { place -> MemberPage? in
+            guard let page = outcomes[place]?.value else { return nil }
+            if let named = page.reading.member, let member = visit.namedMember { return named == member ? page : nil }
+            let isAtItsPlace = place == visit.endpoint || place == paired[visit.endpoint]
+            return isAtItsPlace || visit.member != nil && page.reading.member == visit.member ? page : nil
+        }.first
+    }
+
+    func owner(at endpoint: Endpoint, among visits: [Visit]) -> MemberID? {
+        guard let page = outcomes[endpoint]?.value else { return nil }
+        return page.reading.member
+            ?? visits.first { $0.endpoint == endpoint || paired[$0.endpoint] == endpoint }?.member
+    }
+
+    /// Why no page can be read. nil: one can, or one has not been tried yet.
+    func failure(for visits: [Visit]) -> String? {
+        let places = endpoints(for: visits)
+        let failures = places.compactMap { place in outcomes[place]?.failure.map { "\(place.text): \($0)" } }
+        return failures.count == places.count ? failures.first : nil
+    }
+
+    /// - Returns: the changes since the member's last sample.
+    mutating func take(_ outcome: Outcome<MemberPage>, from endpoint: Endpoint, _ visits: [Visit]) -> MetricsSample? {
+        outcomes[endpoint] = outcome
+        guard let page = outcome.value, let member = owner(at: endpoint, among: visits) else { return nil }
+        return series[member, default: Series(page)].take(page, of: member)
+    }
+
+    mutating func keep(endpoints: [Endpoint]) { outcomes = outcomes.filter { endpoints.contains($0.key) } }
+    mutating func keep(members: [MemberID]) { series = series.filter { members.contains($0.key) } }
+}

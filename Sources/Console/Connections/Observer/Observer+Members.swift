@@ -1,0 +1,261 @@
+import Base
+import Client
+import QuarterdeckModel
+
+// Which cluster the endpoints mean, who its members are, and which of them answer.
+extension Observer {
+    struct Contact: Sendable {
+        /// The cluster counts as lost after this time without any answer.
+        fileprivate static let patienceMilliseconds: Int64 = 2_500
+
+        var identity = IdentityChecks()
+        /// The last answer of any member, or the start of the observer.
+        fileprivate var lastHeardAt: Moment
+        fileprivate var hasHeard = false
+        /// Members that refuse connections.
+        fileprivate var notListening: Set<MemberID> = []
+        /// Lists that were asked for up to this mark are older than the user's change of the members.
+        fileprivate var listMark = 0
+        /// The result of the last round's linearizable reads.
+        fileprivate var readRevision: Revision?
+
+        init(at now: Moment) { lastHeardAt = now }
+    }
+
+    mutating func takeStatus(_ outcome: Outcome<MemberStatus>, from endpoint: Endpoint) {
+        let isForeign = outcome.value.map { contact.identity.isForeign($0.header) } ?? false
+        directory.setStatus(outcome, at: endpoint, isForeign: isForeign, askedAt: schedule.askedAt(.status(endpoint)))
+        reportVisit(at: endpoint)
+        updateConnection(hasHeard: directory[endpoint].map { $0.silence == nil } ?? false)
+    }
+
+    /// Gives the tracker what an endpoint shows about the member that answers there, and about those that should.
+    private mutating func reportVisit(at endpoint: Endpoint) {
+        guard let visit = directory[endpoint] else { return }
+        if let id = visit.member, directory.places[id] == endpoint {
+            contact.notListening.remove(id)
+            tracker.setEndpoint(endpoint.shown, of: id)
+            if visit.isProxy {
+                tracker.refused(id, reason: MemberState.proxyRefusal, hasLeader: visit.status?.leader != 0, at: now)
+            } else if let status = visit.status {
+                let tolerance = options.pace.isLasting ? beatMilliseconds : nil
+                tracker.receive(ClusterTracker.StatusAnswer(status), at: now, toleranceMilliseconds: tolerance)
+                if options.nodes.isEmpty { tracker.setServerVersion("etcd \(status.version)") }
+            } else if let refusal = visit.answer.refusal {
+                tracker.refused(id, reason: refusal.reason, hasLeader: refusal.hasLeader, at: now)
+            }
+            reportAlarms()
+        }
+        for member in directory.members where member.advertises(endpoint) || directory.places[member.id] == endpoint {
+            reportAbsence(of: member)
+        }
+    }
+
+    mutating func reportAbsence(of member: KnownMember) {
+        guard let (silence, isProof) = directory.absence(of: member) else { return }
+        // Another cluster's stream may have the same member ID.
+        if silence == .otherCluster { tracker.streamEnded(member.id, at: now) }
+        // Only a beat asks again soon, and with a short time limit.
+        let isFinal = !options.pace.isLasting || member.endpoints.isEmpty
+        tracker.missed(member.id, reason: silence.reason, isRefusal: isProof, isFinal: isFinal, at: now)
+        if silence.cause == .notListening, contact.notListening.insert(member.id).inserted {
+            output.lost.append(member.id)
+        }
+    }
+
+    /// Each member lists the alarms of all. Those that have applied most know best.
+    private mutating func reportAlarms() {
+        let statuses = directory.telling.compactMap(\.status)
+        guard let newest = statuses.map(\.raftAppliedIndex).max() else { return }
+        tracker.setAlarms(statuses.filter { $0.raftAppliedIndex == newest }.flatMap(\.alarms), at: now)
+    }
+
+    mutating func take(_ report: ClusterTracker.Report) {
+        switch report {
+        case .streamOpened(let id) where isDisplaced(id), .clock(let id, _) where isDisplaced(id): break
+        case .raft(let events): tracker.receive(.raft(events.filter { !isDisplaced($0.node) }), at: now)
+        case .streamOpened, .samples:
+            tracker.receive(report, at: now)
+            updateConnection(hasHeard: true)
+        case .streamEnded(let id, _):
+            tracker.receive(report, at: now)
+            // If the member has ended, it refuses the next connection.
+            guard tracker.hasJustLostStream(id, at: now), let endpoint = directory.endpoint(of: id) else { return }
+            schedule.ask(.status(endpoint))
+        default: tracker.receive(report, at: now)
+        }
+    }
+
+    private func isDisplaced(_ id: MemberID) -> Bool {
+        directory.endpoint(of: id).flatMap { directory[$0] }?.isForeign == true
+    }
+
+    // MARK: The connection
+
+    mutating func updateConnection(hasHeard: Bool = false) {
+        if hasHeard { (contact.lastHeardAt, contact.hasHeard) = (now, true) }
+        let visits = directory.visits
+        let silences = visits.compactMap(\.silence)
+        if !hasHeard, silences.count == directory.endpoints.count {
+            // A playground that is still starting is not lost.
+            guard options.pace.isLasting, contact.hasHeard || options.nodes.isEmpty, !visits.isEmpty else { return }
+            let isCertain = !contact.hasHeard && !silences.contains(where: \.mayPass)
+            guard isCertain || now - contact.lastHeardAt >= Contact.patienceMilliseconds else { return }
+            let each = visits.map { "\($0.endpoint.text): \($0.silence?.reason ?? "")" }
+            return tracker.setLost(contact.hasHeard ? silences[0].reason : each.joined(separator: ", "), at: now)
+        }
+        if let reason = login.refusedPassword ?? listRefusal {
+            tracker.setRefused(reason, at: now)
+        } else if contact.hasHeard, !directory.members.isEmpty {
+            tracker.setConnected(at: now)
+        }
+    }
+
+    /// Newer releases do not even list their members without a login.
+    private var listRefusal: String? {
+        guard !login.hasPassword, !directory.isListed, !directory.members.isEmpty,
+            directory.visits.allSatisfy({ $0.status == nil })
+        else { return nil }
+        return directory.visits.compactMap(\.answer.refusal).first(where: \.isAboutUser)?.reason
+    }
+
+    // MARK: The members
+
+    mutating func takeList(_ outcome: Outcome<MemberList>, from endpoint: Endpoint) {
+        guard schedule.wasAsked(.members(endpoint), after: contact.listMark) else { return }
+        directory.change([endpoint]) { $0.list = outcome }
+        guard let visit = directory[endpoint], !visit.isForeign, let found = visit.identity, let list = found.members,
+            !list.isEmpty
+        else { return }
+        // The first list is shown at once. The round decides later, when all endpoints have answered.
+        if contact.identity.clusterID == nil { contact.identity.assume(found) }
+        guard !contact.identity.isForeign(found) else { return }
+        if !directory.isListed || found.leader == found.memberID { setListed(list) }
+    }
+
+    mutating func takeChangedMembers(_ list: MemberList) {
+        guard list.header.clusterID == contact.identity.clusterID ?? list.header.clusterID else { return }
+        contact.listMark = schedule.mark
+        directory.change(directory.endpoints) { $0.list = nil }
+        setListed(list.members)
+        restartRound()
+    }
+
+    private mutating func setListed(_ list: [Member]) {
+        setMembers(
+            list.map { listed in
+                var member = KnownMember(listed)
+                // A node registers its name only when it starts, and may advertise the address of a proxy.
+                guard let node = options.nodes.first(where: { $0.id == listed.id }) else { return member }
+                if !member.hasStarted { (member.peerURLs, member.clientURLs) = (node.peerURLs, node.clientURLs) }
+                (member.name, member.endpoints) = (node.name, node.endpoints)
+                return member
+            })
+    }
+
+    mutating func setMembers(_ members: [KnownMember]) {
+        guard !members.isEmpty, Set(members) != Set(directory.members) else { return }
+        let wasListed = directory.isListed
+        directory.setMembers(members)
+        let rows = directory.members.map { member in
+            (member.id, member.name, directory.endpoint(of: member.id)?.shown ?? "no client URL", member.isLearner)
+        }
+        tracker.setMembers(rows, at: wasListed ? now : nil)
+        for member in members {
+            guard let peer = member.peerURLs, let client = member.clientURLs else { continue }
+            tracker.setURLs(of: member.id, peer: peer, client: client)
+        }
+        pages.keep(members: members.map(\.id))
+        // These have answered before they were known.
+        let isNew = Set(tracker.state.members.filter { $0.health == .starting }.map(\.id))
+        for visit in directory.visits where !isNew.isDisjoint(with: [visit.member, visit.expected].compactMap(\.self)) {
+            reportVisit(at: visit.endpoint)
+        }
+        for member in directory.members where isNew.contains(member.id) { reportPage(of: member.id) }
+        updateConnection()
+    }
+
+    /// Decides which cluster the endpoints mean, and takes the list of its leader.
+    mutating func chooseCluster() {
+        let visits = directory.visits
+        let (given, advertised) = (visits.filter(isGiven), visits.filter { !isGiven($0) })
+        // The leaders and lists behind a balancer soon grow old. Only another cluster's ID still counts then.
+        let balanced = given.compactMap(\.identity).flatMap { known -> [EndpointIdentity] in
+            guard let (others, at) = directory.balancers[known.endpoint] else { return [] }
+            let isFresh = at.map { $0 >= rounds.current?.start ?? now } ?? false
+            return others.filter { isFresh || $0.clusterID != known.clusterID }
+        }
+        let before = contact.identity
+        contact.identity.choose(
+            given: given.compactMap(\.identity) + balanced, advertised: advertised.compactMap(\.identity))
+        if let id = contact.identity.clusterID, before.clusterID ?? id != id {
+            forgetCluster(before.isChosen ? "another cluster answers now, with ID \(Format.hex(id.rawValue))" : nil)
+        }
+        for visit in visits {
+            guard let found = visit.identity, contact.identity.isForeign(found) != visit.isForeign else { continue }
+            directory.change([visit.endpoint]) { $0.isForeign.toggle() }
+            reportVisit(at: visit.endpoint)
+        }
+        if let list = contact.identity.members { setListed(list) }
+    }
+
+    private func isGiven(_ visit: Visit) -> Bool { directory.given.contains(visit.endpoint) }
+
+    /// Without a list, the members are those that answer, and the peers that their metrics name.
+    mutating func inferMembers() {
+        guard !directory.isListed else { return }
+        var members: [KnownMember] = []
+        var peers: [MemberID] = []
+        var hasStandIn = false
+        for (place, visit) in directory.telling.enumerated() where visit.silence == nil {
+            guard visit.status?.isLearner != true else { continue }
+            let page = pages.page(of: visit)?.value?.reading
+            // Without an ID, its position among the endpoints is used.
+            let named = visit.isProxy ? nil : visit.namedMember ?? page?.member
+            let id = named ?? MemberID(UInt64(place + 1))
+            let name = visit.isProxy ? "proxy" : visit.endpoint.shown
+            members.append(KnownMember(id: id, name: name, endpoints: [visit.endpoint]))
+            peers += page?.peers ?? []
+            hasStandIn = hasStandIn || named == nil
+        }
+        // One that has stopped answering is still a member.
+        members += directory.members.filter { old in
+            old.endpoints.isEmpty ? !hasStandIn : !members.contains { $0.endpoints == old.endpoints }
+        }
+        // A stand-in may be one of the peers.
+        if !hasStandIn { members += peers.map { KnownMember(id: $0, name: "", endpoints: []) } }
+        var seen: Set<MemberID> = []
+        setMembers(members.filter { seen.insert($0.id).inserted })
+        guard directory.members.isEmpty, options.pace.isLasting else { return }
+        if directory.visits.contains(where: { $0.status?.isLearner == true }) {
+            tracker.setLost(ConnectionState.onlyLearner, at: now)
+        }
+    }
+
+    /// A cluster that goes back in time as a whole, as after a restore, is healthy. That is an event.
+    mutating func noticeRestore(_ checks: ClusterChecks) {
+        guard let revision = directory.telling.compactMap({ $0.read?.value??.revision }).max() else { return }
+        // One member with old data is a problem of its own.
+        guard let before = exchange(&contact.readRevision, with: revision), revision < before,
+            !checks.failures.contains(where: { $0.topic.claim == .data })
+        else { return }
+        forgetCluster("the cluster went back from revision \(Format.count(before)) to \(Format.count(revision))")
+        if let list = contact.identity.members { setListed(list) }
+    }
+
+    private mutating func forgetCluster(_ note: String?) {
+        guard options.nodes.isEmpty else { return }
+        directory.setMembers([])
+        for endpoint in directory.given {
+            if let old = directory.balancers[endpoint] { directory.setOthers(old.others, behind: endpoint, at: nil) }
+        }
+        tracker.forgetCluster()
+        (evidence, contact.readRevision, rounds.isWanted) = (Evidence(at: now), nil, true)
+        if let note { tracker.note(.note(note, isBad: true), at: now) }
+    }
+}
+
+extension Endpoint {
+    /// The address without its scheme.
+    var shown: String { text.firstRange(of: "://").map { String(text[$0.upperBound...]) } ?? text }
+}

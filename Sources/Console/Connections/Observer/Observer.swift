@@ -1,0 +1,333 @@
+import Base
+import Client
+import QuarterdeckModel
+
+/// Observes a cluster, for every outlet: the console, `--alerts`, the recorder, the exporter, the page of all clusters,
+/// `apply` and the playground. A deterministic machine without clock or I/O: answers and time go in, questions and
+/// state come out. `LiveObserver` connects it to a cluster, and tests connect it to a model of one.
+///
+/// It asks in two rhythms, through one `Schedule`, so that an answer serves both. The *beat* polls each member's Status
+/// and metrics for the `ClusterTracker`. A *round* gathers the evidence for the claims, and judges it.
+package struct Observer: Sendable {
+    package enum Input: Sendable {
+        /// A deadline has come.
+        case time
+        case answer(Question, Answer)
+
+        // From the outlet.
+        /// Makes rounds until the goal is reached. An inspection that is under way is joined.
+        case inspect(Goal)
+        /// Asks these now. `hasAnswers` reports their end.
+        case ask([Question])
+        /// The cluster may have changed.
+        case refresh
+        /// The client has another user or password now.
+        case loginChanged(hasPassword: Bool)
+        /// A screen shows each second of the metrics.
+        case watchMetrics(Bool)
+        /// A scenario waits for changes, and wants this period of the beat. nil: it has ended.
+        case hurry(milliseconds: Int64?)
+
+        // The user's actions.
+        /// The user is changing the member. It may be slow, restart or disappear for this long.
+        case excuse(MemberID, milliseconds: Int64)
+        /// The answer to a change of the members.
+        case members(MemberList)
+        case hashes([MemberID: KeyValueHash], Revision)
+
+        /// News from streams, processes and the session.
+        case report(ClusterTracker.Report)
+    }
+
+    package struct Output: Sendable {
+        /// Each must end as an `Input.answer`.
+        package var questions: [Question] = []
+        /// When `Input.time` is due. It replaces all earlier deadlines.
+        package var deadline: Moment?
+        package var events: [ClusterEvent] = []
+        package var samples: [MetricsSample] = []
+        /// nil: it has not changed, or waits for the other answers of the same beat.
+        package var state: ClusterState?
+        /// Members that have begun to refuse connections.
+        package var lost: [MemberID] = []
+    }
+
+    /// The screen gets the figures of a beat together, after each member has had this time to answer.
+    private static let gatherMilliseconds: Int64 = 40
+    /// The leader is polled this much later than the others, so that its figures are never older than theirs.
+    private static let leaderDelayMilliseconds: Int64 = 10
+
+    let options: Options
+    var schedule: Schedule
+    var tracker: ClusterTracker
+    var directory: Directory
+    var login: Login
+    var pages: MetricsPages
+    var contact: Contact
+    var rounds: Rounds
+    var evidence: Evidence
+    var output = Output()
+    /// Whether a question was refused that another login might get answered.
+    package private(set) var lacksRights = false
+    private var demands: [(question: Question, mark: Int)] = []
+    private var isMetricsWatched = false
+    private var hurriedMilliseconds: Int64?
+    /// The revision of the last count of all keys, and the pause after it.
+    private var count: (revision: Revision?, pauseMilliseconds: Int64) = (nil, 0)
+    private var published: ClusterState?
+    private var samples: [MetricsSample] = []
+    private var gatheringSince: Moment?
+
+    /// - Parameter cluster: the state before the first answer.
+    package init(_ cluster: ClusterState, given: [Endpoint], options: Options, at now: Moment) {
+        var cluster = cluster
+        (cluster.periodMilliseconds, cluster.checks) = (Pace.beatMilliseconds.quiet, ClusterChecks())
+        // An outlet that looks now and then reports each silent member, and has no connection to lose.
+        if !options.pace.isLasting { cluster.connection = .connected }
+        self.options = options
+        schedule = Schedule(at: now)
+        tracker = ClusterTracker(cluster, now: now)
+        tracker.followsWrites = options.pace == .console
+        directory = Directory(given: given)
+        login = Login(hasPassword: options.hasPassword)
+        pages = MetricsPages(named: options.metricsEndpoints, given: given)
+        contact = Contact(at: now)
+        rounds = Rounds()
+        evidence = Evidence(at: now)
+        if !options.nodes.isEmpty { setMembers(options.nodes) }
+    }
+
+    var now: Moment { schedule.now }
+
+    package mutating func handle(_ input: Input, at now: Moment) -> Output {
+        schedule.now = now
+        take(input)
+        let waiting = demands.count
+        askWhatIsDue()
+        // Only the answers of a beat can wait for each other.
+        switch input {
+        case .time, .answer(.status, _), .answer(.page, _), .answer(.processes, _):
+            publish(isUrgent: tracker.hasEvents || demands.count < waiting)
+        default: publish(isUrgent: true)
+        }
+        (output.questions, output.deadline) = schedule.take()
+        return exchange(&output, with: Output())
+    }
+
+    // MARK: Reading
+
+    package var cluster: ClusterState {
+        var cluster = tracker.state
+        let returned = directory.telling.compactMap(\.member).filter(evidence.absent.contains)
+        cluster.checks = cluster.checks?.reopened(for: Set(returned))
+        return cluster
+    }
+
+    /// No question is open, and no round is under way.
+    package var isIdle: Bool { schedule.isIdle && rounds.current == nil && !isInspecting }
+    package var isInspecting: Bool { rounds.inspection != nil }
+    /// nil: the endpoints lead to one cluster, as far as is known.
+    package var mismatch: ClusterMismatch? { contact.identity.mismatch }
+    /// Identifies this moment for `hasAnswers`.
+    package var mark: Int { schedule.mark }
+
+    package func hasAnswers(to questions: [Question], after mark: Int) -> Bool {
+        questions.allSatisfy { schedule.hasEnded($0, after: mark) }
+    }
+
+    /// The endpoint at which the member has answered last, or else its first address.
+    package func endpoint(of member: MemberID) -> Endpoint? { directory.endpoint(of: member) }
+    package func hasAnswered(_ member: MemberID) -> Bool { directory.places[member] != nil }
+
+    /// nil: it does not answer, or refuses Status.
+    package func status(of member: MemberID) -> (status: MemberStatus, askedAt: Moment)? {
+        guard let visit = directory.visit(of: member), let status = visit.status else { return nil }
+        return visit.askedAt.map { (status, $0) }
+    }
+
+    // MARK: Inputs
+
+    private mutating func take(_ input: Input) {
+        switch input {
+        case .time: break
+        case .answer(let question, let answer):
+            let isObsolete = answer.refusal.map { login.excuses($0, of: question, schedule) } ?? false
+            schedule.end(question, counts: !isObsolete)
+            if !isObsolete { take(answer, to: question) }
+        case .inspect(let goal): beginInspection(goal)
+        case .ask(let questions): demands += questions.map { ($0, schedule.mark) }
+        case .refresh:
+            (rounds.isWanted, count.pauseMilliseconds) = (true, 0)
+            demands += (beatEndpoints.map(Question.status) + [.processes]).map { ($0, schedule.mark) }
+        case .loginChanged(let hasPassword):
+            (login, count) = (Login(hasPassword: hasPassword), (nil, 0))
+            userChanged()
+        case .watchMetrics(let isOn): isMetricsWatched = isOn
+        case .hurry(let milliseconds): hurriedMilliseconds = milliseconds
+        case .excuse(let member, let span): evidence.excusedUntil[member] = now.advanced(byMilliseconds: span)
+        case .members(let list): takeChangedMembers(list)
+        case .hashes(let hashes, let revision):
+            evidence.hashes.take(hashes.mapValues { .answered($0) }, revision: revision, sightings, at: now)
+            rounds.isWanted = true
+        case .report(let report): take(report)
+        }
+    }
+
+    private mutating func take(_ answer: Answer, to question: Question) {
+        if answer.refusal?.isAboutUser == true { lacksRights = true }
+        switch (question, answer) {
+        case (.login, .login(let outcome)):
+            let hadFailed = login.hasFailed
+            login.take(outcome, schedule)
+            if hadFailed != login.hasFailed { userChanged() }
+            updateConnection()
+        case (.status(let endpoint), .status(let outcome)): takeStatus(outcome, from: endpoint)
+        case (.members(let endpoint), .members(let outcome)): takeList(outcome, from: endpoint)
+        case (.others(let known), .others(let others)): directory.setOthers(others, behind: known.endpoint, at: now)
+        case (.read(let endpoint), .read(let outcome)):
+            directory.change([endpoint]) { $0.read = outcome }
+            // A second read counts only if it began after all first ones had ended.
+            rounds.current?.rereadMark = nil
+        case (.reread(let endpoint), .read(let outcome)): directory.change([endpoint]) { $0.reread = outcome }
+        case (.commit(let endpoint), .commit(let outcome)):
+            evidence.commits.take(outcome, from: endpoint)
+            if let alarms = outcome.value, directory.telling.allSatisfy({ $0.status == nil }) {
+                tracker.setAlarms(alarms.map { ($0.member, $0.kind.name) }, at: now)
+            }
+        case (.hash(_, _, let isLarge), .hash(let outcome)):
+            evidence.hashes.take(outcome, to: question, at: now)
+            if isLarge { rounds.isWanted = true }
+        case (.keyCount, .keyCount(let outcome)): takeCount(outcome)
+        case (.page(let endpoint), .page(let outcome)): takePage(outcome, from: endpoint)
+        case (.certificates(let port), .certificates(let outcome)):
+            evidence.certificates.take(outcome, from: port, at: now)
+        case (.ownCertificates, .ownCertificates(let own)): evidence.certificates.take(own: own)
+        case (.backup, .backup(let backup)): tracker.setBackup(backup)
+        case (.processes, .processes(let statuses)): tracker.receive(statuses, at: now)
+        default: preconditionFailure("\(answer) does not answer \(question)")
+        }
+    }
+
+    /// The answers so far were given to another user.
+    private mutating func userChanged() {
+        evidence.forgetRights()
+        restartRound()
+    }
+
+    /// etcd walks its index for a count, so counting may take a hundredth of the time. A refusal rarely ends.
+    private mutating func takeCount(_ outcome: Outcome<Int64>) {
+        switch outcome {
+        case .answered(let keys):
+            let took = now - (schedule.askedAt(.keyCount) ?? now)
+            count.pauseMilliseconds = max(options.pace.countMilliseconds, took * 100)
+            tracker.setKeyCount(keys)
+        case .refused(let refusal): count = (nil, refusal.cause == .rights ? 5 * 60_000 : 30_000)
+        case .unanswered: count = (nil, 30_000)
+        }
+    }
+
+    private mutating func takePage(_ outcome: Outcome<MemberPage>, from endpoint: Endpoint) {
+        let visits = directory.telling
+        if let sample = pages.take(outcome, from: endpoint, visits), directory.endpoint(of: sample.node) != nil {
+            if pageMilliseconds != nil { samples.append(sample) }
+            tracker.receive(sample, of: sample.node, startedAt: nil, at: now)
+            // Writes fail there, so do not wait for the next commit that is due.
+            if sample.proposalsFailed > 0, evidence.commits.doubt() { rounds.isWanted = true }
+        }
+        if let member = pages.owner(at: endpoint, among: visits) { reportPage(of: member) }
+        if let failure = pages.failure(for: visits), pageMilliseconds != nil { tracker.setMetricsFailure(failure) }
+    }
+
+    mutating func reportPage(of member: MemberID) {
+        guard let series = pages.series[member] else { return }
+        let reading = series.page.reading
+        if let quota = reading.quotaBytes { tracker.setQuota(quota, of: member) }
+        if reading.isOwnEngine { tracker.noteOwnEngine(of: member) }
+        // Nodes that push their state have newer figures than the page of a round.
+        guard pageMilliseconds != nil || !options.pace.isLasting else { return }
+        tracker.receive(nil, of: member, startedAt: reading.startMoment, at: now)
+        tracker.receive(series.peers, of: member)
+        if let revision = reading.compactRevision { tracker.setCompactRevision(revision) }
+        if let offset = series.clock.offset { tracker.setClock(offset, of: member, isRough: true) }
+    }
+
+    // MARK: Questions
+
+    private mutating func askWhatIsDue() {
+        guard options.pace.isLasting || isInspecting || !demands.isEmpty || evidence.hashes.isRunning else { return }
+        if !options.nodes.isEmpty { schedule.ask(.processes, every: beatMilliseconds) }
+        login.ask(&schedule)
+        guard !login.isAwaited else { return }
+        pages.keep(endpoints: pages.endpoints(for: directory.telling))
+        demands.removeAll { schedule.require([$0.question], after: $0.mark) }
+        advanceRounds()
+        for question in evidence.hashes.questions { schedule.ask(question) }
+        if options.pace.isLasting { beat() }
+    }
+
+    var beatMilliseconds: Int64 {
+        hurriedMilliseconds ?? (tracker.unstableUntil > now ? Pace.beatMilliseconds.quick : Pace.beatMilliseconds.quiet)
+    }
+
+    /// Each endpoint, except a second way to a member that answers.
+    private var beatEndpoints: [Endpoint] {
+        directory.endpoints.filter { endpoint in
+            directory[endpoint]?.member.flatMap { directory.places[$0] }.map { $0 == endpoint } ?? true
+        }
+    }
+
+    /// The period of `/metrics`. nil: only rounds read them.
+    var pageMilliseconds: Int64? {
+        guard options.pace.isLasting else { return nil }
+        if isMetricsWatched { return Pace.pageMilliseconds.quick }
+        // The nodes of a playground push their figures, unless they are etcd.
+        guard options.nodes.isEmpty else { return tracker.state.isPushed ? nil : Pace.pageMilliseconds.quiet }
+        // Soon after a member has stopped answering, the leader's page shows whether it still works.
+        let isInDoubt = tracker.state.members.contains { !$0.isUp && $0.hasStarted || $0.hearsLeader == false }
+        return isInDoubt && tracker.unstableUntil > now ? Pace.pageMilliseconds.quick : Pace.pageMilliseconds.quiet
+    }
+
+    private mutating func beat() {
+        let leader = tracker.state.members.first { $0.role == .leader && $0.isUp }.flatMap { directory.places[$0.id] }
+        for endpoint in beatEndpoints {
+            let delay = endpoint == leader ? Self.leaderDelayMilliseconds : 0
+            // Until the user gives another password, a refusal will stay the answer.
+            let isFutile = login.refusedPassword != nil && directory[endpoint]?.refusal != nil
+            let period = isFutile ? options.pace.calmMilliseconds : beatMilliseconds
+            schedule.ask(.status(endpoint), every: period, delay: delay)
+        }
+        guard tracker.state.isSeen else { return }
+        if let period = pageMilliseconds {
+            let visits = directory.telling
+            for endpoint in pages.endpoints(for: visits) {
+                // The first figures need a second page.
+                let isNew = pages.owner(at: endpoint, among: visits).flatMap { pages.series[$0] }?.hasSample == false
+                schedule.ask(.page(endpoint), every: isNew ? Pace.pageMilliseconds.quick : period)
+            }
+        }
+        if let leader {
+            let isJoining = directory.members.contains { !$0.hasStarted }
+            schedule.ask(.members(leader), every: isJoining ? Pace.listMilliseconds.quick : Pace.listMilliseconds.quiet)
+        }
+        if let id = contact.identity.clusterID { schedule.ask(.backup(id), every: Pace.listMilliseconds.quiet) }
+        if let revision = tracker.state.revision, revision != count.revision, !schedule.isOpen(.keyCount),
+            schedule.hasPassed(count.pauseMilliseconds, since: schedule.askedAt(.keyCount))
+        {
+            count.revision = revision
+            schedule.ask(.keyCount)
+        }
+    }
+
+    // MARK: Publishing
+
+    private mutating func publish(isUrgent: Bool) {
+        output.events = tracker.takeEvents()
+        guard options.pace.isLasting else { return }
+        let cluster = cluster
+        guard cluster != published || !samples.isEmpty else { return gatheringSince = nil }
+        gatheringSince = gatheringSince ?? now
+        guard isUrgent || schedule.hasPassed(Self.gatherMilliseconds, since: gatheringSince) else { return }
+        output.state = exchange(&published, with: cluster) == cluster ? nil : cluster
+        (output.samples, samples, gatheringSince) = (samples, [], nil)
+    }
+}

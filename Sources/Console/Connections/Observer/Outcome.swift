@@ -1,0 +1,112 @@
+import Base
+import Client
+
+/// How a question to a member has ended. Each of the three is evidence.
+package enum Outcome<Value: Sendable>: Sendable {
+    case answered(Value)
+    /// The server runs, and has declined.
+    case refused(Refusal)
+    case unanswered(Silence)
+
+    package var value: Value? { if case .answered(let value) = self { value } else { nil } }
+    package var refusal: Refusal? { if case .refused(let refusal) = self { refusal } else { nil } }
+    package var silence: Silence? { if case .unanswered(let silence) = self { silence } else { nil } }
+    /// Why there is no value.
+    package var failure: String? { refusal?.reason ?? silence?.reason }
+
+    /// - Parameter limit: the time limit of the call that has failed.
+    init(_ error: any Error, limit: TimeSpan) {
+        guard let error = error as? EtcdError else {
+            self = .unanswered(Silence(.unknown, error is CancellationError ? "cancelled" : "\(error)"))
+            return
+        }
+        // All timeouts have one text, which does not change from second to second.
+        let timeout = "no answer within \(limit.nanoseconds / 1_000_000_000) s"
+        switch error {
+        case .transport(_, let reason, let wasSent):
+            let cause: Silence.Cause =
+                error.isConnectionRefused
+                ? .notListening : error.isCertificateRefused ? .certificate : wasSent ? .unknown : .noConnection
+            self = .unanswered(Silence(cause, error.isTimeout ? timeout : reason))
+        case _ where error.isTimeout: self = .unanswered(Silence(.unknown, timeout))
+        case .service(let refusal): self = .refused(Refusal(refusal))
+        default: self = .unanswered(Silence(.unknown, "\(error)"))
+        }
+    }
+}
+
+/// A server's reason for declining a question.
+package struct Refusal: Hashable, Sendable {
+    package enum Cause: Hashable, Sendable {
+        /// The call had no login, and needs one.
+        case anonymous
+        /// The member does not know the token, or the token is older than its users and roles.
+        case token
+        case password
+        /// The user lacks a permission or the root role.
+        case rights
+        case noLeader
+        case compacted
+        case other
+    }
+
+    package var cause: Cause
+    /// The server's words.
+    package var reason: String
+    /// A member that refuses Status may show these in other calls. nil: it has not.
+    var member: MemberID?
+    var hasLeader: Bool?
+
+    init(_ cause: Cause, _ reason: String) {
+        self.cause = cause
+        self.reason = reason
+    }
+
+    init(_ error: ServiceError) {
+        let cause: Cause =
+            switch error.message {
+            case ServiceError.userEmpty.message: .anonymous
+            case ServiceError.invalidAuthToken.message, ServiceError.authOldRevision.message: .token
+            // A certificate names a user that the cluster does not have.
+            case ServiceError.userNotFound.message: .rights
+            case ServiceError.authFailed.message: .password
+            case ServiceError.noLeader.message: .noLeader
+            case ServiceError.compacted.message: .compacted
+            default: [.permissionDenied, .unauthenticated].contains(error.code) ? .rights : .other
+            }
+        self.init(cause, error.message)
+    }
+
+    /// Another login might get an answer.
+    package var isAboutUser: Bool { cause == .anonymous || cause == .token || cause == .rights }
+}
+
+/// The reason why a question got no answer.
+package struct Silence: Hashable, Sendable {
+    package enum Cause: Hashable, Sendable {
+        /// The address refuses connections.
+        case notListening
+        /// One side of the handshake has rejected the other's certificate.
+        case certificate
+        /// No connection came about for another reason.
+        case noConnection
+        /// Another program answers there, or another member.
+        case stranger
+        /// The question was sent.
+        case unknown
+    }
+
+    package var cause: Cause
+    /// One line, without the endpoint.
+    package var reason: String
+
+    static let otherCluster = Silence(.stranger, "its address belongs to another cluster")
+
+    init(_ cause: Cause, _ reason: String) {
+        self.cause = cause
+        self.reason = reason
+    }
+
+    /// The next seconds may bring an answer.
+    var mayPass: Bool { cause == .unknown || cause == .noConnection }
+}

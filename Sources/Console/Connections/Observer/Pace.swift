@@ -1,0 +1,49 @@
+import Client
+import QuarterdeckModel
+
+extension Observer {
+    /// The way in which an outlet looks at a cluster.
+    package struct Options: Sendable {
+        package var pace: Pace
+        /// The pages of metrics, if they are not at the members' client addresses.
+        package var metricsEndpoints: [Endpoint] = []
+        /// The caller starts and stops the members, so restarts and endpoints without a member are its own doing.
+        package var ownsMembers = false
+        /// The nodes of a playground, which are known before they answer.
+        package var nodes: [KnownMember] = []
+        /// Whether endpoints without a scheme use TLS.
+        var usesTLS = false
+        var hasPassword = false
+
+        package init(_ pace: Pace, metricsEndpoints: [Endpoint] = []) {
+            self.pace = pace
+            self.metricsEndpoints = metricsEndpoints
+        }
+    }
+
+    /// How often the observer asks.
+    package enum Pace: Hashable, Sendable {
+        /// A person looks at the figures.
+        case console
+        /// No person does, so a busy cluster is polled no more often than a quiet one.
+        case recorder
+        /// Nothing is asked between two inspections. While all claims hold, a page counts for `pageMilliseconds`.
+        case onDemand(pageMilliseconds: Int64 = 0, hashesLargeStores: Bool = false)
+
+        /// The period of Status during changes, and at other times.
+        package static let beatMilliseconds: (quick: Int64, quiet: Int64) = (250, 1_000)
+        /// The period of `/metrics` while a screen shows each second or a member is in doubt, and at other times.
+        static let pageMilliseconds: (quick: Int64, quiet: Int64) = (1_000, 5_000)
+        /// The period of the list of members while one has yet to start, and at other times.
+        static let listMilliseconds: (quick: Int64, quiet: Int64) = (2_000, 10_000)
+        /// The pause after a round: when something has changed, while a check is open, and while one fails.
+        static let roundMilliseconds: (changed: Int64, open: Int64, failed: Int64) = (250, 1_000, 2_000)
+
+        var isLasting: Bool { self == .console || self == .recorder }
+        /// The pause after a round in which nothing has failed.
+        var calmMilliseconds: Int64 { self == .console ? 10_000 : 30_000 }
+        /// The shortest time between two counts of all keys.
+        var countMilliseconds: Int64 { self == .console ? 1_000 : 60_000 }
+        var hashesLargeStores: Bool { if case .onDemand(_, let hashes) = self { hashes } else { true } }
+    }
+}

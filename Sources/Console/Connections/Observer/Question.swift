@@ -1,0 +1,63 @@
+import Base
+import Client
+import QuarterdeckModel
+
+/// Everything that an `Observer` can ask. None of it changes a key.
+package enum Question: Hashable, Sendable {
+    case login
+    case status(Endpoint)
+    /// The member's own list, which may be old.
+    case members(Endpoint)
+    /// The other members that a load balancer at the same endpoint leads to.
+    case others(behind: EndpointIdentity)
+    /// A linearizable read on a new connection.
+    case read(Endpoint)
+    /// The same on the lasting connection.
+    case reread(Endpoint)
+    /// The list of alarms. A member proposes that request, so its answer proves a commit.
+    case commit(Endpoint)
+    /// Revision 0 is the newest.
+    case hash(Endpoint, Revision, isLarge: Bool)
+    case keyCount
+    /// `/metrics`.
+    case page(Endpoint)
+    /// The certificates that a port presents, whether they are trusted or not.
+    case certificates(Endpoint)
+    /// The certificates in this client's files.
+    case ownCertificates
+    /// The state that `quarterdeck backup` keeps on this machine.
+    case backup(ClusterID)
+    /// The processes of a playground's nodes.
+    case processes
+}
+
+/// The end of a `Question`. Only the questions to this machine cannot fail.
+package enum Answer: Sendable {
+    case login(Outcome<Void>)
+    case status(Outcome<MemberStatus>)
+    case members(Outcome<MemberList>)
+    case others([EndpointIdentity])
+    /// The header is nil if the user may not read keys.
+    case read(Outcome<ResponseHeader?>)
+    case commit(Outcome<[Alarm]>)
+    case hash(Outcome<KeyValueHash>)
+    case keyCount(Outcome<Int64>)
+    case page(Outcome<MemberPage>)
+    case certificates(Outcome<PortCertificates>)
+    case ownCertificates([AlertSample.Certificate])
+    case backup(BackupState?)
+    case processes([NodeStatus])
+
+    /// nil: it was not a call that carries a token, or it was not refused.
+    var refusal: Refusal? {
+        switch self {
+        case .status(let outcome): outcome.refusal
+        case .members(let outcome): outcome.refusal
+        case .read(let outcome): outcome.refusal
+        case .commit(let outcome): outcome.refusal
+        case .hash(let outcome): outcome.refusal
+        case .keyCount(let outcome): outcome.refusal
+        case .login, .others, .page, .certificates, .ownCertificates, .backup, .processes: nil
+        }
+    }
+}

@@ -1,0 +1,247 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckWire
+
+@testable import Client
+@testable import QuarterdeckConnections
+
+/// Answers the observer's questions from a `TroubleModel`. It copies etcd's awkward parts. A new
+/// cluster may keep its member's ID, a learner refuses most calls, and a peer that was never reached has no metrics.
+struct ModelCluster {
+    private static let start = Moment(milliseconds: 1_800_000_000_000)
+
+    var trouble: TroubleCase { didSet { update() } }
+    /// The first look comes when the faults have been in effect for a while.
+    var now = ModelCluster.start.advanced(byMilliseconds: 11_000) { didSet { if now != oldValue { update() } } }
+    private(set) var model: TroubleModel
+    private var connections = 0
+    private var elections: UInt64 = 0
+
+    // The generator does not draw these.
+    var databaseBytes: Int64 = 1 << 20
+    var openFiles = 40
+    var authRevisions: [Int] = []
+    var hasPages = true
+    var isProxy = false
+    /// Of the last member.
+    var editPeerCertificate: (inout PortCertificates) -> Void = { _ in }
+    /// The lasting connections were made before the faults began.
+    var keepsConnections = false
+    /// Status and the list of members need a login, as in the newest releases.
+    var isStrict: Bool
+    var acceptsPassword = true
+    var hasToken = false
+    var rejectsTokens: Set<Int> = []
+
+    init(_ trouble: TroubleCase) {
+        self.trouble = trouble
+        isStrict = trouble.seed % 2 == 0
+        model = TroubleModel(trouble: trouble, milliseconds: now - Self.start)
+    }
+
+    private mutating func update() {
+        let old = exchange(&model, with: TroubleModel(trouble: trouble, milliseconds: now - Self.start))
+        if let leader = model.leader, leader != old.leader { elections += 1 }
+    }
+
+    private func url(_ host: String, port: Int = 2379) -> String {
+        "\(trouble.tls ? "https" : "http")://\(host):\(port)"
+    }
+
+    var given: [Endpoint] {
+        let hosts =
+            ["one": ["m0"], "balancer": ["balancer"]][trouble.endpoints] ?? (0..<trouble.voters).map { "m\($0)" }
+        return hosts.compactMap { try? Endpoint(url($0)) }
+    }
+
+    // MARK: The network
+
+    /// - Parameter isNew: a new connection, which the balancer passes to its next member.
+    private mutating func reach(_ endpoint: Endpoint, isNew: Bool = false, verifies: Bool = true) -> Outcome<Int> {
+        guard case .tcp(let host, _) = endpoint.address else { return .unanswered(Silence(.notListening, "no file")) }
+        let running = (0..<trouble.voters).filter { model.uptime(of: $0) != nil }
+        if isNew { connections += 1 }
+        let turn = trouble.seed + (isNew ? connections : 0)
+        guard let member = Int(host.dropFirst()) ?? (running.isEmpty ? nil : running[turn % running.count]) else {
+            return .unanswered(Silence(.noConnection, "connection closed"))
+        }
+        let how = host == "balancer" ? nil : trouble.fault("unreachable", on: member)?.how
+        let isConnecting = isNew || !keepsConnections
+        if how == "drop" || trouble.has("hang", on: member) || isConnecting && openFiles >= 1_024 {
+            return .unanswered(Silence(.noConnection, Self.timeout))
+        }
+        if how == "reset" || !model.runs(member) { return .unanswered(Silence(.notListening, "connection refused")) }
+        if verifies, isConnecting, model.isExpired("client", of: member) {
+            return .unanswered(Silence(.certificate, "expired"))
+        }
+        return .answered(member)
+    }
+
+    private static let timeout = "no answer within 2 s"
+
+    private mutating func call<Value>(
+        _ endpoint: Endpoint, isNew: Bool = false, verifies: Bool = true, _ body: (Self, Int) -> Outcome<Value>
+    ) -> Outcome<Value> {
+        let way = reach(endpoint, isNew: isNew, verifies: verifies)
+        return way.value.map { body(self, $0) } ?? .unanswered(way.silence!)
+    }
+
+    /// nil: the member accepts the caller.
+    private func refusal(by member: Int) -> Refusal? {
+        guard trouble.login != "none", !trouble.has("new-cluster", on: member) else { return nil }
+        return !hasToken ? Refusal(.userEmpty) : rejectsTokens.contains(member) ? Refusal(.invalidAuthToken) : nil
+    }
+
+    // MARK: A member's state
+
+    /// Ten writes a second in a busy cluster.
+    private func applied(_ member: Int) -> Int64 {
+        if model.isAlone(member) { return 9 }
+        let written = trouble.busy && model.leader(of: member) != nil ? model.milliseconds / 100 : 0
+        return trouble.has("lag", on: member) ? 3_000 : 10_000 + written
+    }
+
+    private func header(_ member: Int) -> ResponseHeader {
+        let revision = applied(member) - (trouble.has("old-data", on: member) ? 50 : 5)
+        return ResponseHeader(
+            clusterID: ClusterID(trouble.has("new-cluster", on: member) ? 0xf0 + UInt64(member) : 0xc1),
+            memberID: MemberID(UInt64(member + 1)), revision: Revision(revision),
+            raftTerm: Term((trouble.engine == "etcd" ? 2 : 1) + UInt64(model.crashes(of: 0)) + elections))
+    }
+
+    private func status(of member: Int) -> MemberStatus {
+        let leader = model.leader(of: member)
+        return MemberStatus(
+            header: header(member), version: "3.5.16", dbSizeBytes: databaseBytes, dbSizeInUseBytes: databaseBytes,
+            dbQuotaBytes: 0, leader: MemberID(UInt64(leader.map { $0 + 1 } ?? 0)), raftTerm: header(member).raftTerm,
+            raftIndex: LogIndex(UInt64(applied(member))), raftAppliedIndex: LogIndex(UInt64(applied(member))),
+            errors: model.isFull ? ["memberID:1 alarm:NOSPACE "] : [], isLearner: member >= trouble.voters,
+            storageVersion: "", downgradeTarget: "", latency: .milliseconds(1))
+    }
+
+    private func list(of member: Int) -> MemberList? {
+        guard member < trouble.voters else { return nil }
+        if isProxy { return MemberList(header: ResponseHeader(PBResponseHeader()), members: [Member(PBMember())]) }
+        let members = trouble.members.filter { $0 == member || !model.isAlone(member) }.map { number in
+            var listed = PBMember()
+            (listed.id, listed.name, listed.isLearner) = (UInt64(number + 1), "m\(number)", number >= trouble.voters)
+            (listed.peerUrls, listed.clientUrls) = ([url("m\(number)", port: 2380)], [url("m\(number)")])
+            return Member(listed)
+        }
+        return MemberList(header: header(member), members: members)
+    }
+
+    // MARK: The questions
+
+    /// - Returns: also the time that it takes.
+    mutating func answer(_ question: Question) -> (Answer, milliseconds: Int64) {
+        func timed<Value>(_ outcome: Outcome<Value>, _ wrap: (Outcome<Value>) -> Answer) -> (Answer, Int64) {
+            (wrap(outcome), outcome.failure == Self.timeout ? 2_000 : 1)
+        }
+        switch question {
+        case .login:
+            let outcome = logIn()
+            return (.login(outcome), outcome.silence == nil ? 1 : 5_000)
+        case .status(let endpoint): return timed(call(endpoint) { $0.answerStatus($1) }, Answer.status)
+        case .members(let endpoint): return timed(call(endpoint) { $0.answerList($1) }, Answer.members)
+        case .others(let known):
+            let reached = Set((0..<8).compactMap { _ in reach(known.endpoint, isNew: true).value })
+            let found = reached.sorted().compactMap {
+                EndpointIdentity(known.endpoint, status: status(of: $0), list: list(of: $0))
+            }
+            return (.others(found.filter { ($0.memberID, $0.clusterID) != (known.memberID, known.clusterID) }), 1)
+        case .read(let endpoint): return timed(call(endpoint, isNew: true) { $0.read($1) }, Answer.read)
+        case .reread(let endpoint): return timed(call(endpoint) { $0.read($1) }, Answer.read)
+        case .commit(let endpoint): return timed(call(endpoint) { $0.commit($1) }, Answer.commit)
+        case .hash(let endpoint, let revision, _): return timed(call(endpoint) { $0.hash($1, revision) }, Answer.hash)
+        case .page(let endpoint): return timed(call(endpoint, isNew: true) { $0.page($1) }, Answer.page)
+        case .certificates(let port):
+            let isPeer = port.text.hasSuffix("2380")
+            let outcome = call(port, isNew: true, verifies: false) { .answered($0.certificates($1, isPeer: isPeer)) }
+            return timed(outcome, Answer.certificates)
+        case .keyCount: return (.keyCount(.answered(60)), 1)
+        case .ownCertificates: return (.ownCertificates([]), 1)
+        case .backup: return (.backup(nil), 1)
+        case .processes: return (.processes([]), 1)
+        }
+    }
+
+    /// A login is a read, a password hash and a commit, through any given endpoint.
+    private mutating func logIn() -> Outcome<Void> {
+        let members = given.compactMap { reach($0).value }.filter(model.serves)
+        if !members.isEmpty, !acceptsPassword { return .refused(Refusal(.authFailed)) }
+        guard members.contains(where: model.commits) else { return .unanswered(Silence(.unknown, Self.timeout)) }
+        hasToken = true
+        return .answered(())
+    }
+
+    private func answerStatus(_ member: Int) -> Outcome<MemberStatus> {
+        guard isStrict, var refusal = refusal(by: member) else { return .answered(status(of: member)) }
+        refusal.hasLeader = model.leader(of: member) != nil
+        return .refused(refusal)
+    }
+
+    private func answerList(_ member: Int) -> Outcome<MemberList> {
+        if isStrict, let refusal = refusal(by: member) { return .refused(refusal) }
+        return list(of: member).map(Outcome.answered) ?? .refused(Refusal(.notSupportedForLearner))
+    }
+
+    private func read(_ member: Int) -> Outcome<ResponseHeader?> {
+        guard member < trouble.voters else { return .refused(Refusal(.notSupportedForLearner)) }
+        guard model.serves(member) else { return .unanswered(Silence(.unknown, Self.timeout)) }
+        return refusal(by: member).map(Outcome.refused) ?? .answered(trouble.login == "plain" ? nil : header(member))
+    }
+
+    private func commit(_ member: Int) -> Outcome<[Alarm]> {
+        if isStrict, let refusal = refusal(by: member) { return .refused(refusal) }
+        guard model.commits(member) else { return .unanswered(Silence(.unknown, Self.timeout)) }
+        return .answered(model.isFull ? [Alarm(member: 1, kind: .noSpace)] : [])
+    }
+
+    private func hash(_ member: Int, _ revision: Revision) -> Outcome<KeyValueHash> {
+        if let refusal = refusal(by: member) { return .refused(refusal) }
+        guard trouble.login != "plain" else { return .refused(Refusal(.permissionDenied)) }
+        guard revision <= header(member).revision else { return .refused(Refusal(.futureRev)) }
+        let differs = trouble.has("other-data", on: member) || trouble.has("old-data", on: member)
+        let hash = UInt32(revision.rawValue) &* 31 &+ (differs ? UInt32(member + 1) : 0)
+        return .answered(
+            KeyValueHash(header: header(member), hash: hash, compactRevision: Revision(-1), hashRevision: .zero))
+    }
+
+    private func page(_ member: Int) -> Outcome<MemberPage> {
+        guard hasPages, let uptime = model.uptime(of: member) else { return .refused(Refusal(.other, "HTTP 404")) }
+        var lines = [
+            "etcd_server_id{server_id=\"\(member + 1)\"} 1", "etcd_server_quota_backend_bytes 2147483648",
+            "process_start_time_seconds \((now.milliseconds - uptime) / 1_000)",
+            "process_open_fds \(openFiles)", "process_max_fds 1024",
+            "etcd_debugging_auth_revision \(authRevisions.isEmpty ? 5 : authRevisions[member])",
+        ]
+        if trouble.engine != "etcd" { lines.append("quarterdeck_build_info{version=\"1\"} 1") }
+        for peer in trouble.members where peer != member && !model.isAlone(member) {
+            let isActive = model.connects(member, peer)
+            guard isActive || model.crashes(of: member) == 0 else { continue }
+            let labels = "{Local=\"\(member + 1)\",Remote=\"\(peer + 1)\"}"
+            // Only the leader and its followers exchange messages.
+            let talks = model.leader(of: member) == peer || model.leader(of: peer) == member
+            lines.append("etcd_network_active_peers\(labels) \(isActive ? 1 : 0)")
+            lines.append("etcd_network_disconnected_peers_total\(labels) \(model.crashes(of: peer))")
+            lines.append(
+                "etcd_network_peer_received_bytes_total{From=\"\(peer + 1)\"} \(talks ? model.milliseconds : 500)")
+        }
+        return .answered(MemberPage(MetricsProbe.Page(text: lines.joined(separator: "\n")), at: now))
+    }
+
+    private func certificates(_ member: Int, isPeer: Bool) -> PortCertificates {
+        let year: Int64 = 365 * 86_400_000
+        let fault = model.expiry(isPeer ? "peer" : "client", of: member)
+        func link(_ name: String, isExpired: Bool) -> AlertSample.Certificate {
+            AlertSample.Certificate(
+                subject: name, notBefore: Self.start.advanced(byMilliseconds: -year),
+                notAfter: Self.start.advanced(byMilliseconds: isExpired ? 0 : year))
+        }
+        var found = PortCertificates(chain: [link("m\(member)", isExpired: fault != nil && fault?.link == nil)])
+        if trouble.chain { found.chain.append(link("i", isExpired: fault?.link != nil)) }
+        if isPeer, member == trouble.members.last { editPeerCertificate(&found) }
+        return found
+    }
+}
