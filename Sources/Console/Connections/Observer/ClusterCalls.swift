@@ -76,7 +76,22 @@ struct ClusterCalls: Sendable {
         }
     }
 
+    /// A member checks a token only after it has applied that login. So one that is stuck answers only without a token.
     private func status(at endpoint: Endpoint) async -> Outcome<MemberStatus> {
+        let outcome = await status(at: endpoint, through: client)
+        var configuration = client.configuration
+        guard outcome.silence?.cause == .unknown, configuration.password != nil else { return outcome }
+        (configuration.user, configuration.password) = (nil, nil)
+        // If the files of TLS cannot be used now, the first outcome is all that is known.
+        guard let anonymous = try? EtcdClient(configuration: configuration) else { return outcome }
+        let second = await status(at: endpoint, through: anonymous)
+        await anonymous.close()
+        guard var refusal = second.refusal else { return second.value == nil ? outcome : second }
+        (refusal.cause, refusal.reason) = (.other, "it does not answer calls that carry the token")
+        return .refused(refusal)
+    }
+
+    private func status(at endpoint: Endpoint, through client: EtcdClient) async -> Outcome<MemberStatus> {
         let outcome = await call(endpoint, limit: statusLimit) { try await client.status(options: $0) }
         if outcome.value?.header.memberID == MemberID.none {
             return .unanswered(Silence(.stranger, "the server there does not name its member"))

@@ -294,9 +294,10 @@ private struct Inspection {
             return Problem(.behindProxy, .note, cause: cause, remedy: "Give the members' endpoints to check them.")
         }
         // The cause of that is a problem of its own.
-        guard cluster.checks?.list.contains(where: { $0.topic == .login && $0.state != .holds }) != true else {
-            return nil
+        let isExplained = cluster.checks?.list.contains { check in
+            check.topic == .login && check.state != .holds || check.topic == .reads && check.state == .fails
         }
+        guard isExplained != true else { return nil }
         // A refused question is an answer: the member runs.
         let who = refusal.contains("user name is empty") ? "users who log in" : "the root role"
         return Problem(.noRights, .note, cause: "The members answer, but show their figures to \(who) only (\(refusal)).", remedy: "Log in as a user with the root role.")
