@@ -206,8 +206,7 @@ final class GeneratedUser {
     private func rivalActs(on name: String) async throws {
         try await rival.act(on: name, &random)
         try await judge.check(rival)
-        story.append(
-            "the rival leaves \(name) as \(judge.keys[rival.prefix + name].map { "\($0.valueText) \($0.lease)" } ?? "deleted")"
-        )
+        let state = judge.keys[rival.prefix + name].map { "\($0.valueText) \($0.lease)" }
+        story.append("the rival leaves \(name) as \(state ?? "deleted")")
     }
 }

@@ -87,14 +87,17 @@ import Testing
         let received = Mutex<[LogLine]>([])
         let journal = Journal(LogFunnel { lines in received.withLock { $0 += lines } })
         let (first, second) = (RequestID(number: 1), RequestID(number: 2))
-        journal.began(.put(first, key: Key("a b"), value: Array("it's".utf8), lease: 0, expecting: .modRevision(7)))
-        journal.began(.delete(second, key: Key("-x"), expecting: .none))
+        let put = KeyEdit.put(Key("a b"), Array("it's".utf8), over: KeyValue(modRevision: 7))
+        let deletion = KeyEdit.delete(KeyValue(key: Array("-x".utf8), modRevision: 3))
+        journal.began(.keys(.write(first, ChangeSet("put", [put]))))
+        journal.began(.keys(.write(second, ChangeSet("delete", [deletion]))))
         journal.began(.refresh)
-        journal.ended(first, .done(revision: 8, detail: nil), microseconds: 2_500, removedCount: 1)
-        journal.ended(second, .failed("no leader"), microseconds: 100, removedCount: 0)
+        journal.ended(first, .done(revision: 8, detail: nil), microseconds: 2_500, keyCount: 1)
+        journal.ended(second, .failed("no leader"), microseconds: 100, keyCount: 0)
         while received.withLock({ $0.count < 2 }) { await Task.yield() }
         #expect(received.withLock { $0.map(\.text) } == [
-            #"put: rev 8, 2 ms · etcdctl put 'a b' $'it\x27s'  # if mod_revision is 7"#, "delete: failed: no leader, 0 ms · etcdctl del -- '-x'",
+            #"put: rev 8, 2 ms · etcdctl put 'a b' $'it\x27s'  # if mod_revision is 7"#,
+            "delete: failed: no leader, 0 ms · etcdctl del -- '-x'  # if mod_revision is 3",
         ])
         #expect(received.withLock { $0.map(\.level) } == [.info, .error])
     }
@@ -104,16 +107,16 @@ import Testing
         let received = Mutex<[LogLine]>([])
         let journal = Journal(LogFunnel { lines in received.withLock { $0 += lines } })
         let long = [UInt8](repeating: 0x61, count: 2_000)
-        for (number, outcome) in [CommandResult.Outcome.done(revision: 8, detail: nil), .conflict(current: nil)].enumerated() {
+        for (number, outcome) in [CommandResult.Outcome.done(revision: 8, detail: nil), .conflict].enumerated() {
             let id = RequestID(number: UInt64(number))
-            journal.began(.put(id, key: Key("k"), value: long, lease: 0, expecting: .none))
-            journal.ended(id, outcome, microseconds: 0, removedCount: 0)
+            journal.began(.keys(.write(id, ChangeSet("put", [.put(Key("k"), long, over: nil)]))))
+            journal.ended(id, outcome, microseconds: 0, keyCount: 0)
         }
         while received.withLock({ $0.count < 2 }) { await Task.yield() }
         #expect(received.withLock { $0.map(\.text) } == [
             "put: rev 8, 0 ms · v=$(etcdctl get --rev=8 --print-value-only 'k' | base64) && [ \"$v\" ] && "
-                + "base64 -d <<< \"$v\" | head -c -1 | etcdctl put 'k'",
-            "put: refused: changed by another client, 0 ms · # put 'k': the value of 2.0 kB is too long for a line",
+                + "base64 -d <<< \"$v\" | head -c -1 | etcdctl put 'k'  # if it does not exist",
+            "put: refused: changed by another client, 0 ms · # put 'k': a line cannot hold a value of 2.0 kB",
         ])
     }
 }

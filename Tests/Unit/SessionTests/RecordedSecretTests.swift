@@ -77,7 +77,7 @@ import Testing
     }
 
     @Test func aRecordingHasTheConsolesWritesWithoutTheirValues() throws {
-        let call = EtcdctlText.put(Key("/db"), Array("Qsecret".utf8), 0, .none, revision: 8)
+        let call = EtcdctlText.put(Key("/db"), Array("Qsecret".utf8))
         let line = LogLine(at: Self.now, node: 0, level: .info, part: "journal", text: "put: rev 8, 2 ms · " + call)
         #expect(line.text.contains("Qsecret"))
         #expect(try Self.recorded(.logs([line])).contains(#""text":"put: rev 8, 2 ms""#))

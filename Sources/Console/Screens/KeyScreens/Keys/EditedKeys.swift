@@ -28,7 +28,7 @@ private struct ReadKeyText: Request {
 }
 
 extension KeysScreen {
-    /// Opens the marked keys, or else the selected key or directory, as one text. A text that was not written comes first.
+    /// Opens the chosen keys as one text. A text that was not written comes first.
     mutating func editTogether() {
         if let edited = state.edited {
             if edited.request == nil { review(edited) }
