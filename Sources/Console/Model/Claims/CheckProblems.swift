@@ -32,7 +32,9 @@ struct CheckProblems {
         case .answers:
             isAway || isLeaderless || isLoginLost || hasFailed(.connections, .reads, .clientCertificates, .clusters)
         case .users: has(.corrupt) || failures.contains { $0.topic == .revisions || $0.topic == .hashes }
-        case .reads: isAway || isLeaderless || has(.corrupt) || check.members.allSatisfy(isBehind)
+        // A lag is only a warning, so it cannot stand for an outage.
+        case .reads:
+            isAway || isLeaderless || has(.corrupt) || severity == .warning && check.members.allSatisfy(isBehind)
         case .progress: isAway || isLeaderless || check.members.allSatisfy { has(.behind($0)) }
         case .links: isAway
         case .revisions: has(.corrupt)
