@@ -148,7 +148,7 @@ package enum BlindSpots {
         if let refusal = cluster.members.lazy.compactMap(\.refusal).first {
             lines.append(
                 "Roles, terms and sizes: the members refuse to report them to this user (\(refusal)). "
-                    + "Since etcd 3.6 they need the root role."
+                    + "Since etcd 3.6 they need a valid login."
             )
         }
         if let failure = cluster.metricsFailure {

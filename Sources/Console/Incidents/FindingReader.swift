@@ -106,6 +106,7 @@ struct FindingReader {
             case .loginRefused: add(.loginRefused, "the cluster refused the recorder's login")
             case .noQuorum, .noLeader: add(.noLeader, "the cluster had no leader that could commit")
             case .noSpace: add(.noSpace, "\(problem.subject ?? "a member") had used up the quota (NOSPACE)")
+            case .corrupt where problem.cause.hasPrefix("A CORRUPT alarm"): add(.corrupt, "a" + fact.dropFirst())
             case .corrupt:
                 add(.corrupt, "the data of \(problem.subject ?? "a member") differed from the others' (CORRUPT)")
             case .nearlyFull: add(.nearlyFull, fact.replacing(" fills ", with: " filled "))

@@ -13,7 +13,8 @@ extension Evidence {
                 suspect = Suspect(.corruption, alarm.member, during: span, String(alarm.text.asSentence.dropLast()))
                 suspect.details = ["The cluster refused every write."]
                 suspect.advice = [
-                    "Compare the members with etcdctl endpoint hashkv --cluster, and replace the one that differs."
+                    "Compare the members with etcdctl endpoint hashkv --cluster, and replace the one that differs.",
+                    "If all have the same hash, disarm the alarm.",
                 ]
             } else {
                 let fact =

@@ -44,6 +44,22 @@ import Testing
         #expect(sentence.line.texts.contains { $0.cellWidth <= columns - 4 })
     }
 
+    @Test func membersThatAllLagAndServeNoReadAreAnOutage() {
+        let session = Self.members { state, now in
+            state.checks?.list.removeAll { $0.topic == .reads || $0.topic == .progress }
+            for (member, id) in zip(["n1", "n2", "n3"], Self.ids) {
+                state.checks?.list.append(Check(.reads, .fails, [id], "\(member) serves no read", at: now))
+                state.checks?.list.append(Check(.progress, .fails, [id], "\(member) is 6 entries behind", at: now))
+            }
+        }
+        #expect(session.model.problems.first?.severity == .critical)
+    }
+
+    @Test func anAlarmOfAFormerMemberDoesNotBlameTheOthers() {
+        let session = Self.members { state, _ in state.alarms = [.init(member: "abc", kind: "CORRUPT", id: 0xabc)] }
+        #expect(session.screen.contains("abc, which is not a member") && !session.screen.contains("replace it"))
+    }
+
     @Test func nothingIsGreenBeforeTheFirstRoundOrAfterAnOldOne() {
         let early = Self.members { state, _ in state.checks = ClusterChecks() }.model.clusterSentence
         #expect(early.tone == .neutral && early.line.texts[0] == "Checking. n3 leads. All 3 members work.")

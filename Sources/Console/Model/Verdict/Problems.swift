@@ -136,6 +136,13 @@ private struct Inspection {
             let who = owners.isEmpty ? "a member" : names(owners.map(\.name)), subject = owners.isEmpty ? nil : who
             switch kind {
             case "CORRUPT":
+                let ids = cluster.alarms.filter { $0.kind == kind }.compactMap(\.id).filter { $0 != .none }
+                if owners.isEmpty, !cluster.members.isEmpty, let id = ids.first {
+                    return Problem(
+                        .corrupt, .critical,
+                        cause: "A CORRUPT alarm names \(Format.hex(id)), which is not a member. Every write is refused.",
+                        remedy: "If that member was removed and the others have the same hash, disarm the alarm.")
+                }
                 return Problem(
                     .corrupt, .critical, subject: subject, cause: "Every write is refused. The data of \(who) differ from the others' (CORRUPT).",
                     remedy: "Find out which member differs, and replace it.")
