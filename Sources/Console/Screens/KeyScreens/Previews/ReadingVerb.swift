@@ -10,7 +10,7 @@ enum ReadingVerb: ScreenVerb {
     static let uncoverKey = KeyPress("u")
 
     static func uncoverRow(in context: Context) -> CatalogueEntry {
-        row(.uncover, "uncover", context, uncoverKey, nil, "show passwords and private keys, or cover them again")
+        row(.uncover, "uncover", context, uncoverKey, nil, "uncover passwords, or cover them again")
     }
 
     static let sizeRow = row(
