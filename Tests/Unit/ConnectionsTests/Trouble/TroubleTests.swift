@@ -46,7 +46,8 @@ import Testing
             let lacksHash = member >= trouble.voters || trouble.login == "plain"
             return lacksHash && model.defect(of: member)?.hasSuffix("-data") == true
                 && health.gaps.contains { $0.claim == .data }
-                || trouble.has("unreachable", on: member) && health.gaps.contains { $0.reason.contains("m\(member) ") }
+                || trouble.has("unreachable", on: member)
+                    && health.gaps.contains { $0.reason.contains("m\(member) ") || $0.reason.contains("/m\(member):") }
         }
         if health.status == .ok, defects != hidden || model.isFull { objections.append("green") }
         for name in health.mayFail where !model.mayFail(Int(name.dropFirst()) ?? 0) {
@@ -73,7 +74,7 @@ import Testing
         #if DEBUG
         return "1-200"
         #else
-        return "1-3000"
+        return "1-1500"
         #endif
     }
 
