@@ -114,8 +114,10 @@ extension Integration.PastTests {
             bench.press(.init("R"))
             for _ in 0..<6 { bench.press(.init(.backspace)) }
             bench.type("/to\n")
-            bench.press(.init("y"))
-            try await bench.wait("the end") { bench.screen.contains("119 renamed, 1 stayed: the new name is taken") }
+            try await bench.waitForReview()
+            #expect(bench.screen.contains("/to/5  exists"), "\(bench.screen)")
+            bench.type("ty")
+            try await bench.wait("the end") { bench.screen.contains("rename ok: 119 keys") }
             #expect(try await cluster.etcdctl("get", "/to/", "--prefix", "--count-only", "-w", "fields").contains("\"Count\" : 120"))
             #expect(try await cluster.etcdctl("get", "/from/", "--prefix", "--keys-only") == "/from/5\n\n")
             await bench.end()

@@ -75,7 +75,7 @@ import Testing
     @Test(arguments: keys) func theProofOfADeletionCanBeTyped(key: Key) throws {
         var session = Self.at(key, mode: .ask)
         session.press(KeyPress("D"))
-        guard let question = session.model.overlay as? QuarterdeckScreenKit.Confirmation, let proof = question.proof else { Issue.record("no question"); return }
+        let proof = try #require((session.model.overlay as? Review)?.proof)
         #expect(proof.count <= 40 && session.screen.contains(proof))
         for character in proof { session.press(KeyPress(character)) }
         session.press(.enter)
