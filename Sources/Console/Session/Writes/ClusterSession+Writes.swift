@@ -114,9 +114,11 @@ extension ClusterSession {
         var result = TransactionResult()
         for condition in transaction.comparisons {
             guard case .modRevision(let revision) = condition.target else { continue }
-            var newer = RangeQuery(condition.range, limit: 1, keysOnly: true)
-            newer.minModRevision = condition.relation == .less ? revision : revision + 1
-            guard try await client.range(newer).kvs.isEmpty else { return result }
+            var query = RangeQuery(condition.range, limit: 1, keysOnly: true)
+            query.minModRevision = revision
+            // A range must have no key from that revision on. A single key must still exist, with that revision.
+            let found = try await client.range(query).kvs.first?.modRevision
+            guard found == (condition.relation == .less ? nil : revision) else { return result }
         }
         let trace = trace(of: transaction)
         return try await write(id) {
