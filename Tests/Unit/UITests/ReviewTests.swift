@@ -65,6 +65,17 @@ import Testing
         #expect(session.values(below: "/big2/").count == 300 && session.values(below: "/big2/")["300"] == "theirs")
     }
 
+    @Test func droppingTheRestOfAWriteDoesNotDenyItsFirstPart() {
+        var session = Self.session(at: "/big/") { for index in 100..<228 { $0.put("/big/\(index)", "x") } }
+        session.type("C")
+        session.press(.backspace)
+        session.type("2\n")
+        session.meanwhile { $0.put("/big2/227", "theirs") }
+        session.type("yt")
+        #expect(session.values(below: "/big2/").count == 128)
+        #expect(session.screen.contains("nothing is left to write"), "\(session.screen)")
+    }
+
     @Test func aRenameIsNeverSplitBetweenTransactions() throws {
         let keys = (0..<300).map { KeyValue(key: Array("a/\($0)".utf8), value: .init(repeating: 0, count: $0 * 200)) }
         let set = try KeyIntent.move(.folder(Key("a/")), to: Key("b/"), keepsOld: false).draft(from: KeyListing(keys))

@@ -28,7 +28,10 @@ extension Model {
         let now = now
         switch (input, console.typeAhead?.wait) {
         case (.key(.control("z")), _), (.key(.control("l")), _): return false
-        case (.key(KeyPress(.escape)), .data?), (.key(KeyPress(.escape)), .escape?):
+        case (.key(KeyPress(.escape)), .escape?):
+            console.typeAhead = nil
+            say("cancelled: your typing was dropped", .dim)
+        case (.key(KeyPress(.escape)), .data?):
             console.typeAhead = nil
             say("cancelled: nothing was written", .dim)
         case (.key(KeyPress(.escape)), _), (.key(.control("c")), _):

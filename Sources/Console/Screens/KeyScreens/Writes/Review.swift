@@ -181,7 +181,7 @@ struct Review: FormSequel {
     private func close(in model: inout Model) -> Bool {
         stop(in: &model)
         if stage == .ready, set.isEmpty {
-            model.say("nothing was written: the keys stay as they are", .dim)
+            model.say("nothing is left to write: the keys stay as they are now", .dim)
             write.end(nil, in: &model)
         } else if write.origin == .text, !isWaiting {
             // "No" returns to this page, which then has to read again.
