@@ -30,6 +30,8 @@ struct Planner: Sendable {
         case .file(let path): source = try read(file: path, &doubts)
         }
         var set = try intent.draft(from: source)
+        // Marks and edited texts have no limit of their own.
+        if intent.needsAllKeys, set.keyCount > ChangeSet.keyLimit { throw Self.tooLarge }
         let unread = intent.unreadKeys(of: set)
         set.rebase(unread, on: try await read(unread, keys.source, at: .zero), wereSeen: intent.hasExpectations)
         let effect = WriteEffect(
