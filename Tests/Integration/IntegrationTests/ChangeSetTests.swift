@@ -77,6 +77,21 @@ extension Integration.ChangeSetTests {
         }
     }
 
+    @Test func escapeStopsAWriteOfSeveralTransactions() async throws {
+        try await withConsole { bench, client in
+            try await client.fill("/from/", 0..<5_000)
+            try await bench.type(":go /from/\nC", until: "shows the changes")
+            bench.press(.control("u"))
+            try await bench.type("/to/\n", until: "40 transactions")
+            bench.delayCommands()
+            bench.press(KeyPress("y"), KeyPress(.escape))
+            bench.sendDelayedCommands()
+            try await bench.type("", until: "then you stopped it")
+            let count = try await client.count("/to/")
+            #expect(bench.screen.contains("\(Format.count(count)) of 5,000 keys were written"), "\(bench.screen)")
+        }
+    }
+
     @Test func aLockDoesNotComeBackWithoutItsLease() async throws {
         try await withConsole { bench, client in
             let leases = [
