@@ -142,7 +142,8 @@ extension ClusterCommand {
         case .setWorkload(let id, let settings): Change(request: id, title: settings == nil ? "workload off" : "workload on")
         case .leases(let command): command.change
         case .access(let command): command.change
-        case .loadDirectory, .loadValue, .loadHistory, .loadLease, .search, .cancelSearch, .followKeys, .tryAccess, .readOld, .openWatch, .closeWatch,
+        case .loadDirectory, .loadValue, .loadHistory, .loadLease, .search, .cancelSearch, .followKeys, .tryAccess,
+            .readOld, .openWatch, .closeWatch,
             .saveEvents, .scrapeMetrics, .registry, .bookmarks, .record, .readLog, .endLog, .replay, .report,
             .refresh, .lesson, .preview, .keys, .past, .transfer,
             .clients:

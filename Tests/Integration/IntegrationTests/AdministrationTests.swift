@@ -122,7 +122,8 @@ extension Integration.AdministrationTests {
             // And without one.
             try await console.wait("the lease in the list, selected, and ready for keys") {
                 let state = $0.model.screens[LeasesScreen.self]
-                return state.selected == short && state.selectedFacts?.keys?.count == 3 && state.leases.obstacle(at: Clock.now()) == nil
+                return state.selected == short && state.selectedFacts?.keys?.count == 3
+                    && state.leases.obstacle(at: Clock.now()) == nil
             }
             console.type("D")
             try await console.wait("the question") { $0.screen.contains("These 3 keys") }

@@ -40,7 +40,8 @@ final class RandomUser {
         let runs = [
             "2", "2", "\u{1b}2", "\u{1b}2", "\u{1b}\u{1b}y2", "3", "7", "8", "j", "j", "jj", "k", "h", "l", "l", "g",
             "G", "\n", "\t", "\t", "\u{1b}",
-            "\u{1b}", " ", "*", "a", "Sv\ny", "o", "t", "m", "s", "z", "n", "w", "d", "[", "]", "+", "_", "/log\n", "y", "m\u{13}", "r",
+            "\u{1b}", " ", "*", "a", "Sv\ny", "o", "t", "m", "s", "z", "n", "w", "d", "[", "]", "+", "_", "/log\n", "y",
+            "m\u{13}", "r",
             "U", "U", "U", "Uy", "D", "Dy", "Dant\n", "ex\u{13}", "ex\u{13}", "ex", "\u{13}", "Anew\nv\u{13}",
             "Rx\ny", "Cx\ny", "tjRy", "By", "L1h\ny", "Arole\ny", "a/r/\n", "E", "T",
         ]
@@ -158,7 +159,8 @@ final class RandomUser {
         bench.press(key)
         try await settle("answer") {
             if case .data? = bench.model.console.typeAhead?.wait { return false }
-            return bench.model.console.pending.isEmpty && (bench.model.overlay as? Confirmation)?.question.waitsFor == nil
+            return bench.model.console.pending.isEmpty
+                && (bench.model.overlay as? Confirmation)?.question.waitsFor == nil
         }
         keys = try await stored()
         let changed = Set(before.keys).union(keys.keys).filter { before[$0] != keys[$0] }

@@ -194,7 +194,8 @@ private final class Visitor {
 
     /// Words for what is still on its way.
     private static let placeholders = [
-        "loading…", "asking…", "Reading the keys…", "connecting…", "reading…", "reading the configuration…", "reading its keys…", "comparing…", "searching…", "opening…",
+        "loading…", "asking…", "Reading the keys…", "connecting…", "reading…", "reading the configuration…",
+        "reading its keys…", "comparing…", "searching…", "opening…",
         "waiting for the answer", "your typing is kept", "before the answer are dropped",
     ]
 

@@ -61,7 +61,9 @@ private final class Desk {
     }
 
     func plan(_ intent: KeyIntent) async throws -> ChangeSet {
-        let keys = KeyReader(ClientKeys(client: client), scope: session.scope, mailbox: mailbox, in: session.tasks) { _ in nil }
+        let keys = KeyReader(ClientKeys(client: client), scope: session.scope, mailbox: mailbox, in: session.tasks) {
+            _ in nil
+        }
         return try await Planner(client: client, keys: keys).plan(intent)
     }
 

@@ -11,7 +11,9 @@ import Testing
     private static let (eu, us) = ("/app/api/quota/eu", "/app/api/quota/us")
 
     /// Up to the review. The fake cluster takes the keys of the text from `imported`.
-    private func edited(_ keys: KeyValuePairs<String, String>, meanwhile: (inout FakeCluster) -> Void = { _ in }) throws -> Session {
+    private func edited(_ keys: KeyValuePairs<String, String>, meanwhile: (inout FakeCluster) -> Void = { _ in }) throws
+        -> Session
+    {
         var session = SessionTests.at("/app/api/quota/")
         session.press(KeyPress("E"))
         let editor = try #require(session.model.keys.edited?.request)

@@ -34,8 +34,11 @@ struct FakeLeases {
 }
 
 extension FakeCluster {
-    private func done(_ id: RequestID, revision: Revision? = nil, detail: String? = nil, removed: [KeyValue]? = nil) -> DataEvent {
-        var result = CommandResult(request: id, outcome: .done(revision: revision, detail: detail), durationMicroseconds: 1_900)
+    private func done(_ id: RequestID, revision: Revision? = nil, detail: String? = nil, removed: [KeyValue]? = nil)
+        -> DataEvent
+    {
+        var result = CommandResult(
+            request: id, outcome: .done(revision: revision, detail: detail), durationMicroseconds: 1_900)
         result.written = removed.map { _ in WrittenKeys() }
         result.written?.add((removed ?? []).map(KeyEdit.delete), at: revision ?? 0)
         return .finished(result)

@@ -127,7 +127,11 @@ struct FakeCluster {
     private mutating func carryOut(_ command: ClusterCommand) -> [DataEvent] {
         seen.append(command)
         func done(_ id: RequestID, detail: String? = nil) -> [DataEvent] {
-            [.finished(CommandResult(request: id, outcome: .done(revision: revision, detail: detail), durationMicroseconds: 1_900))]
+            [
+                .finished(
+                    CommandResult(
+                        request: id, outcome: .done(revision: revision, detail: detail), durationMicroseconds: 1_900))
+            ]
         }
         switch command {
         case .lesson: return []

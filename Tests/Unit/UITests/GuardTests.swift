@@ -46,7 +46,9 @@ import Testing
         let large = [UInt8](repeating: UInt8(ascii: "x"), count: 2_100_000)
         session.model.keys.editor = EditorState(key: Key("/app/web/cfg/motd"), base: session.model.keys.value.current, value: large)
         let commands = update(&session.model, .key(.control("s")), at: session.model.now)
-        guard case .cluster(.keys(.write(let request, let set)))? = commands.first, set.edits[0].value == large else { Issue.record("not sent"); return }
+        guard case .cluster(.keys(.write(let request, let set)))? = commands.first, set.edits[0].value == large else {
+            Issue.record("not sent"); return
+        }
         Self.answer(&session, request, .failed("etcdserver: request is too large (the value has 2100000 bytes)"))
         #expect(session.screen.contains("put failed: etcdserver: request is too large"))
         #expect(session.model.keys.editor?.bytes == large && session.model.keys.editor?.savingRequest == nil, "the text stays, to be shortened or sent again")

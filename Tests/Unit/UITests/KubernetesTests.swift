@@ -61,7 +61,9 @@ import Testing
         try Self.replaceReplicas(&session, with: "5")
         #expect(session.screen.contains("valid Deployment · apps/v1 · stored as protobuf"))
         session.press(.control("s"))
-        #expect(session.screen.contains("this goes past the Kubernetes API server") && session.screen.contains("−   replicas: 3") && session.screen.contains("+   replicas: 5"))
+        #expect(
+            session.screen.contains("this goes past the Kubernetes API server")
+                && session.screen.contains("−   replicas: 3") && session.screen.contains("+   replicas: 5"))
         #expect(session.cluster.entry(Key(Self.web))?.value == original, "nothing is written before the answer")
         session.press(KeyPress("y"))
         let written = try #require(session.cluster.entry(Key(Self.web))).value
@@ -82,7 +84,9 @@ import Testing
         session.press(.control("s"), KeyPress("y"))
         session.wait(400)
         session.press(KeyPress("t"), KeyPress("j"), KeyPress("R"))
-        #expect(session.screen.contains("this goes past the Kubernetes API server") && session.cluster.entry(Key(Self.web))?.value != original)
+        #expect(
+            session.screen.contains("this goes past the Kubernetes API server")
+                && session.cluster.entry(Key(Self.web))?.value != original)
         session.press(KeyPress("y"))
         #expect(session.cluster.entry(Key(Self.web))?.value == original)
         var other = SessionTests.at("/app/web/cfg/motd")

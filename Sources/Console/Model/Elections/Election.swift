@@ -375,9 +375,14 @@ struct ElectionFacts {
     private func steps(_ election: Election, _ mine: [RaftEvent], _ now: Int64) -> [Election.Step] {
         var drafts: [Draft] = []
         var groups: [String: Int] = [:]
-        func add(_ at: Int64, _ glyph: Unicode.Scalar, _ tone: EventTone, _ text: String) { drafts.append(Draft(at: at, glyph: glyph, tone: tone, nodes: [], text: { _ in text })) }
+        func add(_ at: Int64, _ glyph: Unicode.Scalar, _ tone: EventTone, _ text: String) {
+            drafts.append(Draft(at: at, glyph: glyph, tone: tone, nodes: [], text: { _ in text }))
+        }
         /// The same event of several nodes is one line.
-        func group(_ key: String, _ at: Int64, _ glyph: Unicode.Scalar, _ tone: EventTone, _ node: MemberID, _ text: @escaping (String) -> String) {
+        func group(
+            _ key: String, _ at: Int64, _ glyph: Unicode.Scalar, _ tone: EventTone, _ node: MemberID,
+            _ text: @escaping (String) -> String
+        ) {
             if let index = groups[key] {
                 if !drafts[index].nodes.contains(node) { drafts[index].nodes.append(node) }
             } else {
@@ -445,7 +450,9 @@ struct ElectionFacts {
             }
         }
         let sorted = drafts.enumerated().sorted { $0.element.at != $1.element.at ? $0.element.at < $1.element.at : $0.offset < $1.offset }.map(\.element)
-        return sorted.prefix(ElectionFacts.stepLimit).map { Election.Step(at: $0.at, glyph: $0.glyph, tone: $0.tone, text: $0.text(names.list($0.nodes))) }
+        return sorted.prefix(ElectionFacts.stepLimit).map {
+            Election.Step(at: $0.at, glyph: $0.glyph, tone: $0.tone, text: $0.text(names.list($0.nodes)))
+        }
     }
 
     /// The nodes that voted for a leader: those that it counted, or else those that reported their vote by then.

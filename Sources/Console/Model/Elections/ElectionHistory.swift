@@ -131,7 +131,8 @@ package struct ElectionHistory: Hashable, Sendable {
             if let place = lanes.firstIndex(where: { $0.member == event.node }) {
                 lanes[place].toldAt = max(lanes[place].toldAt ?? 0, event.atMicroseconds)
                 switch event.kind {
-                case .roleChanged(let role): lanes[place].setRole(MemberVerdict.State(MemberState.Role(role)), at: event.atMicroseconds)
+                case .roleChanged(let role):
+                    lanes[place].setRole(MemberVerdict.State(MemberState.Role(role)), at: event.atMicroseconds)
                 case .elected: lanes[place].setRole(.leader, at: event.atMicroseconds)
                 default: break
                 }

@@ -8,7 +8,9 @@ package struct EventText {
     package var long: String
 
     package init(_ event: ClusterEvent) {
-        func make(_ glyph: Unicode.Scalar, _ tone: EventTone, _ short: String, _ long: String? = nil) -> (Unicode.Scalar, EventTone, String, String) {
+        func make(_ glyph: Unicode.Scalar, _ tone: EventTone, _ short: String, _ long: String? = nil) -> (
+            Unicode.Scalar, EventTone, String, String
+        ) {
             (glyph, tone, short, long ?? short)
         }
         brief = ""
@@ -44,7 +46,9 @@ package struct EventText {
         if case .elected(let leader, _, _, _, let gap?, _) = event.kind { brief = "\(leader) leads; no writes for \(Format.span(milliseconds: gap))" }
     }
 
-    private static func elected(_ leader: String, _ previous: String?, _ term: Term, _ gap: Int64?, _ tolerance: Int64?) -> (Unicode.Scalar, EventTone, String, String) {
+    private static func elected(_ leader: String, _ previous: String?, _ term: Term, _ gap: Int64?, _ tolerance: Int64?)
+        -> (Unicode.Scalar, EventTone, String, String)
+    {
         let short = "\(leader) leads term \(term)" + (previous.flatMap { $0 == leader ? nil : ", after \($0)" } ?? ""), around = tolerance.map { " ± \(Format.span(milliseconds: $0))" } ?? ""
         return ("♛", .leader, short, short + (gap.map { "; no writes for \(Format.span(milliseconds: $0))\(around)" } ?? ""))
     }

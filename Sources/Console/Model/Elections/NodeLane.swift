@@ -18,7 +18,9 @@ package struct NodeLane: Hashable, Sendable {
     /// The last report of the node itself, which is better than those of others.
     var toldAt: Int64?
 
-    mutating func setRole(_ state: MemberVerdict.State, at: Int64) { NodeLane.insert(Change(at: at, state: state), into: &roles) }
+    mutating func setRole(_ state: MemberVerdict.State, at: Int64) {
+        NodeLane.insert(Change(at: at, state: state), into: &roles)
+    }
 
     mutating func setHealth(_ state: MemberVerdict.State, at: Int64) {
         let before = NodeLane.state(healths, at)

@@ -140,7 +140,8 @@ private struct Inspection {
                 if owners.isEmpty, !cluster.members.isEmpty, let id = ids.first {
                     return Problem(
                         .corrupt, .critical,
-                        cause: "A CORRUPT alarm names \(Format.hex(id)), which is not a member. Every write is refused.",
+                        cause:
+                            "A CORRUPT alarm names \(Format.hex(id)), which is not a member. Every write is refused.",
                         remedy: "If that member was removed and the others have the same hash, disarm the alarm.")
                 }
                 return Problem(

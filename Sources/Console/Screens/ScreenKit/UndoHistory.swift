@@ -38,7 +38,8 @@ package struct KeyReversal: Sendable {
         verb =
             edits.first?.partner != nil
             ? "rename back"
-            : edits.allSatisfy { $0.seen == nil } ? "restore" : edits.allSatisfy { $0.value == nil } ? "delete" : "revert"
+            : edits.allSatisfy { $0.seen == nil }
+                ? "restore" : edits.allSatisfy { $0.value == nil } ? "delete" : "revert"
         path = edits.filter { $0.partner == nil || $0.value != nil }.map(\.key).sharedPath
         keyCount = edits.keyCount
         sizeBytes = edits.reduce(0) { $0 + $1.key.bytes.count + ($1.value?.count ?? 0) + ($1.seen?.value.count ?? 0) }

@@ -69,7 +69,8 @@ package struct AccessScreen: Screen {
             [.password, .deleteUser, .deleteRole, .editRights, .authentication].contains(verb)
         else { return nil }
         guard let control = state.control else { return "the users and roles" }
-        let lacksRights = state.subject == .user ? state.user.map { $0.roles == nil } : state.role.map { $0.rights == nil }
+        let lacksRights =
+            state.subject == .user ? state.user.map { $0.roles == nil } : state.role.map { $0.rights == nil }
         return verb == .editRights && lacksRights == true && control.failure == nil ? "the permissions" : nil
     }
 

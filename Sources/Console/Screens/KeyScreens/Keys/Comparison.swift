@@ -53,7 +53,10 @@ extension KeysScreen {
 
     mutating func compareAgain() {
         guard let old = state.comparison else { return }
-        start(KeyComparison(from: old.from, fromText: old.fromText, prefix: old.prefix, request: newRequest(), tree: DifferenceTree(separator: old.tree.separator, flatBelow: old.tree.flatBelow)))
+        start(
+            KeyComparison(
+                from: old.from, fromText: old.fromText, prefix: old.prefix, request: newRequest(),
+                tree: DifferenceTree(separator: old.tree.separator, flatBelow: old.tree.flatBelow)))
     }
 
     private mutating func start(_ comparison: KeyComparison) {
@@ -89,16 +92,26 @@ extension KeysScreen {
         var footer = [Span("B", mode == .readOnly ? .faint : .key, .bold), Span(isMarked ? " bring \(state.marks.count) marked back  " : " bring back  ", .faint), Span("Esc", .key, .bold), Span(" all keys", .faint)]
         if !comparison.isFinished { footer = [Span("compared \(Format.count(comparison.scanned))…  ", .warn), Span("Esc", .key, .bold), Span(" stops", .faint)] }
         if comparison.counts.sum > Int64(comparison.tree.listed), comparison.isFinished { footer.insert(Span("the first \(Format.count(comparison.tree.listed))  ", .warn), at: 0) }
-        var title = [Span("Since ", .title, .bold), Span(Format.fitted(comparison.fromText, max(8, rect.columns / 2 - 8)), .warn, .bold)]
+        var title = [
+            Span("Since ", .title, .bold),
+            Span(Format.fitted(comparison.fromText, max(8, rect.columns / 2 - 8)), .warn, .bold),
+        ]
         if let own = comparison.tree.flatBelow {
-            let names = [comparison.fromText, Format.text(own)].map { Format.fittedTail($0, max(8, rect.columns / 2 - 8)) }
+            let names = [comparison.fromText, Format.text(own)].map {
+                Format.fittedTail($0, max(8, rect.columns / 2 - 8))
+            }
             title = [Span(names[0], .warn, .bold), Span(" → ", .dim), Span(names[1], .title, .bold)]
-            let keys = [("B", isMarked ? "copy \(state.marks.count)" : "copy"), ("a", "all"), ("d", "diff"), ("=", "swap")]
+            let keys = [
+                ("B", isMarked ? "copy \(state.marks.count)" : "copy"), ("a", "all"), ("d", "diff"), ("=", "swap"),
+            ]
             if comparison.isFinished { footer = keys.flatMap { [Span($0, .key, .bold), Span(" \($1)  ", .faint)] } }
         }
         let empty = comparison.failure.map { Span($0, .bad) } ?? Span(comparison.isFinished ? "all keys are the same" : comparison.preparation ?? "comparing…", .dim)
         let column = Column<DifferenceTree.Row>("", 10, rank: 0, isFlexible: true) { row in .drawing { draw(&$0, row, $1) } }
-        drawList(&canvas, rect, .tree, title: title, right: comparison.tree.flatBelow != nil && comparison.isFinished ? [] : facts, keys: footer, Table(comparison.failure == nil ? comparison.tree.rows : [], [column], empty: [[empty]]))
+        drawList(
+            &canvas, rect, .tree, title: title,
+            right: comparison.tree.flatBelow != nil && comparison.isFinished ? [] : facts, keys: footer,
+            Table(comparison.failure == nil ? comparison.tree.rows : [], [column], empty: [[empty]]))
     }
 
     private func draw(_ canvas: inout Canvas, _ row: DifferenceTree.Row, _ place: Rect) {
@@ -117,7 +130,8 @@ extension KeysScreen {
                 case .removed: ("−", .bad)
                 }
             if state.isMarked(row.path) { canvas.text("•", place.column - 1, y, .ink(.match, .bold)) }
-            var text = [difference.old, difference.new].map { $0.map { "v\($0.version)" } ?? "·" }.joined(separator: " → ")
+            var text = [difference.old, difference.new].map { $0.map { "v\($0.version)" } ?? "·" }.joined(
+                separator: " → ")
             if state.comparison?.tree.flatBelow != nil {
                 // The signs say what a copy would do.
                 (mark, slot, text) =
@@ -135,7 +149,9 @@ extension KeysScreen {
 
     /// The part of the path that the row above does not have.
     private func ownName(_ path: Key, isDirectory: Bool) -> String {
-        if let own = state.comparison?.tree.flatBelow { return KeyNotation.drawn(path.bytes.dropFirst(own.bytes.count)) }
+        if let own = state.comparison?.tree.flatBelow {
+            return KeyNotation.drawn(path.bytes.dropFirst(own.bytes.count))
+        }
         guard let separator = state.comparison?.tree.separator else { return Format.text(path) }
         let body = isDirectory ? path.bytes.dropLast() : path.bytes[...]
         let own = body[(body.lastIndex(of: separator).map { $0 + 1 } ?? 0)...]
@@ -145,7 +161,11 @@ extension KeysScreen {
 
 struct ComparisonForm: FormContent {
     let title = "Compare with", action = "compares"
-    var other = FormField.text("with", hint: "another directory (/config/staging/), a revision (48102, -500), a time (20m, 14:05), a snapshot file, or another cluster by name or endpoints")
+    var other = FormField.text(
+        "with",
+        hint:
+            "another directory (/config/staging/), a revision (48102, -500), a time (20m, 14:05), a snapshot file, or another cluster by name or endpoints"
+    )
     var fields: [FieldPath] { [\.other] }
 
     /// A text that ends with the separator is a directory. Without it, the tree must show such a directory.

@@ -47,7 +47,8 @@ extension KeysScreen {
             if state.value.mode == .json, let text = try? JSON.formatted(bytes), let line = state.value.selectedLine, let path = JSONPath.of(line: line, in: text) {
                 items.append(CopyMenu.Item(key: "p", name: "the path of line \(line)", text: path))
             }
-            items.append(CopyMenu.Item(key: "w", name: "the line that writes it", text: EtcdctlText.put(row.path, bytes)))
+            items.append(
+                CopyMenu.Item(key: "w", name: "the line that writes it", text: EtcdctlText.put(row.path, bytes)))
             if console.shown(bytes, of: row.path) != bytes {
                 for index in items.indices where "vw".contains(items[index].key) { items[index].isCovered = true }
             }

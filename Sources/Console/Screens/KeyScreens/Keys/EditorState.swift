@@ -196,7 +196,9 @@ package struct EditorState: Hashable, Sendable {
         }
         let shown = Array(text.text.utf8)
         let isJSON = ValueDocument.looksLikeJSON(shown)
-        let kind: Verdict.Kind = ValueCheck.json(shown, replacing: base?.value).map { .brokenJSON($0.message, line: $0.line) } ?? (isJSON ? .json : .text)
+        let kind: Verdict.Kind =
+            ValueCheck.json(shown, replacing: base?.value).map { .brokenJSON($0.message, line: $0.line) }
+            ?? (isJSON ? .json : .text)
         verdict = Verdict(state: text.state, kind: kind, size: spacing == nil ? shown.count : shown.count > EditorState.countedLimit ? nil : spacing?.restored(shown).count)
     }
 }

@@ -50,16 +50,20 @@ package struct KeysScreen: Screen {
         KeysVerb.row(.rights, "who-may", .keys, "p", nil, "who may read and write this key"),
         KeysVerb.row(.oldReads, "read-old", .keys, "o", nil, "without a leader: read from one member"),
         KeysVerb.row(.mark, "mark", .tree, " ", "mark", "mark this key; D deletes the marked ones", rank: 44),
-        KeysVerb.row(.markAll, "mark-all", .tree, "a", "mark all", "mark all results of the search, or all differences"),
+        KeysVerb.row(
+            .markAll, "mark-all", .tree, "a", "mark all", "mark all results of the search, or all differences"),
         KeysVerb.row(.clearMarks, "clear-marks", .tree, "*", nil, "take all marks off"),
         KeysVerb.row(.past, "go-back", .keys, "b", "past", "all keys as of a revision or a time", rank: 27),
         KeysVerb.row(.older, "older-keys", .keys, "[", nil, "slide back in time, along the revisions that are kept"),
         KeysVerb.row(.newer, "newer-keys", .keys, "]", nil, "slide forward again, to now"),
-        KeysVerb.row(.compare, "compare-keys", .keys, "=", "compare", "differences from another directory, revision, time, snapshot or cluster", rank: 28),
+        KeysVerb.row(
+            .compare, "compare-keys", .keys, "=", "compare",
+            "differences from another directory, revision, time, snapshot or cluster", rank: 28),
         KeysVerb.row(.beside, "side-by-side", .keys, "d", "diff", "the version before, or two marked keys, side by side", rank: 29),
         KeysVerb.row(.bookmarks, "bookmarks", .keys, "'", nil, "keys and directories to come back to"),
         KeysVerb.row(.together, "edit-together", .keys, "E", nil, "edit the marked keys or the directory as one text", rank: 46),
-        KeysVerb.row(.setValue, "set-value", .keys, "S", "set", "set a column of the table, or all marked keys", rank: 46),
+        KeysVerb.row(
+            .setValue, "set-value", .keys, "S", "set", "set a column of the table, or all marked keys", rank: 46),
         KeysVerb.row(
             .bringBack, "bring-back", .keys, "B", nil,
             "write the selected or marked keys as they were, or as in the other directory", rank: 46),
@@ -101,7 +105,10 @@ package struct KeysScreen: Screen {
     private func obstacle(to verb: KeysVerb) -> String? {
         let isKey = state.selectedKey != nil
         let isNothing = state.selectedRow.map(\.isGap) ?? true
-        if [.edit, .externalEdit, .add, .rename, .duplicate, .delete, .lease, .restoreVersion, .load, .together, .setValue].contains(verb), let pastObstacle {
+        if [
+            .edit, .externalEdit, .add, .rename, .duplicate, .delete, .lease, .restoreVersion, .load, .together,
+            .setValue,
+        ].contains(verb), let pastObstacle {
             return pastObstacle
         }
         if awaited(by: verb) != nil { return nil }
@@ -281,7 +288,8 @@ package struct KeysScreen: Screen {
 
 enum KeysVerb: ScreenVerb {
     case add, edit, externalEdit, delete, rename, undo
-    case mark, markAll, setValue, clearMarks, valueMode, flatList, history, watch, copy, restoreVersion, oldReads, lease, rights
+    case mark, markAll, setValue, clearMarks, valueMode, flatList, history, watch, copy, restoreVersion, oldReads,
+        lease, rights
     case past, older, newer, compare, bringBack, copyPart, export, load, duplicate
     case beside, together, bookmarks, foldAll, nextMatch, previousMatch
 }

@@ -43,7 +43,9 @@ extension KeysScreen {
             guard comparison.isFinished else { return line(.neutral, "Comparing with \(other): \(Format.count(comparison.scanned)) keys so far.", "Comparing…", key: "Esc", does: "stops") }
             if counts.sum == 0 { return line(.good, "No key differs from \(other).", "No difference.", key: "Esc", does: "all keys") }
             let words = comparison.tree.flatBelow == nil ? ["new", "changed", "gone"] : ["extra", "unequal", "missing"]
-            let parts = zip([counts.added, counts.changed, counts.removed], words).filter { $0.0 > 0 }.map { "\(Format.count($0.0)) \($0.1)" }.joined(separator: ", ")
+            let parts = zip([counts.added, counts.changed, counts.removed], words).filter { $0.0 > 0 }.map {
+                "\(Format.count($0.0)) \($0.1)"
+            }.joined(separator: ", ")
             let head = counts.sum == 1 ? "1 key differs" : "\(Format.count(counts.sum)) keys differ"
             return line(.neutral, "\(head) from \(other): \(parts).", "\(head): \(parts).", "\(head).", key: "Esc", does: "all keys")
         }

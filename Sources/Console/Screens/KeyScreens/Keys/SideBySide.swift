@@ -215,7 +215,9 @@ extension KeysScreen {
     }
 
     private func side(_ key: Key, _ version: KeyVersion) -> SideBySide.Side {
-        SideBySide.Side(key: key, moment: "rev \(Format.count(version.revision))", content: version.version == 0 ? .missing : .value(version.value))
+        SideBySide.Side(
+            key: key, moment: "rev \(Format.count(version.revision))",
+            content: version.version == 0 ? .missing : .value(version.value))
     }
 
     private mutating func now(_ key: Key) -> SideBySide.Side {

@@ -172,6 +172,7 @@ extension KeysScreen {
         if version.version == 1 { return value(older?.version == 0 ? "created again  " : "created  ") }
         guard let older else { return value("") }
         if older.value == version.value { return value("written again  ") }
-        return (console.showsSecrets ? history.changes : history.coveredChanges)[index]?.spans(width: width) ?? value("")
+        return (console.showsSecrets ? history.changes : history.coveredChanges)[index]?.spans(width: width)
+            ?? value("")
     }
 }

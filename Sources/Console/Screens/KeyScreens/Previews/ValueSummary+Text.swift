@@ -8,13 +8,16 @@ extension ValueSummary {
     var columnWidth: Int {
         switch kind {
         case .text, .json, .yaml:
-            sizeBytes == 0 ? 7 : max(text.count + 3 * outerBlanks.count, coveredText?.count ?? 0) + (isCompressed ? 5 : 0)
+            sizeBytes == 0
+                ? 7 : max(text.count + 3 * outerBlanks.count, coveredText?.count ?? 0) + (isCompressed ? 5 : 0)
         case .certificate, .protobuf, .binary, .privateKey, .object: 20
         }
     }
 
     /// The offsets of a blank at the start and at the end, which would be invisible.
-    private var outerBlanks: Set<Int> { Set([0, text.count - 1].filter { $0 >= 0 && text.dropFirst($0).first == 0x20 }) }
+    private var outerBlanks: Set<Int> {
+        Set([0, text.count - 1].filter { $0 >= 0 && text.dropFirst($0).first == 0x20 })
+    }
 
     /// The summary as it may be drawn.
     func shown(withSecrets: Bool) -> ValueSummary {

@@ -27,7 +27,8 @@ extension Glossary {
             "The network is split, so that groups of members cannot reach each other. Only a group with a majority can elect a leader and commit writes, so there are never two histories.",
         "Raft | raft | consensus":
             "The algorithm by which the members agree on one order of all writes. It elects a leader, and counts a write as done when a majority has stored it.",
-        "answers | @overview": "The member runs, but this user may not read its state. Since etcd 3.6 that needs a login.",
+        "answers | @overview":
+            "The member runs, but this user may not read its state. Since etcd 3.6 that needs a login.",
         "starting": "The node was started and has not reported anything yet. It first reads its own data, and then looks for the other members.",
         "endpoint | endpoints | CLIENT | client address | CLIENT ADDRESS":
             "The address at which a member answers clients, as etcdctl takes it with --endpoints. Members talk to each other at another one, the peer URL.",
