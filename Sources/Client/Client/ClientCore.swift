@@ -91,7 +91,7 @@ final class ClientCore: @unchecked Sendable {
         return if case .known(let field) = token { field } else { nil }
     }
 
-    /// Logs in now, or joins a login that is under way. Other calls use the old token meanwhile.
+    /// Logs in now, or joins a login that is under way. Until it ends, other calls use the old token.
     func renewToken(_ answer: @escaping (Result<MetadataField?, EtcdError>) -> Void) {
         guard let login else { return withToken(answer) }
         switch token {

@@ -128,7 +128,7 @@ import Testing
         // kubectl port-forward, with the same port here and there, and with another.
         #expect(try !Self.address("127.0.0.1:2379", "https://10.0.0.1:2379", hasAnswered: true).isRefusalProof)
         #expect(try !Self.address("127.0.0.1:12379", "http://127.0.0.1:2379", hasAnswered: true).isRefusalProof)
-        // What a container calls its own address.
+        // The address of a container, as seen from inside it.
         #expect(try !Self.address("http://127.0.0.1:2379", "http://127.0.0.1:2379", isGiven: false).isRefusalProof)
     }
 }

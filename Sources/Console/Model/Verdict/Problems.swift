@@ -30,7 +30,7 @@ extension ClusterState {
 }
 
 extension MemberState {
-    /// The `refusal` of a gRPC proxy, which stands in for the members behind it.
+    /// The `refusal` of a gRPC proxy, which answers for the members behind it.
     package static let proxyRefusal = "a gRPC proxy hides the members"
 
     /// The size that its quota limits.
