@@ -50,6 +50,7 @@ public struct CertificateDraft: Sendable {
         if !keyUsages.isEmpty { try add(NID_key_usage, "critical," + keyUsages.joined(separator: ","), to: raw) }
         if !extendedKeyUsages.isEmpty { try add(NID_ext_key_usage, extendedKeyUsages.joined(separator: ","), to: raw) }
         if !alternativeNames.isEmpty { try addAlternativeNames(to: raw) }
+        try Self.addKeyIdentifiers(of: key, issuer: issuerKey, to: raw)
         try CryptoFault.check(X509_sign(raw, issuerKey.raw, digest.method) > 0, fault)
         return certificate
     }
@@ -66,6 +67,37 @@ public struct CertificateDraft: Sendable {
         let part = try CryptoFault.some(X509V3_EXT_conf_nid(nil, nil, kind, value), "the certificate cannot say \(value)")
         defer { X509_EXTENSION_free(part) }
         try CryptoFault.check(X509_add_ext(certificate, part, -1) == 1, "the certificate cannot say \(value)")
+    }
+
+    /// Strict readers, such as Python 3.13, refuse a chain without them. (RFC 5280, 4.2.1.1 and 4.2.1.2)
+    private static func addKeyIdentifiers(of key: AsymmetricKey, issuer: AsymmetricKey, to certificate: OpaquePointer)
+        throws(CryptoFault)
+    {
+        let fault = "the certificate's key identifiers cannot be written"
+        let own = try identifier(of: key)
+        defer { ASN1_OCTET_STRING_free(own) }
+        try CryptoFault.check(X509_add1_ext_i2d(certificate, NID_subject_key_identifier, own, 0, 0) == 1, fault)
+        let signer = try CryptoFault.some(AUTHORITY_KEYID_new(), fault)
+        defer { AUTHORITY_KEYID_free(signer) }
+        signer.pointee.keyid = try identifier(of: issuer)
+        try CryptoFault.check(X509_add1_ext_i2d(certificate, NID_authority_key_identifier, signer, 0, 0) == 1, fault)
+    }
+
+    /// The SHA-1 of the public key, as `openssl` computes it. The caller frees it.
+    private static func identifier(of key: AsymmetricKey) throws(CryptoFault) -> UnsafeMutablePointer<ASN1_STRING> {
+        let fault = "the key has no identifier"
+        let holder = try CryptoFault.some(X509_new(), fault)
+        defer { X509_free(holder) }
+        var hash = [UInt8](repeating: 0, count: Int(EVP_MAX_MD_SIZE))
+        var count: UInt32 = 0
+        try CryptoFault.check(X509_set_pubkey(holder, key.raw) == 1, fault)
+        try CryptoFault.check(X509_pubkey_digest(holder, EVP_sha1(), &hash, &count) == 1, fault)
+        let identifier = try CryptoFault.some(ASN1_OCTET_STRING_new(), fault)
+        guard ASN1_STRING_set(identifier, hash, Int32(count)) == 1 else {
+            ASN1_OCTET_STRING_free(identifier)
+            throw .last(fault)
+        }
+        return identifier
     }
 
     private func addAlternativeNames(to certificate: OpaquePointer) throws(CryptoFault) {
