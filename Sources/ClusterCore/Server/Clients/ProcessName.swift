@@ -41,6 +41,11 @@ enum ProcessName {
         return String(decoding: ForeignText.masked(name).utf8.prefix(limitBytes), as: UTF8.self)
     }
 
+    /// Whether this is a command line of Quarterdeck itself. Its `ctl` counts as a user's program.
+    static func isConsole(_ words: [String]) -> Bool {
+        words.first?.fileName == "quarterdeck" && words.dropFirst().first != "ctl"
+    }
+
     /// The file's name in a path, or the name with which a title begins: `nginx:`, `[celeryd:`, `app(tcp://host)`.
     private static func head(of word: String) -> String {
         let isPath = word.hasPrefix("/") && !word.contains("://")
@@ -60,7 +65,9 @@ enum ProcessName {
             if valueFlags.contains(word) {
                 rest = rest.dropFirst()
             } else if !word.hasPrefix("-"), isPython || !subcommands.contains(word) {
-                return scriptEndings.contains(where: word.hasSuffix) ? word.fileName : nil
+                // An installed script has no ending. After `#!/usr/bin/env python3`, the kernel's name is not its own.
+                let isInstalled = word.hasPrefix("/") && word.hasSuffix("/bin/" + word.fileName)
+                return isInstalled || scriptEndings.contains(where: word.hasSuffix) ? word.fileName : nil
             }
         }
         return nil
