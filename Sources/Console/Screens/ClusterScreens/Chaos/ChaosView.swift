@@ -218,7 +218,7 @@ extension ChaosScreen {
             Column("#", 3, .right, rank: 0) { .text(String($0.id), .dim) },
             Column("FAULT", min(30, max(16, longest)), rank: 1, isFlexible: true) { .text(faultLine($0.fault), $0.fault.isDown ? .down : .warn) },
             Column("SINCE", 6, .right, rank: 4) { .text(Format.age(milliseconds: now - $0.since), .dim) },
-            Column("ENDS", 11, rank: 2) { .text(endText($0), $0.ends == nil ? .dim : .text) },
+            Column(" ENDS", 12, rank: 2) { .text(" " + endText($0), $0.ends == nil ? .dim : .text) },
             Column("EFFECT", rect.columns >= 90 ? 22 : 14, rank: 3) { .text(effect(of: $0.fault)) },
         ]
         if faults.contains(where: { $0.by != "you" }) { columns.append(Column("BY", 12, rank: 6) { .text($0.by, .dim) }) }
