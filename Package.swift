@@ -179,7 +179,7 @@ let console = [
         exclude: ["DESIGN.md", "fields.txt", "make-fields"]),
     module("Console/Support/System", ["CIncluded", "CProcesses", "Platform", "YAML"]),
     module("Console/Widgets", ["Model", "Algorithms"]),
-    module("Console/Screens/ScreenKit", ["Base", "Model", "Widgets", "Algorithms"]),
+    module("Console/Screens/ScreenKit", ["Base", "Ledger", "Model", "Widgets", "Algorithms"]),
     module(
         "Console/Support/HTTP",
         ["Crypto", "Platform", "System", "TLS", "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix"]),
@@ -363,7 +363,7 @@ let suites = [
             "UI", "Logging",
         ]),
     tests("ProcfileTests", ["Base", "Procfile", "System"]),
-    tests("ProgramTestTests", ["Backup", "Base", "ProgramTest", "Wire"]),
+    tests("ProgramTestTests", ["Backup", "Base", "Faults", "ProgramTest", "Wire"]),
     tests("RaftTests", ["Base", "Raft"]),
     tests("ReplicaTests", ["Auth", "Base", "Log", "Raft", "Replica", "Store"]),
     tests("ServeTests", ["Base", "Serve", "Server", "System"]),

@@ -16,13 +16,14 @@ extension Fault {
         case .disk: "disk"
         case .clock: "clock"
         case .client: "client"
+        case .data(let fault): fault.verb ?? "data"
         }
     }
 
-    /// Whether it acts on links, disks, clocks or programs. The others act on a node's process.
+    /// Whether it acts on links, disks, clocks or programs. The others act on a node's process, or on data.
     package var isPlanned: Bool {
         switch self {
-        case .kill, .stop, .pause, .tornTail: false
+        case .kill, .stop, .pause, .tornTail, .data: false
         case .cut, .isolate, .partition, .wire, .disk, .clock, .client: true
         }
     }

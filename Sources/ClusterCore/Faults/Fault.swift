@@ -30,6 +30,9 @@ public enum Fault: Hashable, Codable, Sendable {
     // MARK: Programs
     case client(ClientFault)
 
+    // MARK: Data
+    case data(DataFault)
+
     /// The affected nodes, for marking them.
     public var nodes: [MemberID] {
         switch self {
@@ -39,7 +42,7 @@ public enum Fault: Hashable, Codable, Sendable {
         case .cut(let from, let to): [from, to]
         case .partition(let groups): groups.flatMap { $0 }
         case .wire(let from, let to, _): [from, to].compactMap { $0 }
-        case .client: []
+        case .client, .data: []
         }
     }
 }
@@ -88,7 +91,7 @@ public enum ClockFault: Hashable, Codable, Sendable {
 public enum FaultKind: String, CaseIterable, Hashable, Codable, Sendable {
     case kill, stop, pause, tornTail, cut, isolate, partition, wire, diskSlow, diskStuck, diskFull, diskBroken,
         clockJump, clockDrift
-    case client
+    case client, data
 }
 
 public struct FaultSupport: Hashable, Codable, Sendable {
@@ -116,6 +119,7 @@ extension Fault {
         case .clock(_, .jump): .clockJump
         case .clock(_, .drift): .clockDrift
         case .client: .client
+        case .data: .data
         }
     }
 }

@@ -1,16 +1,19 @@
 import Base
+import QuarterdeckLedger
 
 /// Reads the phrases of `quarterdeck fault`, the palette, scenarios and `EmbeddedCluster.fault`. `docs/faults.md`
 /// lists them. A mistake quotes the word that is wrong.
 package struct FaultGrammar {
     /// The kinds of faults, as `heal` names them.
     package static let verbs = [
-        "kill", "stop", "pause", "tear", "isolate", "cut", "partition", "wire", "disk", "clock", "client",
+        "kill", "stop", "pause", "tear", "isolate", "cut", "partition", "wire", "disk", "clock", "client", "quota",
+        "lock",
     ]
     /// The words with which a phrase can begin.
     package static let heads = [
         "kill", "stop", "pause", "tear", "isolate", "cut", "partition", "wire", "disk", "clock", "delay", "lose",
-        "reset", "slow", "stuck", "full", "broken", "jump", "drift", "heal", "restart", "lead",
+        "reset", "slow", "stuck", "full", "broken", "jump", "drift", "heal", "restart", "lead", "compact", "expire",
+        "fill", "steal", "save", "restore",
     ]
 
     private static let wireWords = ["delay", "jitter", "loss", "duplicate", "rate"]
@@ -97,8 +100,8 @@ package struct FaultGrammar {
         default:
             let milliseconds = try lifetime()
             let pattern = try pattern(head)
-            if case .client(_, .reset) = pattern, milliseconds != nil {
-                throw FaultMistake("\"for\" cannot follow reset, which happens once")
+            if pattern.isMomentary, milliseconds != nil {
+                throw FaultMistake("\"for\" cannot follow \(head), which happens once")
             }
             return .add(pattern, milliseconds: milliseconds)
         }
@@ -130,7 +133,9 @@ package struct FaultGrammar {
         switch head {
         case "kill": return .kill(try nodes(after: head, until: []))
         case "stop": return .stop(try nodes(after: head, until: []))
-        case "pause": return .pause(try nodes(after: head, until: []))
+        case "pause":
+            if take("client") { return .client(program: try program(after: "pause client"), .pause) }
+            return .pause(try nodes(after: head, until: []))
         case "tear": return .tear(try nodes(after: head, until: []))
         case "isolate": return .isolate(try nodes(after: head, until: []))
         case "partition": return .partition(try groups())
@@ -138,8 +143,17 @@ package struct FaultGrammar {
             if let pattern = try clientPattern(head) { return pattern }
             return try linkPattern(head)
         case "reset":
-            _ = try choice(of: ["client"], after: head)
+            guard try choice(of: ["client", "data"], after: head) == "client" else { return .data(.reset) }
             return .client(program: try program(after: "reset client"), .reset)
+        case "compact": return try data(.compaction, "history", after: head)
+        case "fill": return try data(.fullQuota, "quota", after: head)
+        case "save": return try data(.snapshot, "snapshot", after: head)
+        case "restore": return try data(.restore, "snapshot", after: head)
+        case "expire": return .data(try expiry())
+        case "steal":
+            _ = try choice(of: ["lock"], after: head)
+            guard let name = words.popFirst() else { throw FaultMistake("steal lock needs the name of a lock") }
+            return .data(.stolenLock(name))
         case "disk":
             let nodes = try nodes(after: head, until: Self.diskWords)
             return .disk(nodes, try disk(choice(of: Self.diskWords, after: head)))
@@ -170,6 +184,20 @@ package struct FaultGrammar {
     private mutating func clock(_ word: String) throws(FaultMistake) -> ClockFault {
         if word == "jump" { return .jump(milliseconds: try figure(.jump, after: word)) }
         return .drift(partsPerMillion: try figure(.drift, after: word))
+    }
+
+    // MARK: Data
+
+    private mutating func data(_ fault: DataFault, _ noun: String, after head: String) throws(FaultMistake)
+        -> FaultPattern
+    {
+        _ = try choice(of: [noun], after: head)
+        return .data(fault)
+    }
+
+    private mutating func expiry() throws(FaultMistake) -> DataFault {
+        guard try choice(of: ["leases", "tokens"], after: "expire") == "leases" else { return .tokenExpiry }
+        return .leaseExpiry(program: take("of") ? try program(after: "expire leases of") : ClientFault.everyProgram)
     }
 
     // MARK: Programs

@@ -44,13 +44,14 @@ package indirect enum NodeSelector: Hashable, Sendable {
     }
 }
 
-/// A fault whose nodes and programs are not determined yet.
+/// A fault whose nodes are not determined yet.
 package enum FaultPattern: Hashable, Sendable {
     package enum ClientEffect: Hashable, Sendable {
         case cut(from: NodeSelector)
         case delay(milliseconds: Int)
         case reset
         case loseAnswer
+        case pause
     }
 
     case kill(NodeSelector)
@@ -66,6 +67,16 @@ package enum FaultPattern: Hashable, Sendable {
     case clock(NodeSelector, ClockFault)
     /// - Parameter program: its name, its process ID, or `all`.
     case client(program: String, ClientEffect)
+    case data(DataFault)
+
+    /// Whether it happens once, and is never among the active faults.
+    package var isMomentary: Bool {
+        switch self {
+        case .client(_, let effect): effect == .reset
+        case .data(let fault): fault.verb == nil
+        default: false
+        }
+    }
 
     package var kind: FaultKind {
         switch self {
@@ -80,6 +91,7 @@ package enum FaultPattern: Hashable, Sendable {
         case .disk(_, let fault): Fault.disk(.none, fault).kind
         case .clock(_, let fault): Fault.clock(.none, fault).kind
         case .client: .client
+        case .data: .data
         }
     }
 }

@@ -1,29 +1,14 @@
 import Base
 import QuarterdeckLedger
 
-/// The state of a cluster at one moment, which gives the words of a phrase their nodes and programs.
+/// The state of a cluster at one moment, which gives the words of a phrase their nodes.
 package struct FaultScene: Sendable {
-    package struct Program: Hashable, Sendable {
-        /// `ProgramReport.number`.
-        package var number: Int
-        package var name: String
-        package var process: Int
-
-        package init(_ report: ProgramReport) {
-            let identity = report.identity
-            number = report.number
-            name = identity.name.isEmpty ? identity.address : identity.name
-            process = identity.process
-        }
-    }
-
     /// In the order of their numbers.
     package var nodes: [MemberID]
     package var running: Set<MemberID>
     package var down: Set<MemberID>
     package var leader: MemberID?
     package var picked: [String: [MemberID]] = [:]
-    package var programs: [Program] = []
 
     package init(nodes: [MemberID], running: Set<MemberID>, down: Set<MemberID>, leader: MemberID?) {
         self.nodes = nodes
@@ -92,6 +77,7 @@ package struct FaultScene: Sendable {
         case .disk(let selector, let fault): try nodes(selector).map { .disk($0, fault) }
         case .clock(let selector, let fault): try nodes(selector).map { .clock($0, fault) }
         case .client(let program, let effect): try clientFaults(program, effect)
+        case .data(let fault): [.data(fault)]
         }
     }
 
@@ -133,12 +119,6 @@ package struct FaultScene: Sendable {
     }
 
     private func clientFaults(_ word: String, _ effect: FaultPattern.ClientEffect) throws(FaultMistake) -> [Fault] {
-        let chosen = programs.filter { word == "all" || word == $0.name || word == "\($0.process)" }
-        guard !chosen.isEmpty else {
-            let known = Set(programs.map(\.name)).sorted().joined(separator: ", ")
-            guard !known.isEmpty else { throw FaultMistake("no program has called the cluster yet") }
-            throw FaultMistake("\"\(word)\" names no program; known: \(known), all")
-        }
         let effects: [ClientFault.Effect] =
             switch effect {
             case .cut(.all): [.cut(nil)]
@@ -146,9 +126,8 @@ package struct FaultScene: Sendable {
             case .delay(let milliseconds): [.delay(milliseconds: milliseconds)]
             case .reset: [.reset]
             case .loseAnswer: [.loseAnswer]
+            case .pause: [.pause]
             }
-        return chosen.flatMap { program in
-            effects.map { .client(ClientFault(program: program.number, name: program.name, $0)) }
-        }
+        return effects.map { .client(ClientFault(rule: word, $0)) }
     }
 }

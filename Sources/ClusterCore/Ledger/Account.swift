@@ -40,7 +40,6 @@ final class Account {
     /// It has made a call. Scrapers of metrics only connect.
     var hasCalled = false
     var keepsValuesUntil: Int64 = 0
-    var losesNextAnswer = false
     var openWatches: [OpenWatch] = []
     var endedWatches: [WatchReport] = []
 

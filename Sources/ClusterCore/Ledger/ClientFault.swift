@@ -1,6 +1,7 @@
 import Base
 
-/// A fault between one program and the nodes of a playground.
+/// A fault between programs and the nodes of a playground. It applies to one row of the ledger, or it is a rule for
+/// all processes that a word names, also later ones.
 public struct ClientFault: Hashable, Codable, Sendable {
     public enum Effect: Hashable, Codable, Sendable {
         /// Bytes wait in both directions, as when all packets are dropped. nil: all members.
@@ -11,11 +12,16 @@ public struct ClientFault: Hashable, Codable, Sendable {
         case reset
         /// Its next write is carried out, and its connection is reset in place of the answer.
         case loseAnswer
+        /// Its bytes wait as in a cut, and a playground stops its process.
+        case pause
     }
 
-    /// `ProgramReport.number`.
+    /// The word of a rule for every program.
+    package static let everyProgram = "all"
+
+    /// `ProgramReport.number`. 0: the fault is a rule.
     public var program: Int
-    /// The program's name, for texts.
+    /// The program's name, for texts. A rule has its word here: a name, a process ID, or `all`.
     public var name: String
     public var effect: Effect
 
@@ -24,4 +30,28 @@ public struct ClientFault: Hashable, Codable, Sendable {
         self.name = name
         self.effect = effect
     }
+
+    package init(rule word: String, _ effect: Effect) { self.init(program: 0, name: word, effect) }
+
+    package var isRule: Bool { program == 0 }
+
+    /// - Parameter row: the number of the program in the ledger. nil: it has none yet.
+    package func covers(_ identity: ProgramIdentity, row: Int?) -> Bool {
+        guard isRule else { return program == row }
+        if identity.library.hasPrefix(ProgramIdentity.consoleLibrary) { return false }
+        if name == Self.everyProgram || name == identity.word { return true }
+        return identity.process != 0 && name == String(identity.process)
+    }
+
+    package func covers(_ report: ProgramReport) -> Bool {
+        !report.isConsole && covers(report.identity, row: report.number)
+    }
+}
+
+extension ProgramIdentity {
+    /// The `user-agent` of every console begins with this.
+    package static let consoleLibrary = "quarterdeck-console/"
+
+    /// The word by which a phrase names it.
+    package var word: String { name.isEmpty ? address : name }
 }

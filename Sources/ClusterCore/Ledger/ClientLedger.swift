@@ -29,6 +29,8 @@ public final class ClientLedger {
     var spareCalls: [OpenCall] = []
     /// The owner takes these after each step.
     public var loggedWrites: [LoggedWrite] = []
+    /// Each of these faults takes the answer of the next write that it covers, and then leaves the list.
+    package var answerLosses: [ClientFault] = []
 
     /// In the order of their numbers.
     private(set) var accounts: [Account] = []
@@ -101,9 +103,10 @@ public final class ClientLedger {
     /// The answer to the program's next write is not to reach it. Returns false if there is no such program.
     @discardableResult
     public func setLosesNextAnswer(_ isOn: Bool, program: Int) -> Bool {
-        let account = accounts.first { $0.report.number == program }
-        account?.losesNextAnswer = isOn
-        return account != nil
+        guard let account = accounts.first(where: { $0.report.number == program }) else { return false }
+        answerLosses.removeAll { $0.program == program }
+        if isOn { answerLosses.append(ClientFault(program: program, name: account.report.identity.name, .loseAnswer)) }
+        return true
     }
 
     // MARK: Users

@@ -26,7 +26,11 @@ public final class LedgerConnection {
     var calls = Deque<OpenCall>()
     private var lastToken: (token: [UInt8], user: String)?
     /// The answer to a write was lost on purpose. The owner must drop all further output, and reset the connection.
-    public private(set) var isBroken = false
+    public var isBroken: Bool { brokenBy != nil }
+    /// The fault that has taken that answer.
+    package private(set) var brokenBy: ClientFault?
+    /// No rule applies to it, since it belongs to a console.
+    package var isSpared = false
 
     init(_ ledger: ClientLedger, number: Int, origin: ProgramIdentity, member: MemberID) {
         self.ledger = ledger
@@ -38,6 +42,10 @@ public final class LedgerConnection {
     /// The number of its program. nil: not known before its first call.
     public var program: Int? { account?.report.number }
     public var hasOpenCalls: Bool { !calls.isEmpty }
+
+    package func isCovered(by fault: ClientFault) -> Bool {
+        !(isSpared && fault.isRule) && fault.covers(origin, row: program)
+    }
 
     /// The start of its oldest call that should have an answer soon.
     var waitingSince: Int64? {
@@ -114,9 +122,8 @@ public final class LedgerConnection {
         let revision = call.method.hasRevision ? Revision(form: fields[1].fields[3].value) : .zero
         ledger.revision = max(ledger.revision, revision)
         let hasWritten = call.hasWritten(fields)
-        if hasWritten, account.losesNextAnswer {
-            account.losesNextAnswer = false
-            isBroken = true
+        if hasWritten, !isBroken, let index = ledger.answerLosses.firstIndex(where: isCovered) {
+            brokenBy = ledger.answerLosses.remove(at: index)
         }
         take(fields, for: call, account, bytes: bytes, revision: revision, at: now)
         let user = user(of: call, account)

@@ -44,7 +44,7 @@ public func withCluster<Result>(
     defer { try? FileManager.default.removeItem(atPath: directory) }
     let ports = Array(repeating: (client: 0, peer: 0), count: nodes)
     let cluster = EmbeddedCluster(ports: ports, dataDirectory: directory, options: options)
-    cluster.clients.withLockedValue { $0 = ClientMonitor(isPlayground: true) }
+    cluster.clients.withLockedValue { $0 = ClientMonitor(isPlayground: true, sparesConsoles: false) }
     do {
         try await cluster.start()
         let result = try await body(cluster)

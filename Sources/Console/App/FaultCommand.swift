@@ -19,10 +19,14 @@ struct FaultCommand: ParsableCommand {
               disk NODES slow 20ms, stuck, full or broken
               clock NODES jump +5s, or drift 500ppm
               cut client NAME, delay client NAME 200ms
-              reset client NAME, lose answer NAME
+              reset client NAME, pause client NAME, lose answer NAME
+              compact history, expire leases, expire leases of NAME
+              expire tokens, fill quota, steal lock KEY
+              save snapshot, restore snapshot
               heal all, last, NUMBER or KIND; restart NODES; lead NODE
 
-            A fault ends by itself with `for 30s` at the end.
+            NAME covers every process of that name, also later ones. A fault ends by itself with `for 30s` at the \
+            end. Between tests, `reset data` heals all faults and returns to the keys of the playground's start.
 
             Example:
               quarterdeck fault isolate leader for 10s

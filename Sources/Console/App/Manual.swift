@@ -60,7 +60,7 @@ enum Manual {
         ("quarterdeck attach --endpoints host1:2379,host2:2379 --user root", "The console on a running cluster:"),
         ("quarterdeck learn", "A course on etcd and Raft, on a live cluster:"),
         ("quarterdeck test -- ./program", "Your program, with the faults that break clients of etcd:"),
-        ("quarterdeck playground --from keys.yaml -- make check", "A command on a cluster of its own:"),
+        ("quarterdeck playground --fail-like-etcd -- make check", "Tests on a cluster that fails as etcd does:"),
         ("quarterdeck fault isolate leader for 10s", "A fault for the playground that runs:"),
         ("quarterdeck scenario leader-killed-five-times --json", "A scripted experiment, for scripts:"),
         ("quarterdeck run Procfile.dev --base-port 6000", "The services of a Procfile, side by side:"),

@@ -17,10 +17,11 @@ struct PlaygroundCommand: ParsableCommand {
             Without a command and without a terminal, its first line is JSON that says how to reach the cluster.
 
             Variables can stand for flags: QUARTERDECK_NODES for --nodes, and likewise for --engine, --data-dir, \
-            --base-port, --from, --tls, --auth, --listen, --advertise, --fault-listen and --ready-file.
+            --base-port, --from, --tls, --auth, --fail-like-etcd, --listen, --advertise, --fault-listen and \
+            --ready-file.
 
             Example:
-              quarterdeck playground --nodes 5 -- go test ./...
+              quarterdeck playground --fail-like-etcd -- go test ./...
             """
     )
 
@@ -80,6 +81,7 @@ struct PlaygroundCommand: ParsableCommand {
         // The console alone needs no leader.
         let needsSetup = setup.seed != nil || playground.auth || printsJSON || !program.isEmpty || readyFile != nil
         var companions: [any PlaygroundCompanion] = needsSetup ? [setup] : []
+        companions.append(PlaygroundStartingData(snapshot: setup.seed?.snapshot))
         if let faultPort { companions.append(faultPort) }
         if let readyFile { companions.append(readyFile) }
         if printsJSON { companions.append(ReadyLine()) }

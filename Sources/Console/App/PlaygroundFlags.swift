@@ -33,6 +33,8 @@ struct PlaygroundFlags: ParsableArguments {
     var tls = false
     @Flag(help: "Clients must log in. The playground makes the users root and app.")
     var auth = false
+    @Flag(help: "Do not hide a failover from clients: have etcd's delays and errors. Use it for test suites.")
+    var failLikeEtcd = false
     @Option(
         help: ArgumentHelp(
             "Begin with the keys of a file that `load` reads, of a file with lines KEY: VALUE, of a snapshot, or of "
@@ -53,6 +55,7 @@ struct PlaygroundFlags: ParsableArguments {
         var options = PlaygroundOptions(engine: engine, nodeCount: nodes, basePort: basePort)
         options.dataDirectory = dataDirectory.map(Paths.expanded)
         (options.usesTLS, options.usesAuth) = (tls, auth)
+        options.failsLikeEtcd = failLikeEtcd
         return options
     }
 

@@ -6,7 +6,7 @@ enum PlaygroundVariables {
     private static let options = [
         "engine", "nodes", "data-dir", "base-port", "from", "listen", "advertise", "fault-listen", "ready-file",
     ]
-    private static let switches = ["tls", "auth"]
+    private static let switches = ["tls", "auth", "fail-like-etcd"]
 
     /// The flags that the environment sets. Put them before those of the command line, which then take precedence.
     /// - Throws: `CommandFailure` that names a variable with a wrong value.

@@ -18,7 +18,7 @@ struct Quarterdeck: ParsableCommand {
             etcdctl reaches too.
 
             Examples:
-              quarterdeck playground -- go test ./...         # a cluster for your program
+              quarterdeck playground -- ./orders-api          # a cluster for your program
               quarterdeck attach host1:2379                   # the keys of any etcd
               quarterdeck scenario leader-killed-five-times   # failovers, with a verdict
             """,

@@ -261,7 +261,7 @@ extension ActiveFault {
         case .disk(let node, .slow(let milliseconds)): result.fault = .disk(node, .slow(milliseconds: milliseconds.clamped(to: Bounds.count)))
         case .clock(let node, .jump(let milliseconds)): result.fault = .clock(node, .jump(milliseconds: milliseconds.clamped(to: -Bounds.count.upperBound...Bounds.count.upperBound)))
         case .clock(let node, .drift(let parts)): result.fault = .clock(node, .drift(partsPerMillion: parts.clamped(to: -Bounds.count.upperBound...Bounds.count.upperBound)))
-        case .kill, .stop, .pause, .tornTail, .cut, .isolate, .partition, .disk, .clock, .client: break
+        case .kill, .stop, .pause, .tornTail, .cut, .isolate, .partition, .disk, .clock, .client, .data: break
         }
         return result
     }

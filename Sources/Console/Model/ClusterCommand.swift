@@ -129,8 +129,8 @@ extension ClusterCommand {
         switch self {
         case .keys(.write(let id, let set)):
             Change(request: id, title: set.verb) { EtcdctlText.write(set, revision: $0) }
-        case .addFault(let id, .client, _): Change(request: id, title: "fault")
-        case .healFault(let id, .client): Change(request: id, title: "heal")
+        case .addFault(let id, .client, _), .addFault(let id, .data, _): Change(request: id, title: "fault")
+        case .healFault(let id, .client), .healFault(let id, .data): Change(request: id, title: "heal")
         case .addFault(let id, _, _): Change(request: id, title: "fault", disturbsNodes: true)
         case .healFault(let id, _), .healAllFaults(let id): Change(request: id, title: "heal", disturbsNodes: true)
         case .restartNode(let id, _): Change(request: id, title: "restart", disturbsNodes: true)

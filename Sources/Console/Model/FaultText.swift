@@ -23,6 +23,7 @@ public enum FaultText {
         case .disk(let node, let disk): return "\(name(node)) disk: \(text(disk))"
         case .clock(let node, let clock): return "\(name(node)) clock: \(text(clock))"
         case .client(let fault): return ClientText.text(of: fault, name)
+        case .data(let fault): return text(fault)
         }
     }
 
@@ -36,7 +37,7 @@ public enum FaultText {
         case .cut(let from, let to): "cut \(name(from)) → \(name(to))"
         case .isolate(let node): "cut off \(name(node))"
         case .partition(let groups): "partition " + groups.map { $0.map(name).sorted().joined(separator: " ") }.joined(separator: " | ")
-        case .wire, .disk, .clock, .client: line(fault, name)
+        case .wire, .disk, .clock, .client, .data: line(fault, name)
         }
     }
 
@@ -77,6 +78,19 @@ public enum FaultText {
         case .stuck: "fsync stuck"
         case .full: "full (ENOSPC)"
         case .broken: "I/O errors (EIO)"
+        }
+    }
+
+    package static func text(_ fault: DataFault) -> String {
+        switch fault {
+        case .compaction: "history compacted"
+        case .leaseExpiry(let word): "leases of \(ClientText.programs(namedBy: word)) expired"
+        case .tokenExpiry: "tokens expired"
+        case .fullQuota: "quota full (NOSPACE)"
+        case .stolenLock(let name): "lock \(ClientText.safe(name)) held by a rival"
+        case .snapshot: "snapshot saved"
+        case .restore: "snapshot restored"
+        case .reset: "data reset"
         }
     }
 

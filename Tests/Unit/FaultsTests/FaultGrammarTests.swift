@@ -53,7 +53,11 @@ import Testing
 
     @Test func aMistakeNamesTheWrongWord() {
         var dice = SeededGenerator(seed: 2)
-        let others = ["cut client app from n2", "delay client app 5ms", "reset client app", "heal last", "lead n1"]
+        let others = [
+            "cut client app from n2", "delay client app 5ms", "reset client app", "heal last", "lead n1",
+            "pause client app", "compact history", "expire leases of app", "expire tokens", "fill quota for 2s",
+            "steal lock app", "save snapshot", "reset data",
+        ]
         for round in 0..<2_000 {
             let (palette, scenario, _) = spellings(&dice)
             var words = [palette, scenario, others[round % others.count]][round % 3].split(separator: " ")
@@ -91,7 +95,8 @@ import Testing
         ("kill leadr", "\"leadr\" names no nodes. Did you mean leader?"),
         ("kil leader", "unknown fault \"kil\". Did you mean kill?"),
         ("kill n6", "there is no \"n6\" among 5 nodes"), ("cut n1 n1", "a node has no link to itself"),
-        ("reset client app", "no program has called the cluster yet"), ("kill n1 for", "for needs a time like 30s"),
+        ("kill n1 for", "for needs a time like 30s"),
+        ("reset data for 1s", "\"for\" cannot follow reset, which happens once"),
     ])
     func aRefusalSaysWhy(phrase: String, reason: String) {
         #expect(throws: FaultMistake(reason)) { try faults(phrase) }

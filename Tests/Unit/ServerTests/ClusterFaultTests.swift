@@ -2,6 +2,8 @@ import QuarterdeckClient
 import QuarterdeckCluster
 import Testing
 
+@testable import Server
+
 /// `withCluster` and its faults, as a user's test has them.
 @Suite struct ClusterFaultTests {
     private func client(of cluster: EmbeddedCluster, node: Int) throws -> EtcdClient {
@@ -36,6 +38,18 @@ import Testing
                 #expect(try await client.get("a")?.valueText == value)
             }
             await client.close()
+        }
+    }
+
+    @Test func theLatestPhraseDecidesWhenAFaultEnds() async throws {
+        try await withCluster(nodes: 3) { cluster in
+            try await cluster.fault("isolate n3 for 200ms")
+            try await cluster.fault("isolate n3 for 1h")
+            try await cluster.fault("slow disk n2 1ms for 400ms")
+            while cluster.phrased.faults.contains(where: { $0.nodes == [cluster.nodes[1].id] }) {
+                try await Task.sleep(for: .milliseconds(10))
+            }
+            #expect(cluster.phrased.faults.count == 1)
         }
     }
 

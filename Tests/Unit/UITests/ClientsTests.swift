@@ -141,6 +141,24 @@ import Testing
         #expect(faults(session).count == 4 && session.screen.contains("the console must stay connected"))
     }
 
+    @Test func thePaletteSetsARuleAndWarnsOfANameThatMatchesNothing() {
+        var session = Scene.play(.clients, Self.size)
+        session.type(":cut client biling")
+        #expect(session.screen.contains("no process matches yet: did you mean billing?"))
+        session.press(KeyPress(.enter))
+        #expect(faults(session) == [.cut(nil)])
+    }
+
+    @Test func thePaletteAsksBeforeItResetsTheData() {
+        var session = Scene.play(.clients, Self.size)
+        session.type(":reset data")
+        session.press(KeyPress(.enter))
+        #expect(session.screen.contains("All changes since the playground's start are lost."))
+        session.press(KeyPress("y"))
+        let resets = session.commands.count { if case .addFault(_, .data(.reset), _) = $0 { true } else { false } }
+        #expect(resets == 1)
+    }
+
     @Test func valuesAreAskedForOnlyWhileTheyAreShown() {
         var session = Scene.play(.clients, Self.size)
         session.press(KeyPress("v"), KeyPress("1"))

@@ -1,6 +1,7 @@
 import Base
 import DequeModule
 import NIOCore
+import QuarterdeckLedger
 import QuarterdeckPlatform
 
 /// The first handler of a client's connection. It delays the first read until the client's process is known, reports
@@ -178,7 +179,7 @@ final class ClientGate: ChannelDuplexHandler, @unchecked Sendable {
     /// Applies the current faults of its program.
     func update() {
         guard let counted = connection.counted else { return }
-        treatment = connection.monitor.treatment(of: counted)
+        treatment = connection.monitor.treatment(of: counted, process: connection.process)
         deliver()
     }
 
@@ -192,9 +193,11 @@ final class ClientGate: ChannelDuplexHandler, @unchecked Sendable {
     /// For callers that are in the middle of a read.
     func updateSoon() { loop.execute { self.update() } }
 
-    /// Returns false if the connection is not one of this program.
-    func reset(program: Int) -> Bool {
-        guard connection.monitor.withLedger({ _, _ in connection.counted?.program }) == program else { return false }
+    /// Returns false if the fault does not cover the connection.
+    func reset(ifCoveredBy fault: ClientFault) -> Bool {
+        guard connection.monitor.withLedger({ _, _ in connection.counted?.isCovered(by: fault) }) == true else {
+            return false
+        }
         reset()
         return true
     }

@@ -1,7 +1,6 @@
 import Base
 import NIOConcurrencyHelpers
 import NIOCore
-import QuarterdeckFaults
 import QuarterdeckLedger
 import QuarterdeckPlatform
 
@@ -14,9 +13,12 @@ package final class ClientMonitor: @unchecked Sendable {
     private var faults: [ClientFault] = []
     /// Only in a playground.
     private var gates: [ObjectIdentifier: ClientGate] = [:]
-    private var answerLost: (@Sendable (_ program: Int) -> Void)?
+    /// The faults that have covered a connection. A pause has the processes of those connections.
+    private var met: [ClientFault: Set<Int>] = [:]
+    private var struck: (@Sendable (ClientFault) -> Void)?
 
     let isPlayground: Bool
+    let sparesConsoles: Bool
     private let logWrite: (@Sendable (LoggedWrite) -> Void)?
     private let finder: ProcessFinder
     /// Encoding a report of 200 programs would delay the calls of an event loop.
@@ -24,9 +26,11 @@ package final class ClientMonitor: @unchecked Sendable {
 
     /// - Parameters:
     ///   - isPlayground: allows faults, and spends more time on finding processes.
+    ///   - sparesConsoles: no rule applies to this process, or to a console in another one.
     ///   - logWrite: gets every write, on an event loop.
-    package init(isPlayground: Bool, logWrite: (@Sendable (LoggedWrite) -> Void)? = nil) {
+    package init(isPlayground: Bool, sparesConsoles: Bool = true, logWrite: (@Sendable (LoggedWrite) -> Void)? = nil) {
         self.isPlayground = isPlayground
+        self.sparesConsoles = sparesConsoles
         self.logWrite = logWrite
         finder = ProcessFinder(isGenerous: isPlayground)
         ledger = ClientLedger(
@@ -76,11 +80,6 @@ package final class ClientMonitor: @unchecked Sendable {
         return report
     }
 
-    /// The programs that a fault can name.
-    package func programs(includingOwn: Bool) -> [FaultScene.Program] {
-        report(LedgerQuery()).programs.filter { includingOwn || !$0.isConsole }.map(FaultScene.Program.init)
-    }
-
     /// Whether another process has made calls and still has a connection.
     package var hasCaller: Bool { withLedger { ledger, _ in ledger.hasCaller(besides: Int(getpid())) } }
 
@@ -97,49 +96,62 @@ package final class ClientMonitor: @unchecked Sendable {
 
     // MARK: Faults
 
-    /// - Parameter handler: called on an event loop when a `loseAnswer` has happened. It must return at once.
-    package func onAnswerLost(_ handler: @escaping @Sendable (_ program: Int) -> Void) {
-        lock.withLock { answerLost = handler }
-    }
+    /// - Parameter handler: called on an event loop when a `loseAnswer` has happened, or when a `pause` has met another
+    ///   process. It must return at once.
+    package func onStrike(_ handler: @escaping @Sendable (ClientFault) -> Void) { lock.withLock { struck = handler } }
 
     /// Applies these faults in place of those before. Returns when they are in effect.
     package func obey(_ faults: [ClientFault]) async {
         let updates = lock.withLock {
-            for old in self.faults where old.effect == .loseAnswer && !faults.contains(old) {
-                ledger.setLosesNextAnswer(false, program: old.program)
-            }
-            for new in faults where new.effect == .loseAnswer && !self.faults.contains(new) {
-                ledger.setLosesNextAnswer(true, program: new.program)
-            }
+            ledger.answerLosses.removeAll { !faults.contains($0) }
+            ledger.answerLosses += faults.filter { $0.effect == .loseAnswer && !self.faults.contains($0) }
+            met = met.filter { faults.contains($0.key) }
             guard exchange(&self.faults, with: faults) != faults else { return [EventLoopFuture<Void>]() }
             return gates.values.map { gate in gate.loop.submit { gate.update() } }
         }
         for update in updates { try? await update.get() }
     }
 
-    /// Resets the connections of a program, and returns their number.
-    package func reset(program: Int) async -> Int {
-        let resets = lock.withLock { gates.values.map { gate in gate.loop.submit { gate.reset(program: program) } } }
+    /// Resets the connections that the fault covers, and returns their number.
+    @discardableResult
+    package func reset(coveredBy fault: ClientFault) async -> Int {
+        let resets = lock.withLock {
+            gates.values.map { gate in gate.loop.submit { gate.reset(ifCoveredBy: fault) } }
+        }
         var count = 0
         for reset in resets where (try? await reset.get()) == true { count += 1 }
         return count
     }
 
-    func treatment(of connection: LedgerConnection) -> ClientGate.Treatment {
+    /// Whether this active fault has covered a connection.
+    package func hasMet(_ fault: ClientFault) -> Bool { lock.withLock { met[fault] != nil } }
+
+    /// The other processes whose connections an active pause has covered.
+    package var pausedProcesses: Set<Int> { lock.withLock { Set(met.values.joined()) } }
+
+    /// - Parameter process: 0: not known.
+    func treatment(of connection: LedgerConnection, process: Int) -> ClientGate.Treatment {
+        var treatment = ClientGate.Treatment()
+        var pauses: [ClientFault] = []
         lock.withLock {
-            var treatment = ClientGate.Treatment()
-            for fault in faults where fault.program == connection.program {
+            for fault in faults where connection.isCovered(by: fault) {
+                if met[fault] == nil { met[fault] = [] }
                 switch fault.effect {
                 case .cut(let member): if member == nil || member == connection.member { treatment.isCut = true }
                 case .delay(let milliseconds): treatment.delay += .microseconds(Int64(milliseconds) * 500)
+                case .pause:
+                    treatment.isCut = true
+                    guard process != 0, process != getpid() else { continue }
+                    if met[fault, default: []].insert(process).inserted { pauses.append(fault) }
                 case .reset, .loseAnswer: break
                 }
             }
-            return treatment
         }
+        pauses.forEach(hasStruck)
+        return treatment
     }
 
-    func hasLostAnswer(of program: Int) { lock.withLock { answerLost }?(program) }
+    func hasStruck(_ fault: ClientFault) { lock.withLock { struck }?(fault) }
 
     /// A gate is registered only while its channel is open, and so while its loop runs.
     func register(_ gate: ClientGate, isOpen: Bool) {

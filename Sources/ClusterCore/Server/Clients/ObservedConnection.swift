@@ -33,7 +33,9 @@ package final class ObservedConnection: GRPCCallObserver {
         self.process = process?.id ?? 0
         let origin = ProgramIdentity(name: process?.name ?? "", process: self.process, address: address)
         counted = monitor.withLedger {
-            $0.connect(from: origin, to: member, isRunning: ProcessFinder.isRunning, at: $1)
+            let counted = $0.connect(from: origin, to: member, isRunning: ProcessFinder.isRunning, at: $1)
+            counted.isSpared = monitor.sparesConsoles && process?.isConsole == true
+            return counted
         }
     }
 
@@ -77,7 +79,7 @@ package final class ObservedConnection: GRPCCallObserver {
         guard !hasIntroduced, let counted else { return }
         hasIntroduced = true
         monitor.withLedger { counted.introduce(library: userAgent, certificate: certificate, at: $1) }
-        // Without a process, its program and so its faults are known only now.
+        // Without a process, its row and the faults of that row are known only now.
         if process == 0 { gate?.updateSoon() }
     }
 
@@ -98,14 +100,14 @@ package final class ObservedConnection: GRPCCallObserver {
 
     package func answered(_ message: UnsafeRawBufferPointer, bytes: Int, on stream: StreamID) {
         guard let counted else { return }
-        let brokenProgram: Int? = monitor.withLedger { _, now in
+        let fault: ClientFault? = monitor.withLedger { _, now in
             let wasBroken = counted.isBroken
             counted.answered(Int(stream), message, bytes: bytes, at: now)
-            return counted.isBroken && !wasBroken ? counted.program : nil
+            return wasBroken ? nil : counted.brokenBy
         }
-        guard let brokenProgram else { return }
+        guard let fault else { return }
         gate?.dropAndReset()
-        monitor.hasLostAnswer(of: brokenProgram)
+        monitor.hasStruck(fault)
     }
 
     package func ended(_ stream: StreamID, _ code: StatusCode, _ message: String) {

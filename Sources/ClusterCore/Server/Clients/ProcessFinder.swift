@@ -8,6 +8,8 @@ final class ProcessFinder: @unchecked Sendable {
     struct Process: Sendable {
         var id: Int
         var name: String
+        /// It is this process, or another command of this program that only observes the cluster.
+        var isConsole = false
     }
 
     private struct Search {
@@ -81,7 +83,8 @@ final class ProcessFinder: @unchecked Sendable {
         recent = [id] + recent.filter { $0 != id }.prefix(7)
         let words = ProcFile.text("/proc/\(id)/cmdline")?.split(separator: "\0").map(String.init) ?? []
         let command = ProcFile.text("/proc/\(id)/comm")?.trimmed ?? ""
-        return Process(id: Int(id), name: ProcessName.of(words, command: command))
+        let isConsole = id == getpid() || ProcessName.isConsole(words)
+        return Process(id: Int(id), name: ProcessName.of(words, command: command), isConsole: isConsole)
     }
 
     private static func threadNanoseconds() -> Int64 {

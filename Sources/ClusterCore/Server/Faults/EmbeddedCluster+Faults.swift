@@ -14,10 +14,13 @@ extension EmbeddedCluster {
     ///     try await cluster.fault("heal all")
     ///
     /// Faults of clients need a cluster of `withCluster`. Do not mix this with `obey(_:)`, whose plan it replaces.
+    /// Phrases for data, such as `compact history`, need a playground: make those calls with a client.
     /// - Throws: `NodeError.configuration` for a phrase with a mistake, and for a node that does not start.
     public func fault(_ phrase: String) async throws {
         do {
             switch try FaultGrammar.order(phrase, nodeCount: nodes.count, names: Set(nodes.map(\.name))) {
+            case .add(.data, _): throw FaultMistake("only a playground has this phrase: make the call with a client")
+            case .add(.client, _) where monitor == nil: throw FaultMistake("this needs a cluster of withCluster")
             case .add(let pattern, let milliseconds):
                 try await add(resolve { scene throws(FaultMistake) in try scene.faults(pattern) }, milliseconds)
             case .heal(let healing): try await heal(healing)
@@ -44,7 +47,6 @@ extension EmbeddedCluster {
             nodes: places.map(\.id), running: running, down: Set(places.map(\.id)).subtracting(alive),
             leader: leader.map(\.leader))
         scene.picked = Dictionary(uniqueKeysWithValues: places.map { ($0.name, [$0.id]) })
-        scene.programs = monitor?.programs(includingOwn: true) ?? []
         return scene
     }
 
@@ -81,16 +83,18 @@ extension EmbeddedCluster {
         for id in faults.compactMap(\.mustRun) where node(id) == nil {
             throw FaultMistake("\(nodes.first { $0.id == id }?.name ?? "the node") does not run")
         }
-        monitor?.onAnswerLost { [weak self] program in
-            self?.phrased.remove { $0.clientFault.map { $0.program == program && $0.effect == .loseAnswer } == true }
+        monitor?.onStrike { [weak self] fault in
+            if fault.effect == .loseAnswer { self?.phrased.remove { $0 == .client(fault) } }
         }
         // The monitor must learn that an answer was lost before it can lose another one.
         await applyPlan()
-        phrased.add(faults.filter { $0.clientFault?.effect != .reset })
+        let phrase = phrased.add(faults.filter { $0.clientFault?.effect != .reset })
         await applyPlan()
         for fault in faults { try await begin(fault) }
         guard let milliseconds else { return }
-        phrased.schedule(after: .milliseconds(milliseconds)) { [weak self] in try? await self?.heal(faults) }
+        phrased.schedule(after: .milliseconds(milliseconds)) { [weak self] in
+            if let self { try? await heal(phrased.faults(ofPhrase: phrase)) }
+        }
     }
 
     private func begin(_ fault: Fault) async throws {
@@ -103,7 +107,7 @@ extension EmbeddedCluster {
         case .tornTail(let id):
             await kill(id)
             try await tearLog(id)
-        case .client(let fault) where fault.effect == .reset: _ = await monitor?.reset(program: fault.program)
+        case .client(let fault) where fault.effect == .reset: await monitor?.reset(coveredBy: fault)
         default: break
         }
     }

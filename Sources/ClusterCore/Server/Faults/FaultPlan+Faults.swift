@@ -11,7 +11,7 @@ extension FaultPlan {
         }
         for fault in faults {
             switch fault {
-            case .kill, .stop, .pause, .tornTail, .client: break
+            case .kill, .stop, .pause, .tornTail, .client, .data: break
             case .cut(let from, let to): cut(from, to)
             case .isolate(let node):
                 for other in nodes {

@@ -4,7 +4,9 @@ import QuarterdeckFaults
 /// The active faults of `EmbeddedCluster.fault(_:)`, and the timers that end them.
 final class PhrasedFaults: Sendable {
     private struct State {
-        var active: [(number: Int, fault: Fault)] = []
+        /// `phrase` counts the phrases. The latest one that names a fault decides when it ends.
+        var active: [(number: Int, fault: Fault, phrase: Int)] = []
+        var lastPhrase = 0
         var lastNumber = 0
         /// The faults of the latest phrase.
         var last: [Fault] = []
@@ -22,13 +24,23 @@ final class PhrasedFaults: Sendable {
         }
     }
 
-    func add(_ faults: [Fault]) {
+    func faults(ofPhrase phrase: Int) -> [Fault] {
+        state.withLockedValue { $0.active.filter { $0.phrase == phrase }.map(\.fault) }
+    }
+
+    /// Returns the number of the phrase.
+    func add(_ faults: [Fault]) -> Int {
         state.withLockedValue { state in
             state.last = faults
+            state.lastPhrase += 1
+            for index in state.active.indices where faults.contains(state.active[index].fault) {
+                state.active[index].phrase = state.lastPhrase
+            }
             for fault in faults where !state.active.contains(where: { $0.fault == fault }) {
                 state.lastNumber += 1
-                state.active.append((state.lastNumber, fault))
+                state.active.append((state.lastNumber, fault, state.lastPhrase))
             }
+            return state.lastPhrase
         }
     }
 

@@ -23,7 +23,7 @@ package struct LedgerReader: Sendable {
 
     /// The `user-agent` of this process, by which it recognizes its own calls.
     package static let userAgent = consolePrefix + String(UInt32.random(in: 1 << 28...UInt32.max), radix: 16)
-    private static let consolePrefix = "quarterdeck-console/"
+    private static let consolePrefix = ProgramIdentity.consoleLibrary
     /// A playground's proxy answers at this path, followed by the query in hexadecimal.
     package static let proxyPath = "/quarterdeck/clients/"
 

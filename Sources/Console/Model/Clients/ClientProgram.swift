@@ -27,6 +27,10 @@ package struct ClientProgram: Sendable {
     }
 
     package var id: ProgramSource { sources[0] }
+    package func isCovered(by fault: ClientFault) -> Bool {
+        !report.isConsole && fault.covers(report.identity, row: id.number)
+    }
+
     package var name: String { report.isConsole ? Self.consoleName : report.identity.title }
     /// The name, with the process if another program has the same name.
     package var label: String { hasNamesake ? "\(name) \(report.identity.process)" : name }

@@ -173,12 +173,27 @@ package enum ClientText {
     }
 
     package static func text(of fault: ClientFault, _ name: (MemberID) -> String) -> String {
-        let program = safe(fault.name)
+        let program = fault.isRule ? programs(namedBy: fault.name) : safe(fault.name)
         return switch fault.effect {
         case .cut(let member): "\(program) cut off from \(member.map(name) ?? "all nodes")"
         case .delay(let milliseconds): "\(program) delayed by \(Format.period(milliseconds: Int64(milliseconds)))"
         case .reset: "\(program) disconnected"
         case .loseAnswer: "\(program) loses the answer to its next write"
+        case .pause: "\(program) paused"
         }
+    }
+
+    /// The word of a rule, as the subject of a sentence.
+    package static func programs(namedBy word: String) -> String {
+        if word == ClientFault.everyProgram { return "every program" }
+        return Int(word) == nil ? safe(word) : "process \(word)"
+    }
+
+    /// The warning for a rule that covers none of the programs that have called. Its word may be a typing error.
+    package static func noMatch(for word: String, among programs: [ProgramReport]) -> String {
+        let known = Set(programs.map(\.identity.word)).filter { !$0.isEmpty }.sorted().map(safe)
+        guard !known.isEmpty else { return "no process matches yet: no program has called the cluster" }
+        let hint = Spelling.nearest(to: word, in: known).map { "did you mean \($0)?" }
+        return "no process matches yet: " + (hint ?? "the callers so far are \(known.joined(separator: ", "))")
     }
 }

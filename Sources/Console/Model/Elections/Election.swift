@@ -150,7 +150,7 @@ extension Fault {
     fileprivate var endsLeadership: Bool {
         switch self {
         case .kill, .stop, .pause, .tornTail, .isolate, .partition: true
-        case .cut, .wire, .disk, .clock, .client: false
+        case .cut, .wire, .disk, .clock, .client, .data: false
         }
     }
 

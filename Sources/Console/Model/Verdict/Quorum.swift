@@ -93,7 +93,7 @@ package struct Quorum: Hashable, Sendable {
                 for (place, group) in groups.enumerated() {
                     for other in groups.dropFirst(place + 1).joined() { for id in group { cuts.insert(Link(from: id, to: other)) } }
                 }
-            case .wire, .disk(_, .slow), .clock, .client: break
+            case .wire, .disk(_, .slow), .clock, .client, .data: break
             }
         }
     }

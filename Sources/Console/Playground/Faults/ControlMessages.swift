@@ -13,6 +13,8 @@ package struct PlaygroundStatus: Codable, Sendable {
     package struct Active: Codable, Sendable {
         package var number: Int
         package var text: String
+        /// False for a rule that has matched no process. Earlier versions do not send it.
+        package var matches: Bool?
     }
 
     /// nil: no node has a majority.

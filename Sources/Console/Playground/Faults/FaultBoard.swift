@@ -2,6 +2,7 @@ import QuarterdeckConnections
 import QuarterdeckLedger
 import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckProcesses
 import QuarterdeckSystem
 import Server
 import Synchronization
@@ -22,6 +23,8 @@ package actor FaultBoard: FaultControl {
     }
 
     let host: any NodeHost
+    /// nil: these nodes have no faults in their data.
+    package let data: DataFaults?
     /// The parent of the timers that end faults.
     private let tasks: TaskTree
     private let report: @Sendable (News) -> Void
@@ -33,16 +36,25 @@ package actor FaultBoard: FaultControl {
     /// Running operations: one at a time for each node, and one plan at a time. Nodes and plans do not wait for each other, since a node that starts on a stuck
     /// disk comes up only when a new plan frees the disk.
     private var tails: [Work: Latch] = [:]
-    private enum Work: Hashable { case plan, node(MemberID) }
+    private enum Work: Hashable {
+        case plan
+        case node(MemberID)
+        case data
+    }
+    /// The programs that `pause client` has stopped, by process ID.
+    private var pausedTrees: [Int: PausedTree] = [:]
     /// Includes nodes that ended by themselves.
     private let dead = Mutex<Set<MemberID>>([])
 
     /// - Parameter report: called on any thread. It must return at once.
-    package init(host: any NodeHost, in tasks: TaskTree, report: @escaping @Sendable (News) -> Void) {
+    package init(
+        host: any NodeHost, data: DataFaults? = nil, in tasks: TaskTree, report: @escaping @Sendable (News) -> Void
+    ) {
+        self.data = data
         self.tasks = tasks
         self.host = host
         self.report = report
-        host.clients?.onAnswerLost { [weak self] program in tasks.add { [self] in await self?.answerLost(program) } }
+        host.clients?.onStrike { [weak self] fault in tasks.add { [self] in await self?.hasStruck(fault) } }
     }
 
     /// Takes the news of the host from its owner.
@@ -62,11 +74,20 @@ package actor FaultBoard: FaultControl {
         if let reason = host.faultSupport.reason(fault.kind) { throw NodeHostError(reason) }
         try check(fault)
         if case .client(let client) = fault, client.effect == .reset {
-            let count = await host.clients?.reset(program: client.program) ?? 0
-            guard count > 0 else { throw NodeHostError("\(ClientText.safe(client.name)) has no connection now") }
+            let count = await host.clients?.reset(coveredBy: client) ?? 0
+            guard count > 0 else {
+                let none = client.name == ClientFault.everyProgram ? "no program has a" : nil
+                let subject = none ?? "\(ClientText.programs(namedBy: client.name)) has no"
+                throw NodeHostError("\(subject) connection now\(remark(on: fault))")
+            }
             let connections = Format.plural(Int64(count), "connection")
             report(.event(.note("\(line(fault)) by \(by): \(connections) reset", isBad: true)))
             return line(fault)
+        }
+        if case .data(let once) = fault, once.verb == nil {
+            let text = line(fault) + (try await begin(once).map { ": " + $0 } ?? "")
+            report(.event(.note("\(text), by \(by)", isBad: false)))
+            return text
         }
         let now = Clock.now()
         let ends = milliseconds.map { now.advanced(byMilliseconds: $0) }
@@ -74,7 +95,7 @@ package actor FaultBoard: FaultControl {
         if let index = active.firstIndex(where: { $0.fault == fault }) {
             active[index].ends = ends
             setTimer(active[index].id, milliseconds)
-            return line(fault) + (milliseconds == nil ? ", until healed" : until)
+            return line(fault) + (milliseconds == nil ? ", until healed" : until) + remark(on: fault)
         }
         // A node that is down cannot be stopped again. (If it were the same fault, the code above would have found it.)
         if let node = fault.mustRun, isDead(node) { throw NodeHostError("\(name(node)) does not run: R starts it") }
@@ -90,7 +111,14 @@ package actor FaultBoard: FaultControl {
         guard active.contains(where: { $0.id == id }) else { return "\(line(fault)), and has been healed since" }
         setTimer(id, milliseconds)
         if let text = FaultText.event(fault, name) { report(.event(.faultOn(text + until))) }
-        return FaultText.line(fault, name) + until
+        return FaultText.line(fault, name) + until + remark(on: fault)
+    }
+
+    /// A warning in brackets for a rule that covers no program so far. Empty for any other fault.
+    package nonisolated func remark(on fault: Fault) -> String {
+        guard let rule = fault.clientFault, rule.isRule, host.clients?.hasMet(rule) != true else { return "" }
+        let programs = host.programs
+        return programs.contains(where: rule.covers) ? "" : " (\(ClientText.noMatch(for: rule.name, among: programs)))"
     }
 
     /// Refuses a group of faults before the first of them begins, if one of them cannot.
@@ -108,8 +136,9 @@ package actor FaultBoard: FaultControl {
         guard let found = active.first(where: { $0.fault == fault }) else {
             throw NodeHostError("\(line(fault)): not on")
         }
+        let remark = remark(on: fault).isEmpty ? "" : " (it has matched no process)"
         try await heal(found)
-        return FaultText.healed(fault, name)
+        return FaultText.healed(fault, name) + remark
     }
 
     /// Heals all faults. Nodes that are down start, whatever the reason, and paused nodes resume.
@@ -118,6 +147,7 @@ package actor FaultBoard: FaultControl {
     package func healAll() async throws -> String {
         let healed = active
         let onPlan = healed.filter { $0.fault.isPlanned }
+        let idle = healed.filter { !remark(on: $0.fault).isEmpty }.map { "; no process has matched: " + line($0.fault) }
         active.removeAll { $0.fault.isPlanned }
         for fault in onPlan { timers.removeValue(forKey: fault.id)?.cancel() }
         var failures: [String] = []
@@ -141,10 +171,16 @@ package actor FaultBoard: FaultControl {
             }
             for await failure in group { if let failure { failures.append(failure) } }
         }
+        // These need a leader, so they come last.
+        for fault in healed where fault.fault.kind == .data {
+            do { try await heal(fault) } catch { failures.append("\(line(fault.fault)): \(error)") }
+        }
         guard failures.isEmpty else { throw NodeHostError(failures.sorted().joined(separator: "; ")) }
         let started = down.isEmpty ? "" : ", \(down.map(name).sorted().joined(separator: " ")) started"
         return healed.isEmpty && down.isEmpty
-            ? "nothing was on" : "\(healed.count) \(healed.count == 1 ? "fault" : "faults") healed\(started)"
+            ? "nothing was on"
+            : "\(healed.count) \(healed.count == 1 ? "fault" : "faults") healed\(started)"
+                + idle.joined()
     }
 
     /// Starts a dead node, or stops a live one cleanly and starts it. Its `.kill`, `.stop`, `.tornTail` and `.pause` end.
@@ -184,7 +220,13 @@ package actor FaultBoard: FaultControl {
             try await inOrder(.node(node)) { [host] in try await host.pause(node) }
         case .cut, .isolate, .partition, .wire, .disk, .clock, .client:
             try await applyPlan()
+        case .data(let fault):
+            _ = try await begin(fault)
         }
+    }
+
+    private func begin(_ fault: DataFault) async throws -> String? {
+        try await inOrder(.data) { try await self.data?.begin(fault, on: self) }
     }
 
     private func end(_ node: MemberID, _ work: @escaping @Sendable (any NodeHost) async throws -> Void) async throws {
@@ -212,12 +254,23 @@ package actor FaultBoard: FaultControl {
                 throw error
             }
             tellEnd(of: found)
+        case .data(let fault):
+            // Not in order, since `reset data` heals all faults during its own turn.
+            try await ignoringCancellation { try await self.data?.end(fault, on: self) }
+            forget { $0.id == found.id }
+            tellEnd(of: found)
         }
     }
 
     private func tellEnd(of fault: ActiveFault) {
         guard let text = FaultText.event(fault.fault, name) else { return }
         report(.event(.faultOff("ended after \(Format.span(milliseconds: Clock.now() - fault.since)): \(text)")))
+    }
+
+    /// For a caller that replaces the data themselves.
+    func forgetDataFaults() {
+        for fault in active where fault.fault.kind == .data { tellEnd(of: fault) }
+        forget { $0.fault.kind == .data }
     }
 
     private func forget(_ isOver: (ActiveFault) -> Bool) {
@@ -252,29 +305,43 @@ package actor FaultBoard: FaultControl {
         try await inOrder(.plan) { [host] in
             try await host.obey(self.plan)
             await host.clients?.obey(self.clientFaults)
+            try await self.pauseOnly(host.clients?.pausedProcesses ?? [])
+        }
+    }
+
+    private func pauseOnly(_ processes: Set<Int>) async throws {
+        for process in pausedTrees.keys where !processes.contains(process) {
+            await pausedTrees.removeValue(forKey: process)?.resume()
+        }
+        for process in processes where pausedTrees[process] == nil {
+            pausedTrees[process] = try await PausedTree(root: pid_t(process))
         }
     }
 
     private var clientFaults: [ClientFault] { active.compactMap(\.fault.clientFault) }
 
-    /// This fault ends when it has happened once.
-    private func answerLost(_ program: Int) async {
-        for fault in clientFaults where fault.program == program && fault.effect == .loseAnswer {
+    /// A lost answer ends when it has happened once. A pause has met a process that must be stopped.
+    private func hasStruck(_ fault: ClientFault) async {
+        if fault.effect == .loseAnswer, clientFaults.contains(fault) {
             forget { $0.fault == .client(fault) }
-            report(.event(.faultOff("the answer to a write of \(ClientText.safe(fault.name)) was lost")))
+            let isAny = fault.name == ClientFault.everyProgram
+            let program = isAny ? "a program" : ClientText.programs(namedBy: fault.name)
+            report(.event(.faultOff("the answer to a write of \(program) was lost")))
         }
         try? await applyPlan()
     }
 
     private var plan: FaultPlan { FaultPlan(of: active.map(\.fault), nodes: host.nodes.map(\.id)) }
 
-    private func inOrder(_ key: Work, _ work: @escaping @Sendable () async throws -> Void) async throws {
+    private func inOrder<Value: Sendable>(_ key: Work, _ work: @escaping @Sendable () async throws -> Value)
+        async throws -> Value
+    {
         let done = Latch()
         let before = tails.updateValue(done, forKey: key)
         defer { done.open() }
         await before?.waitIgnoringCancellation()
         // A node must not be left half started or half stopped.
-        try await ignoringCancellation(work)
+        return try await ignoringCancellation(work)
     }
 
     private nonisolated func isDead(_ node: MemberID) -> Bool { dead.withLock { $0.contains(node) } }
@@ -287,5 +354,6 @@ package actor FaultBoard: FaultControl {
         }
         if let flaw = fault.flaw { throw NodeHostError(flaw) }
         if fault.kind == .client, host.clients == nil { throw NodeHostError("these nodes do not know their clients") }
+        if fault.kind == .data, data == nil { throw NodeHostError("these nodes have no faults in their data") }
     }
 }

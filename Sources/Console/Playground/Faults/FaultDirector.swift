@@ -27,7 +27,7 @@ package actor FaultDirector {
         case .add(let pattern, let milliseconds):
             let faults = try await resolve { try $0.faults(pattern) }
             try await board.checkAll(faults)
-            last = faults
+            if !pattern.isMomentary { last = faults }
             for fault in faults { results.append(try await board.add(fault, milliseconds: milliseconds, by: "script")) }
         case .heal(.all): results.append(try await board.healAll())
         case .heal(let healing):
@@ -61,8 +61,7 @@ package actor FaultDirector {
     private func resolve<Value>(_ find: (FaultScene) throws -> Value) async throws -> Value {
         let deadline = ContinuousClock.now + Self.leaderPatience
         while true {
-            var scene = FaultScene(await survey.freshViews())
-            scene.programs = host.programs
+            let scene = FaultScene(await survey.freshViews())
             do {
                 return try find(scene)
             } catch let mistake as FaultMistake where mistake.needsLeader && .now < deadline {
@@ -74,8 +73,8 @@ package actor FaultDirector {
 
 extension NodeHost {
     /// The programs that a fault can name. Consoles are not among them.
-    package var programs: [FaultScene.Program] {
+    package var programs: [ProgramReport] {
         let all = clients?.report(LedgerQuery()).programs ?? []
-        return all.filter { !$0.isConsole && !LedgerReader.isConsole($0.identity.library) }.map(FaultScene.Program.init)
+        return all.filter { !$0.isConsole && !LedgerReader.isConsole($0.identity.library) }
     }
 }

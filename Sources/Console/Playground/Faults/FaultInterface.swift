@@ -82,7 +82,10 @@ package struct FaultInterface: Sendable {
                 let endpoint = host.credentials.url(of: node, in: network, isBare: true)
                 return .init(name: node.name, endpoint: endpoint, state: "\(view.process)")
             },
-            faults: faults.map { .init(number: $0.id, text: FaultText.line($0.fault, name)) })
+            faults: faults.map {
+                let remark = board.remark(on: $0.fault)
+                return .init(number: $0.id, text: FaultText.line($0.fault, name) + remark, matches: remark.isEmpty)
+            })
     }
 
     private func guestView() async -> GuestView {

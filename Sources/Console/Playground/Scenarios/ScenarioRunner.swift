@@ -287,11 +287,7 @@ package final class ScenarioRunner: Sendable {
     }
 
     private func faults(_ pattern: FaultPattern) async throws -> [Fault] {
-        try await inScene { scene in
-            var scene = scene
-            if pattern.kind == .client { scene.programs = stage.programs }
-            return try scene.faults(pattern)
-        }
+        try await inScene { try $0.faults(pattern) }
     }
 
     // MARK: Steps

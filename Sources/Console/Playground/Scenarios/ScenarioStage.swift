@@ -13,8 +13,6 @@ package protocol ScenarioStage: AnyObject, Sendable {
     func views() -> [NodeView]
     /// Asks the nodes first.
     func freshViews() async -> [NodeView]
-    /// The programs that a fault can name.
-    var programs: [FaultScene.Program] { get }
 
     func add(_ fault: Fault, milliseconds: Int64?) async throws -> String
     func heal(_ fault: Fault) async throws
@@ -39,8 +37,4 @@ package protocol ScenarioStage: AnyObject, Sendable {
 
     /// Heals the faults of this scenario, stops its load, and deletes its own keys. Always returns.
     func end() async
-}
-
-extension ScenarioStage {
-    package var programs: [FaultScene.Program] { [] }
 }

@@ -95,7 +95,7 @@ struct AlertWatch: Sendable {
         let isSplit = faults.contains { fault in
             switch fault {
             case .cut, .isolate, .partition, .pause, .kill, .stop, .tornTail: true
-            case .wire, .disk, .clock, .client: false
+            case .wire, .disk, .clock, .client, .data: false
             }
         }
         return isSplit || actedAt.map { now - $0 < AlertWatch.consequenceMilliseconds } ?? false

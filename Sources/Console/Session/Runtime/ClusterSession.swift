@@ -92,8 +92,10 @@ package final class ClusterSession: CommandRunner {
             client: client, cluster: cluster, host: host, mailbox: mailbox,
             metricsEndpoints: connection.metricsEndpoints)
         self.monitor = monitor
-        faults = ownHost.map { [tasks] host in
-            FaultBoard(host: host, in: tasks) { news in
+        faults = try ownHost.map { [tasks, client] host in
+            let survey = try PlaygroundNodes(host, monitor.observer, client: client)
+            let data = DataFaults(PlaygroundData(host: host, survey: survey, client: client))
+            return FaultBoard(host: host, data: data, in: tasks) { news in
                 switch news {
                 case .faults(let active): mailbox.post(.faults(active))
                 case .event(let kind): mailbox.publish(.event(kind))

@@ -75,7 +75,6 @@ package final class SessionStage: ScenarioStage {
 
     package func views() -> [NodeView] { survey.views() }
     package func freshViews() async -> [NodeView] { await survey.freshViews() }
-    package var programs: [FaultScene.Program] { host.programs }
 
     // MARK: Actions
 

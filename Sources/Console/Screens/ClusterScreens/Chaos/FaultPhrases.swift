@@ -1,3 +1,4 @@
+import QuarterdeckLedger
 import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
@@ -51,13 +52,20 @@ struct FaultPhrase: Sendable {
         FaultPhrase("delay", [client, .program, delays], "a program's calls take longer"),
         FaultPhrase("reset", [client, .program], "a program's connections are reset"),
         FaultPhrase("lose", [.word("answer"), .program], "a program's next write gets no answer"),
+        FaultPhrase("pause", [client, .program], "a program stands still"),
+        FaultPhrase("compact", [.word("history")], "watches that are behind lose their revision"),
+        FaultPhrase("expire", [.word("leases")], "all leases end, with their keys"),
+        FaultPhrase("expire", [.word("tokens")], "programs must log in again"),
+        FaultPhrase("fill", [.word("quota")], "writes fail with NOSPACE"),
+        FaultPhrase("steal", [.word("lock"), .figure([])], "a rival takes the lock of this name"),
+        FaultPhrase("save", [.word("snapshot")], "for a later restore"),
+        FaultPhrase("restore", [.word("snapshot")], "the data and the revision go back"),
+        FaultPhrase("reset", [.word("data")], "back to the keys of the playground's start"),
     ]
 }
 
 extension Model {
-    private var faultPrograms: [FaultScene.Program] {
-        clients.programs.filter { !$0.report.isConsole }.map { FaultScene.Program($0.report) }
-    }
+    private static let sharedHeads = ["restart", "lead", "reset", "compact", "save", "restore"]
 
     private var faultScene: FaultScene {
         let members = cluster.members
@@ -65,7 +73,6 @@ extension Model {
             nodes: members.map(\.id), running: Set(members.filter(\.isUp).map(\.id)),
             down: Set(members.filter { condition(of: $0) == .down }.map(\.id)), leader: cluster.leader?.id)
         scene.picked = Dictionary(members.map { ($0.name, [$0.id]) }) { first, _ in first }
-        scene.programs = faultPrograms
         return scene
     }
 
@@ -74,7 +81,7 @@ extension Model {
         return switch place {
         case .node: nodes
         case .nodeOrAll: nodes + ["all"]
-        case .program: Set(faultPrograms.map(\.name)).sorted() + ["all"]
+        case .program: Set(clients.userPrograms.map(\.report.identity.word)).sorted() + ["all"]
         case .word(let word): [word]
         case .figure(let examples): examples
         case .groups: []
@@ -101,7 +108,7 @@ extension Model {
             // An offer that only repeats the text would hide its mistake.
             let others = offers.filter { $0.completion != text }
             // The palette has items of its own for each node, and for other things that begin with these words.
-            guard others.isEmpty, words.count > 1, !["restart", "lead", "reset"].contains(head) else { return offers }
+            guard others.isEmpty, words.count > 1, !Self.sharedHeads.contains(head) else { return offers }
             return [PaletteItem(title: text.trimmed, detail: "", completion: text.trimmed, obstacle: "\(error)")]
         }
     }
@@ -141,6 +148,14 @@ extension Model {
             item.detail = list.map(faultLine).joined(separator: ", ") + lifetime
             item.obstacle = obstacle(to: list)
             item.run = { $0.add(list, milliseconds: milliseconds) }
+            if case .client(let word, _) = pattern, let rule = list[0].clientFault, programs(under: rule).isEmpty {
+                item.detail = ClientText.noMatch(for: word, among: clients.userPrograms.map(\.report))
+            }
+            if case .data(let fault) = pattern, let loss = Self.loss(by: fault) {
+                item.run = {
+                    $0.overlay = Confirmation("\(text)?", [[Span(loss, .text)]]) { $0.add(list, milliseconds: nil) }
+                }
+            }
             item.key = FaultAct.allCases.first { $0.kinds.contains(pattern.kind) }.map { String($0.key) } ?? ""
         case .heal(let healing):
             let last = faults.suffix(1).map(\.fault)
@@ -163,6 +178,17 @@ extension Model {
             }
         }
         return [item]
+    }
+
+    /// nil: the fault destroys no data.
+    private static func loss(by fault: DataFault) -> String? {
+        switch fault {
+        case .reset: "All changes since the playground's start are lost."
+        case .restore: "All changes since the snapshot are lost."
+        case .compaction: "All earlier revisions are lost."
+        case .leaseExpiry: "The keys of these leases are deleted."
+        case .tokenExpiry, .fullQuota, .stolenLock, .snapshot: nil
+        }
     }
 
     private func healItems(_ typed: String) -> [PaletteItem] {
@@ -194,14 +220,16 @@ extension Model {
         if let leader = cluster.leader {
             items.append(PaletteItem(title: "kill leader", detail: "\(leader.name) leads now", key: "K", completion: "kill leader", obstacle: obstacle(to: Fault.kill(leader.id)), changes: true) { $0.add([.kill(leader.id)], milliseconds: nil) })
         }
-        for phrase in FaultPhrase.all where !["kill", "stop", "pause", "isolate"].contains(phrase.head) {
+        for phrase in FaultPhrase.all {
+            // Each node has items of its own for these.
+            if ["kill", "stop", "pause", "isolate"].contains(phrase.head), phrase.places.count == 1 { continue }
             let words = phrase.places.map { place in
                 switch place {
                 case .node: "NODE"
                 case .nodeOrAll: "NODE"
                 case .program: "PROGRAM"
                 case .word(let word): word
-                case .figure(let examples): examples[0]
+                case .figure(let examples): examples.first ?? "KEY"
                 case .groups: "A | B"
                 }
             }

@@ -142,7 +142,7 @@ struct ClientsScreen: Screen {
     func hint(of verb: Verb) -> String? {
         if verb == .open, panel == .programCalls { return "key" }
         guard case .own(let own) = verb, own.verb as? ClientsVerb == .cut, let program = selected else { return nil }
-        return isOn(fault(.cut(nil), of: program)) ? "link again" : nil
+        return active(.cut(nil), of: program).isEmpty ? nil : "link again"
     }
 
     mutating func perform(_ verb: Verb) {
@@ -162,8 +162,8 @@ struct ClientsScreen: Screen {
         case .sort:
             state.order = state.order.next
             say("sorted by \(state.order.rawValue)", .dim)
-        case .cut: toggle(fault(.cut(nil), of: program))
-        case .loseAnswer: toggle(fault(.loseAnswer, of: program))
+        case .cut: toggle(.cut(nil), of: program)
+        case .loseAnswer: toggle(.loseAnswer, of: program)
         case .reset: add([fault(.reset, of: program)], milliseconds: nil)
         case .fault: overlay = Form(ClientFaultForm(program, members: cluster.members))
         }
@@ -179,13 +179,19 @@ struct ClientsScreen: Screen {
         .client(ClientFault(program: program.id.number, name: program.name, effect))
     }
 
-    private func isOn(_ fault: Fault) -> Bool { faults.contains { $0.fault == fault } }
-    private mutating func toggle(_ fault: Fault) {
-        if isOn(fault) { heal(fault) } else { add([fault], milliseconds: nil) }
+    /// Includes the rules that cover the program.
+    private func active(_ effect: ClientFault.Effect, of program: ClientProgram) -> [Fault] {
+        faults(of: program).map(\.fault).filter { $0.clientFault?.effect == effect }
+    }
+
+    private mutating func toggle(_ effect: ClientFault.Effect, of program: ClientProgram) {
+        let active = active(effect, of: program)
+        for fault in active { heal(fault) }
+        if active.isEmpty { add([fault(effect, of: program)], milliseconds: nil) }
     }
 
     func faults(of program: ClientProgram) -> [ActiveFault] {
-        faults.filter { if case .client(let fault) = $0.fault { fault.program == program.id.number } else { false } }
+        faults.filter { $0.fault.clientFault.map(program.isCovered) == true }
     }
 
     private func mostUsedPrefix(of program: ClientProgram) -> Key? {

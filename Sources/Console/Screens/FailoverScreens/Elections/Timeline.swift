@@ -159,7 +159,7 @@ extension ElectionsScreen {
             // The lane of a node shows these itself.
             switch mark.fault {
             case .kill, .stop, .tornTail, .pause, .isolate: continue
-            case .cut, .partition, .wire, .disk, .clock, .client: break
+            case .cut, .partition, .wire, .disk, .clock, .client, .data: break
             }
             for node in mark.fault.nodes {
                 if let position = place(node, mark.at) { canvas.glyph(mark.isOn ? "▲" : "▽", position.column, position.row, .ink(mark.isOn ? .warn : .ok, .bold)) }

@@ -1,3 +1,4 @@
+import QuarterdeckLedger
 import QuarterdeckModel
 import QuarterdeckWidgets
 
@@ -23,6 +24,10 @@ extension ClusterReader {
     package func faultLine(_ fault: Fault) -> String { FaultText.line(fault, name(of:)) }
 
     package func faults(on member: MemberID) -> [ActiveFault] { faults.filter { $0.fault.nodes.contains(member) } }
+
+    package func programs(under fault: ClientFault) -> [ClientProgram] {
+        world.clients.programs.filter { $0.isCovered(by: fault) }
+    }
 
     private func isCut(_ from: MemberID, _ to: MemberID, _ list: [Fault]) -> Bool {
         list.contains { fault in
@@ -110,7 +115,11 @@ extension ClusterReader {
         case .disk(let node, _):
             let fsync = cluster.members.first { $0.id == node }?.fsyncMicroseconds.map { "fsync \(Format.milliseconds($0)) ms" }
             return fsync ?? lag(node)
-        case .client: return nil
+        case .client(let fault):
+            guard fault.isRule else { return nil }
+            let count = programs(under: fault).count
+            return count == 0 ? "no calls yet" : Format.plural(Int64(count), "program")
+        case .data: return nil
         case .clock(let node, _):
             return cluster.members.first { $0.id == node }.map { RoleLanes.text(condition(of: $0)).label }
         }

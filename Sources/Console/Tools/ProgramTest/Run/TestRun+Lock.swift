@@ -3,6 +3,7 @@ import Client
 import QuarterdeckLedger
 import QuarterdeckModel
 import QuarterdeckPlayground
+import QuarterdeckProcesses
 import QuarterdeckSystem
 import Server
 
@@ -19,16 +20,16 @@ extension TestRun {
         }
         let rows = recorder.read(\.programs)
         let own = program.descendants()
-        guard cluster.host.programs.contains(where: { rows.contains($0.number) && own.contains(Int32($0.process)) })
-        else {
+        let processes = cluster.host.programs.filter { rows.contains($0.number) }.map { Int32($0.identity.process) }
+        guard !own.isDisjoint(with: processes) else {
             return StepResult(.lock, .notTried, "its process is not a child of the command, so it cannot be paused")
         }
         let callsBeforePause = recorder.read(\.calls.count)
 
-        program.setPaused(true)
+        let paused = try await program.pause()
         let replaced = await Result.awaiting { try await replace(lock, ttlSeconds: registration.ttlSeconds) }
         let resumedAt = now
-        program.setPaused(false)
+        await paused.resume()
         let rival = try replaced.get()
 
         try await wait(patience) { WriteJudge.firstAttempt(at: lock, in: $0, since: resumedAt) != nil }
@@ -42,7 +43,7 @@ extension TestRun {
         let trace = recorder.read(\.self)
         let suspects = judge.suspects(in: trace)
         if !suspects.isEmpty { judge.free = try await familiesWritten(without: lock, awaiting: suspects) }
-        try await cluster.revoke(rival.lease)
+        try await cluster.data.revoke(rival.lease)
         keep(.lock(judge), trace)
         return judge.result(in: trace)
     }
@@ -59,14 +60,10 @@ extension TestRun {
             }
             if let live = await cluster.leases(avoiding: nil) { left.formIntersection(live) }
         } while !left.isEmpty && now < deadline
-        for lease in left { try await cluster.revoke(lease) }
-        let client = cluster.client
-        let lease = try await cluster.acrossElections { try await client.grantLease(ttlSeconds: 3_600, options: $0) }.id
-        let place = lock.queue.map { $0.bytes + "/\(String(lease.rawValue, radix: 16))".utf8 } ?? lock.key.bytes
-        let value = Array(plan.rival.utf8)
-        let put = try await cluster.acrossElections { try await client.put(place, value, lease: lease, options: $0) }
-        try await cluster.awaitApplied()
-        return .init(lease: lease, key: Key(place), revision: put.header.revision, hasExpired: left.isEmpty)
+        for lease in left { try await cluster.data.revoke(lease) }
+        let rival = try await cluster.data.addRival(
+            at: lock.queue ?? lock.key, isQueue: lock.queue != nil, value: plan.rival)
+        return .init(lease: rival.lease, key: rival.key, revision: rival.revision, hasExpired: left.isEmpty)
     }
 
     /// Starts the program again while the rival has the lock. The keys that it writes then do not need the lock.

@@ -81,13 +81,13 @@ extension TestRun {
     /// A key outside of all that the program reads and watches, or else one of `--put`. nil: there is neither.
     private func advanceRevision(by count: Int) async throws -> Revision? {
         let used = recorder.read { Set($0.watches.map(\.range) + $0.calls.flatMap(\.reads).map(\.range)) }
-        let candidates = ["/quarterdeck/test/revision", "quarterdeck/test/revision"].map { Key($0) }
+        let candidates = [PlaygroundData.scratchKey, String(PlaygroundData.scratchKey.dropFirst())].map { Key($0) }
         if let key = candidates.first(where: { key in !used.contains { $0.contains(key) } }) {
-            return try await cluster.advanceRevision(by: count, on: key)
+            return try await cluster.data.advanceRevision(by: count, on: key)
         }
         guard !plan.puts.isEmpty else { return nil }
         for _ in 0..<count { await cluster.change(plan.puts) }
-        try await cluster.awaitApplied()
+        try await cluster.data.awaitApplied()
         return cluster.changes.last?.revision
     }
 
@@ -99,32 +99,23 @@ extension TestRun {
             await cluster.change(plan.puts)
             revision = try await advanceRevision(by: 3)
             guard let revision else { return }
-            try await cluster.compact(revision)
+            try await cluster.data.compact(revision)
         }
         guard revision != nil else { return StepResult(.compaction, .notTried, Self.noKeyLeft) }
         return try await awaitRecovery(from: .compaction, situation) { "read and watched again after \($0)" }
     }
 
-    /// A token of etcd lives for as long as it is used, but none survives a moment without authentication.
     private func expireTokens() async throws -> StepResult {
-        let situation = try await whileAway {
-            try await cluster.host.logins?.whileClosed {
-                try await cluster.acrossElections { try await cluster.client.disableAuth(options: $0) }
-                try await cluster.acrossElections { try await cluster.client.enableAuth(options: $0) }
-                try await cluster.awaitApplied()
-            }
-        }
+        let situation = try await whileAway { try await cluster.data.expireTokens() }
         return try await awaitRecovery(from: .token, situation) { "logged in again, and back after \($0)" }
     }
 
     // MARK: Leases
 
-    /// A revoked lease looks like an expired one to its owner, and needs no wait.
     private func expireLeases() async throws -> StepResult {
         var situation = situation(since: now)
         situation.revokedLeases = Set(habits.registrations.map(\.lease))
-        for registration in habits.registrations { try await cluster.revoke(registration.lease) }
-        try await cluster.awaitApplied()
+        try await cluster.data.expire(habits.registrations.map(\.lease))
         return try await awaitRecovery(from: .lease, situation) { time in
             let key = recorder.read { $0.keptLeases(at: now).last?.keys.first }
             return "a new lease\(key.map { " and \(Format.text($0))" } ?? "") after \(time)"
@@ -152,17 +143,15 @@ extension TestRun {
         }
     }
 
-    /// The alarm is what clients see of a full quota.
     private func fillQuota() async throws -> StepResult {
-        let alarm = Alarm(member: cluster.host.nodes[0].id, kind: .noSpace)
         let since = now
         func refusals(_ trace: CallTrace) -> Int {
             trace.calls(endedSince: since).count { $0.failure?.contains("database space exceeded") == true }
         }
-        _ = try await cluster.acrossElections { try await cluster.client.raise(alarm, options: $0) }
+        try await cluster.add(.data(.fullQuota))
         let isRefused = try await wait(patience) { refusals($0) > 0 }
         if isRefused { try await wait(Self.quotaTime) { _ in false } }
-        _ = try await cluster.acrossElections { try await cluster.client.disarm(alarm, options: $0) }
+        try await cluster.board.heal(.data(.fullQuota))
         guard isRefused else {
             return endOfProgram(in: .quota) ?? StepResult(.quota, .notTried, "it made no write in time")
         }
@@ -184,7 +173,7 @@ extension TestRun {
         try await stopProgram()
         let path = cluster.host.dataDirectory + "/test-snapshot.db"
         defer { unlink(path) }
-        _ = try await SnapshotSave.run(cluster.client, to: path, replaces: true, timeout: nil) { _, _ in }
+        try await cluster.data.saveSnapshot(to: path)
         // Its own writes must not bring the revision back there during the step.
         let writes = learned.writePeriod.map { Int(2 * Double(patience) / $0) } ?? 0
         guard try await advanceRevision(by: min(500 + writes, 20_000)) != nil else {
@@ -196,7 +185,7 @@ extension TestRun {
         var situation = situation(since: now)
         situation.isRestored = true
         cluster.forgetChanges()
-        try await cluster.restore(from: path)
+        try await cluster.data.restore(from: path)
         try await cluster.heal()
         return try await awaitRecovery(from: .restore, situation)
     }

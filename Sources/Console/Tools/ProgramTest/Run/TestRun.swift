@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckLedger
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckPlayground
@@ -65,7 +66,8 @@ package final class TestRun {
             try await learn()
             result.uses = learned.text
             let rows = recorder.read(\.programs)
-            let name = cluster.host.programs.first { rows.contains($0.number) && $0.process != 0 }?.name
+            let identities = cluster.host.programs.filter { rows.contains($0.number) }.map(\.identity)
+            let name = identities.first { $0.process != 0 }?.word
             result.program = name ?? ""
             report(.learned(program: name, habits: learned.text, remarks: remarks))
             try await checkBeforeFaults()
@@ -153,7 +155,7 @@ package final class TestRun {
         earlierOutput += stopped.takeOutput()
         let leases = recorder.read { $0.leases.values.filter { $0.renewedAt != nil || !$0.locks.isEmpty }.map(\.id) }
         let live = await cluster.leases(avoiding: nil)
-        for lease in leases where live?.contains(lease) != false { try await cluster.revoke(lease) }
+        for lease in leases where live?.contains(lease) != false { try await cluster.data.revoke(lease) }
     }
 
     private func takeOutput() -> [String] { exchange(&earlierOutput, with: []) + (program?.takeOutput() ?? []) }

@@ -47,33 +47,10 @@ final class TestedProcess: Sendable {
 
     func kill() { keeper.killTree() }
 
-    /// Stops or continues all of its processes.
-    func setPaused(_ isPaused: Bool) {
-        var signalled: Set<pid_t> = []
-        // A process may start another one before the signal reaches it.
-        while case let new = descendants().subtracting(signalled), !new.isEmpty {
-            for process in new { Glibc.kill(process, isPaused ? SIGSTOP : SIGCONT) }
-            signalled.formUnion(new)
-            if !isPaused { return }
-        }
-    }
+    /// Stops all of its processes.
+    func pause() async throws -> PausedTree { try await PausedTree(root: keeper.pid, sparesRoot: true) }
 
-    func descendants() -> Set<pid_t> {
-        guard end == nil else { return [] }
-        var children: [pid_t: [pid_t]] = [:]
-        let entries = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
-        for process in entries.compactMap({ pid_t($0) }) {
-            // The state and the parent follow the name, which may contain any character.
-            let fields = ProcFile.text("/proc/\(process)/stat")?.split(separator: ")").last?.split(separator: " ") ?? []
-            if fields.count > 1, let parent = pid_t(fields[1]) { children[parent, default: []].append(process) }
-        }
-        var found: Set<pid_t> = []
-        var next = children[keeper.pid] ?? []
-        while let process = next.popLast() {
-            if found.insert(process).inserted { next += children[process] ?? [] }
-        }
-        return found
-    }
+    func descendants() -> Set<pid_t> { end == nil ? ProcessTree.descendants(of: keeper.pid) : [] }
 }
 
 extension ChildProcess.End {

@@ -1,0 +1,28 @@
+import QuarterdeckModel
+import QuarterdeckPlayground
+import QuarterdeckSession
+import Synchronization
+
+/// Keeps the data for `reset data`, after the setup and before any program. At the end it heals a full quota and stolen
+/// locks, since the data may be kept.
+final class PlaygroundStartingData: PlaygroundCompanion {
+    private let snapshot: String?
+    private let running = Mutex<RunningPlayground?>(nil)
+
+    /// - Parameter snapshot: the file of `--from`.
+    init(snapshot: String?) { self.snapshot = snapshot }
+
+    func begin(on playground: RunningPlayground) async {
+        running.withLock { $0 = playground }
+        await playground.board.data?.keepStart(snapshot: snapshot)
+    }
+
+    func end() async {
+        guard let playground = running.withLock({ $0.take() }) else { return }
+        await playground.board.data?.removeSnapshots()
+        guard playground.survey.views().agreedLeader != nil else { return }
+        for active in await playground.board.active where active.fault.kind == .data {
+            _ = try? await playground.board.heal(active.fault)
+        }
+    }
+}

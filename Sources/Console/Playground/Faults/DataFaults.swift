@@ -1,0 +1,209 @@
+import Base
+import Client
+import QuarterdeckConnections
+import QuarterdeckLedger
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+
+/// Carries out the `DataFault`s of a `FaultBoard`, and keeps the snapshots and leases that they need later.
+package actor DataFaults {
+    private static let author = "restore"
+    private static let rivalValue = "quarterdeck-rival"
+    /// The longest wait for a leader before a fault.
+    private static let leaderPatience = Duration.seconds(10)
+
+    private let data: PlaygroundData
+    /// For snapshots. It is removed when the process ends.
+    private var folder: String?
+    /// The path of the snapshot with which the playground began. nil: it began without data.
+    private var start: Result<String?, NodeHostError> = .failure(
+        NodeHostError("only `quarterdeck playground` keeps the data of its start, once it is ready"))
+    /// nil: writes cannot bring them back.
+    private var startingData: StartingData?
+    private var savedSnapshot: String?
+    private var rivals: [String: LeaseID] = [:]
+
+    package init(_ data: PlaygroundData) { self.data = data }
+
+    /// Keeps the present data for `reset data`. A failure is reported by that phrase.
+    /// - Parameter snapshot: the file from which the nodes were restored. It is used if they refuse to send one.
+    package func keepStart(snapshot: String?) async {
+        do {
+            try await data.survey.awaitAllFollowing()
+            startingData = try? await StartingData(of: data)
+            // The usual start does not wait for a snapshot.
+            let isNew = data.host.isTemporary && snapshot == nil && startingData?.isEmpty == true
+            let path = isNew ? nil : try place(of: "start.db")
+            if let path { try await data.saveSnapshot(to: path) }
+            start = .success(path)
+        } catch {
+            start = snapshot.map { .success($0) } ?? .failure(NodeHostError("the data were not kept: \(error)"))
+        }
+    }
+
+    private func place(of name: String) throws -> String {
+        let host = data.host
+        let known =
+            try folder
+            ?? (host.isTemporary ? host.dataDirectory.joined(path: "snapshots") : TemporaryDirectory.makeUntilExit())
+        try Paths.makePrivateDirectory(known)
+        folder = known
+        return known.joined(path: name)
+    }
+
+    package func removeSnapshots() {
+        if let folder = folder.take() { try? FileManager.default.removeItem(atPath: folder) }
+    }
+
+    // MARK: Faults
+
+    /// Returns details for the person, or nil.
+    func begin(_ fault: DataFault, on board: FaultBoard) async throws -> String? {
+        try await explaining {
+            switch fault {
+            case .reset: return try await reset(board)
+            case .restore: return try await restore(savedSnapshot ?? start.get(), board)
+            case .compaction:
+                let data = try await calls(beside: board)
+                let revision = try await data.advanceRevision(by: 3, on: Key(PlaygroundData.scratchKey))
+                try await data.compact(revision)
+                return "up to revision \(revision)"
+            case .leaseExpiry(let word): return try await expireLeases(of: word, calls(beside: board))
+            case .tokenExpiry: try await expireTokens(calls(beside: board))
+            case .fullQuota: try await calls(beside: board).setQuota(isFull: true)
+            case .stolenLock(let name): try await steal(name, calls(beside: board))
+            case .snapshot:
+                guard await !board.active.contains(where: { $0.fault.kind == .data }) else {
+                    throw NodeHostError("the snapshot would keep a full quota or a stolen lock: heal that first")
+                }
+                let path = try place(of: "saved.db")
+                try await calls(beside: board).saveSnapshot(to: path)
+                savedSnapshot = path
+            }
+            return nil
+        }
+    }
+
+    func end(_ fault: DataFault, on board: FaultBoard) async throws {
+        try await explaining {
+            let data = try await calls(beside: board)
+            if fault == .fullQuota { try await data.setQuota(isFull: false) }
+            guard case .stolenLock(let name) = fault, let lease = rivals[name] else { return }
+            try await data.expire([lease])
+            rivals[name] = nil
+        }
+    }
+
+    /// Waits for a leader.
+    private func calls(beside board: FaultBoard) async throws -> PlaygroundData {
+        var data = data
+        data.disturbed = Set(await board.active.flatMap(\.fault.nodes))
+        try await data.awaitLeader(within: Self.leaderPatience)
+        return data
+    }
+
+    private func explaining<Value>(_ work: () async throws -> Value) async throws -> Value {
+        do {
+            return try await work()
+        } catch let error as EtcdError
+            where [.userEmpty, .authFailed, .permissionDenied].contains(where: error.isService)
+        {
+            throw NodeHostError("the cluster has a login that the playground does not know: \(error)")
+        }
+    }
+
+    // MARK: Leases, locks and tokens
+
+    private func expireLeases(of word: String, _ data: PlaygroundData) async throws -> String {
+        var leases = Set(try await data.leases()).subtracting(rivals.values)
+        if word != ClientFault.everyProgram {
+            let all = data.host.programs
+            let owners = all.filter(ClientFault(rule: word, .reset).covers)
+            guard !owners.isEmpty else { throw NodeHostError(ClientText.noMatch(for: word, among: all)) }
+            guard !owners.contains(where: \.hasMoreLeases) else {
+                throw NodeHostError("\(ClientText.safe(word)) has more leases than are listed: use expire leases")
+            }
+            leases.formIntersection(owners.flatMap(\.leases).map(\.id))
+        }
+        guard !leases.isEmpty else { throw NodeHostError(Self.noLease(of: word)) }
+        try await data.expire(Array(leases))
+        return Format.plural(Int64(leases.count), "lease")
+    }
+
+    private static func noLease(of word: String) -> String {
+        guard word != ClientFault.everyProgram else { return "there is no lease now" }
+        return "\(ClientText.programs(namedBy: word)) has no lease in its latest run: expire leases ends all of them"
+    }
+
+    /// The rival comes first, and the holder loses its lease last, so that no other candidate gets the lock.
+    private func steal(_ name: String, _ data: PlaygroundData) async throws {
+        func leased(_ range: KeyRange) async throws -> [KeyValue] {
+            let found = try await data.acrossElections { try await data.client.range(RangeQuery(range), options: $0) }
+            return found.kvs.filter { $0.lease != .none }.sorted { $0.createRevision > $1.createRevision }
+        }
+        let single = try await leased(.single(Key(name)))
+        let candidates = KeyRange.prefix(Key(name + "/"))
+        guard try await leased(candidates).count + single.count > 0 else {
+            let text = ClientText.safe(name)
+            throw NodeHostError("no program holds this lock: neither \(text) nor a key below \(text)/ has a lease")
+        }
+        let rival = try await data.addRival(at: Key(name), isQueue: single.isEmpty, value: Self.rivalValue)
+        rivals[name] = rival.lease
+        let queue = single.isEmpty ? try await leased(candidates) : single
+        for pair in queue where pair.createRevision < rival.revision { try await data.revoke(pair.lease) }
+        try await data.awaitApplied()
+    }
+
+    /// This counts as a change of the users, which `reset data` need not undo.
+    private func expireTokens(_ data: PlaygroundData) async throws {
+        let before = try? await StartingData.Frame(of: data)
+        try await data.expireTokens()
+        guard before != nil, before == startingData?.frame else { return }
+        let after = try await StartingData.Frame(of: data)
+        startingData?.frame = after
+    }
+
+    // MARK: Returning to earlier data
+
+    private func reset(_ board: FaultBoard) async throws -> String {
+        let snapshot = try start.get()
+        // Requests that a fault has held back must not reach the next test.
+        for case let fault? in await board.active.map(\.fault.clientFault) where fault.effect != .loseAnswer {
+            await data.host.clients?.reset(coveredBy: fault)
+        }
+        await forgetFaults(of: board)
+        do {
+            try await board.healAll()
+            try await data.survey.awaitAllFollowing()
+            if let startingData, try await StartingData.Frame(of: data) == startingData.frame {
+                try await startingData.writeBack(data)
+                return Format.plural(Int64(startingData.keyCount), "key")
+            }
+        } catch {
+            // A new login, a removed member or a damaged node. New files undo all of these.
+        }
+        let detail = try await restore(snapshot, board)
+        try await data.survey.awaitAllFollowing()
+        return detail
+    }
+
+    private func restore(_ snapshot: String?, _ board: FaultBoard) async throws -> String {
+        let nodes = data.host.nodes.map(\.id)
+        for node in data.host.statuses() {
+            if case .dead = node.process { continue }
+            try await board.add(.kill(node.id), by: Self.author)
+        }
+        let restored = await Result.awaiting { [data] in try await data.restore(from: snapshot) }
+        try await data.forEach(nodes) { try await board.restart($0) }
+        try restored.get()
+        await forgetFaults(of: board)
+        try await data.awaitLeader()
+        return "the nodes have restarted, and the revision has gone back"
+    }
+
+    private func forgetFaults(of board: FaultBoard) async {
+        rivals = [:]
+        await board.forgetDataFaults()
+    }
+}
