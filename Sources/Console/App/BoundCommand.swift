@@ -1,6 +1,7 @@
 import ArgumentParser
 import CQuarterdeckProcesses
 import QuarterdeckPlatform
+import QuarterdeckProcesses
 import QuarterdeckSystem
 
 /// Runs another program in this process's place, so that it is killed when the console that started it ends. Hidden: only the console uses it.
@@ -24,9 +25,9 @@ struct BoundCommand: ParsableCommand {
         var arguments: [UnsafeMutablePointer<CChar>?] = program.map { strdup($0) } + [nil]
         var error = Int32(0)
         if let tree { error = -qd_keep_tree(parent, tree, &arguments) } else {
-            execv(path, &arguments)
+            execvp(path, &arguments)
             error = errno
         }
-        throw CommandFailure(description: "\(path): \(String(cString: strerror(error)).lowercased())", status: 127)
+        throw CommandFailure(description: ProgramPath.failure(of: path, error).description, status: 127)
     }
 }

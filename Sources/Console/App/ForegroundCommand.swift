@@ -1,15 +1,17 @@
-import ArgumentParser
 import CQuarterdeckProcesses
+import QuarterdeckLedger
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckPlayground
 import QuarterdeckProcesses
+import QuarterdeckSession
 import QuarterdeckSystem
 
-/// The command of `playground -- COMMAND`. It has our standard streams and terminal, and the playground ends after it.
+/// The command of `playground -- COMMAND`. It runs as under `env`, and the playground ends after it in the same way.
 struct ForegroundCommand {
-    private let command: [String]
-    private let access: PlaygroundAccess
-    private let session: ConsoleSession
+    private let path: String
+    private let process: pid_t
+    private let sharesOutput: Bool
 
     /// - Throws: `CommandFailure` with a shell's status for a program that cannot be run.
     static func resolve(_ command: [String]) throws -> [String] {
@@ -20,51 +22,67 @@ struct ForegroundCommand {
         }
     }
 
-    init(_ command: [String], on access: PlaygroundAccess, in session: ConsoleSession) {
-        self.command = command
-        self.access = access
-        self.session = session
+    /// Forks its process, which waits for `run`. Call it on the main thread, before any other thread exists.
+    /// - Parameters:
+    ///   - command: the result of `resolve` for the last words of our own command line. The process gets those
+    ///     words as they were typed, which need not be UTF-8.
+    ///   - sharesOutput: the playground also prints to standard output.
+    init(_ command: [String], sharesOutput: Bool) throws {
+        self.sharesOutput = sharesOutput
+        path = command[0]
+        process = qd_foreground_prepare(CommandLine.unsafeArgv, CommandLine.argc - Int32(command.count))
+        if process < 0 { throw failure(-process) }
     }
 
-    /// Call it on the main thread, with whose end the command is killed.
-    /// - Throws: `ExitCode` with the status that a shell would show for the command.
-    func run() throws {
-        let process = start()
-        guard process > 0 else {
-            try session.finish(.quit)
-            throw CommandFailure(description: "\(command[0]): \(String(cString: strerror(-process)))", status: 126)
-        }
-        let hasEnded = Completion()
-        startThread {
-            // The process keeps its number until the main thread takes its status.
-            var info = siginfo_t()
-            while waitid(P_PID, id_t(process), &info, WEXITED | WNOWAIT) != 0, errno == EINTR {}
-            hasEnded.complete()
-        }
-        while let signal = session.wait(for: hasEnded) {
-            if !Self.hasReachedJob(signal) { kill(process, signal.number) }
-        }
-        var status: Int32 = 0
-        waitpid(process, &status, 0)
+    /// Does not return, unless the program cannot be started.
+    func run(on playground: RunningPlayground, in session: ConsoleSession) throws {
+        let outer = ProcessInfo.processInfo.environment
+        let inner = playground.access.environment(over: outer)
+        let removed = outer.keys.filter { inner[$0] == nil }
+        let added = inner.filter { outer[$0.key] != $0.value }.map { "\($0)=\($1)" }.sorted()
+        let changes = (removed + added).flatMap(\.utf8CString)
+        let error = qd_foreground_start(changes, changes.count, sharesOutput)
+        let status = error == 0 ? awaitEnd(playground.board, session) : 0
         try session.finish(.quit)
-        let end = ChildProcess.End(status: status)
-        throw ExitCode(end.signal.map { 128 + $0 } ?? end.code)
+        guard error == 0 else { throw failure(error) }
+        if ChildProcess.End(status: status).signal != nil { qd_end_like(status) }
+        StandardStream.exit(ChildProcess.End(status: status).code)
     }
 
-    /// Returns the process, or a negative error number.
-    private func start() -> pid_t {
-        let words = [OwnExecutable.path, "bound", "--parent", "\(getpid())", "--"] + command
-        let environment = access.environment(over: ProcessInfo.processInfo.environment)
-        var arguments: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
-        var variables: [UnsafeMutablePointer<CChar>?] = environment.map { strdup("\($0)=\($1)") } + [nil]
-        defer { for text in arguments + variables { free(text) } }
-        return qd_start_foreground(&arguments, &variables)
+    private func failure(_ number: Int32) -> CommandFailure {
+        let failure = ProgramPath.failure(of: path, number)
+        return CommandFailure(description: failure.description, status: failure.status)
     }
 
-    /// The terminal sends the signals of its keys to the whole job. Many programs take a second one as an order to
-    /// skip their clean-up.
-    private static func hasReachedJob(_ signal: ProcessSignal) -> Bool {
-        guard signal == .interrupt || signal == .quit else { return false }
-        return [STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO].contains { tcgetpgrp($0) == getpgrp() }
+    /// Passes signals on, and returns the status of `waitpid`.
+    private func awaitEnd(_ board: FaultBoard, _ session: ConsoleSession) -> Int32 {
+        // The command's descendants at the time of each request to end.
+        var families: [Int32: Set<pid_t>] = [:]
+        while true {
+            let event = qd_foreground_wait(session.signals.descriptor, session.mailbox.descriptor)
+            _ = session.mailbox.take()
+            if event.has_ended {
+                // A shell that dies of the signal leaves its children behind, and their cluster is about to end.
+                guard let signal = ChildProcess.End(status: event.status).signal else { return event.status }
+                for child in families[signal] ?? [] where getpgid(child) == getpgrp() { kill(child, signal) }
+                return event.status
+            }
+            guard event.signal != 0 else { continue }
+            // Many programs take a second signal as an order to skip their clean-up.
+            if !event.is_shared {
+                if [SIGTERM, SIGHUP].contains(event.signal) {
+                    families[event.signal] = ProcessTree.descendants(of: process)
+                }
+                kill(process, event.signal)
+            }
+            if ProcessSignal(number: event.signal)?.asksToEnd == true { blocking { await Self.endPauses(board) } }
+        }
+    }
+
+    /// A command that `pause client` has stopped could not react.
+    private static func endPauses(_ board: FaultBoard) async {
+        for active in await board.active where active.fault.clientFault?.effect == .pause {
+            _ = try? await board.heal(active.fault)
+        }
     }
 }

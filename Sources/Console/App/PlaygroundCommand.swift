@@ -70,6 +70,7 @@ struct PlaygroundCommand: ParsableCommand {
         options.network = container.network
         let faultPort = try container.faultPort(environment, network: options.network, isReadOnly: console.isReadOnly)
         let program = command.isEmpty ? [] : try ForegroundCommand.resolve(command)
+        let foreground = try program.isEmpty ? nil : ForegroundCommand(program, sharesOutput: console.plain)
         let hasTerminal = isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1
         let printsJSON = program.isEmpty && !hasTerminal && !console.plain
         let setup = try playground.setup()
@@ -103,7 +104,7 @@ struct PlaygroundCommand: ParsableCommand {
         let session = try Self.session(opened, console, signals)
         guard printsJSON || !program.isEmpty else { return try session.run() }
         let ready = try session.startAndWait(for: start)
-        guard printsJSON else { return try ForegroundCommand(program, on: ready.access, in: session).run() }
+        if let foreground { return try foreground.run(on: ready, in: session) }
         var plain = PlainConsole(signals: signals, mailbox: mailbox, runner: opened.runner)
         plain.outlivesReader = true
         try session.finish(plain.run(hasStarted: true))

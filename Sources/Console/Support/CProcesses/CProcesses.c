@@ -96,27 +96,6 @@ static pid_t start(char *const arguments[], char *const environment[], int *inpu
     return pid;
 }
 
-pid_t qd_start_foreground(char *const arguments[], char *const environment[]) {
-    posix_spawnattr_t attributes;
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_init(&attributes);
-    posix_spawn_file_actions_init(&actions);
-    sigset_t none, ignored;
-    sigemptyset(&none);
-    // Other signals stay ignored if our own parent ignored them, as nohup does.
-    sigemptyset(&ignored);
-    sigaddset(&ignored, SIGPIPE);
-    posix_spawnattr_setsigmask(&attributes, &none);
-    posix_spawnattr_setsigdefault(&attributes, &ignored);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-    qd_keep_files(&actions);
-    pid_t pid = 0;
-    int error = posix_spawn(&pid, arguments[0], &actions, &attributes, arguments, environment);
-    posix_spawn_file_actions_destroy(&actions);
-    posix_spawnattr_destroy(&attributes);
-    return error ? -error : pid;
-}
-
 bool qd_end_with_parent(pid_t parent) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     // The parent may have ended before the call.

@@ -68,8 +68,7 @@ static bool is_output_shared(pid_t parent) {
     return is_shared;
 }
 
-/// Ends as the program did, for whoever waits for us.
-static void end_like(int status) {
+void qd_end_like(int status) {
     if (WIFSIGNALED(status)) {
         int number = WTERMSIG(status);
         struct rlimit none = {0, 0};
@@ -100,7 +99,7 @@ static pid_t start(char *const arguments[], int *error) {
         sigset_t none;
         sigemptyset(&none);
         sigprocmask(SIG_SETMASK, &none, NULL);
-        execv(arguments[0], arguments);
+        execvp(arguments[0], arguments);
         int reason = errno;
         (void)!write(told[1], &reason, sizeof reason);
         _exit(127);
@@ -182,6 +181,6 @@ int qd_keep_tree(pid_t parent, const char *name, char *const arguments[]) {
             else kill(-program, SIGCONT);
         }
     }
-    end_like(status);
+    qd_end_like(status);
     return 0;
 }

@@ -11,17 +11,51 @@ package enum ProgramPath {
     /// The command with the path of its program.
     package static func resolve(_ command: [String]) throws(Failure) -> [String] {
         let name = command.first ?? ""
-        guard name.contains("/") else {
-            if let path = find(name, in: folders(ProcessInfo.processInfo.environment)) {
-                return [path] + command.dropFirst()
-            }
-            let hint = isProgram("./" + name) ? ". For the one in this folder, write ./\(name)" : ""
-            let shell = name.contains(" ") ? ". For a line of the shell, write: sh -c '\(name)'" : ""
-            throw Failure(description: "\(name): there is no such program in PATH" + hint + shell, status: 127)
+        let places = places(of: name)
+        if let path = places.first(where: isProgram) { return [path] + command.dropFirst() }
+        for path in places {
+            if access(path, F_OK) == 0 { throw Failure(description: "\(path) is not an executable file", status: 126) }
+            if name.contains("/"), errno != ENOENT { throw failure(of: path, errno) }
         }
-        if isProgram(name) { return command }
-        guard access(name, F_OK) == 0 else { throw Failure(description: "\(name): no such file", status: 127) }
-        throw Failure(description: "\(name) is not an executable file", status: 126)
+        guard !name.contains("/") else { throw Failure(description: "\(name): no such file", status: 127) }
+        let hint = isProgram("./" + name) ? ". For the one in this folder, write ./\(name)" : ""
+        let shell = name.contains(" ") ? ". For a line of the shell, write: sh -c '\(name)'" : ""
+        throw Failure(description: "\(name): there is no such program in PATH" + hint + shell, status: 127)
+    }
+
+    /// The files that `execvp` tries. An empty entry of PATH is the working directory.
+    private static func places(of name: String) -> [String] {
+        guard !name.contains("/") else { return [name] }
+        let path = ProcessInfo.processInfo.environment["PATH"] ?? "/bin:/usr/bin"
+        let folders = name.isEmpty ? [] : path.split(separator: ":", omittingEmptySubsequences: false)
+        return folders.map { ($0.isEmpty ? "." : $0) + "/" + name }
+    }
+
+    /// Explains an error of `exec`. It reports "no such file" also for a script whose interpreter is missing.
+    package static func failure(of path: String, _ number: Int32) -> Failure {
+        var reason = String(cString: strerror(number)).lowercased()
+        if number == ENOENT, isProgram(path) {
+            let line = firstLine(of: path)
+            let interpreter = String(decoding: line.dropFirst(2).drop { $0 == 32 }.prefix { $0 > 32 }, as: UTF8.self)
+            if !line.starts(with: "#!".utf8) {
+                reason = "its loader is missing, so it was built for another system"
+            } else if line.last == 13 {
+                reason = "its lines end with CR LF, so its interpreter is not found. Convert it with dos2unix"
+            } else {
+                reason = "its interpreter \(interpreter) does not exist"
+            }
+        }
+        return Failure(description: "\(path): \(reason)", status: number == ENOENT ? 127 : 126)
+    }
+
+    /// The kernel reads 256 bytes of it.
+    private static func firstLine(of path: String) -> ArraySlice<UInt8> {
+        let file = open(path, O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else { return [] }
+        defer { close(file) }
+        var bytes = [UInt8](repeating: 0, count: 256)
+        let count = read(file, &bytes, bytes.count)
+        return bytes.prefix(max(0, count)).prefix { $0 != 10 }
     }
 
     package static func folders(_ environment: [String: String]) -> [String] {

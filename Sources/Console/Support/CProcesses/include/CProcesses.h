@@ -23,8 +23,6 @@ pid_t qd_start_filter(char *const arguments[], char *const environment[], int *i
 /// The same for a program that may ask the person something: it stays in our session and job, so it has the terminal, and ^C, ^\ and a closed
 /// window spare it. It should end when its standard input does.
 pid_t qd_start_asking(char *const arguments[], int *input, int *output, int *errors);
-/// Starts a program in our job, with our standard streams and the default signals. Returns its pid or -errno.
-pid_t qd_start_foreground(char *const arguments[], char *const environment[]);
 /// Called by such a program: from now on it is killed when the thread that started it ends (where the system can do that), also while it is
 /// stopped. False when the parent is not `parent` any more: too late, and the caller should end.
 bool qd_end_with_parent(pid_t parent);
@@ -38,6 +36,34 @@ int qd_tree_signal(void);
 /// Starts a small process that removes the directory `path` when this one has ended, however it ended (also by SIGKILL): it waits for the
 /// end of a pipe that only we hold. False when it could not be started.
 bool qd_remove_at_end(const char *path);
+
+/// Ends this process as one with this status of `waitpid` has ended, also by its signal.
+void qd_end_like(int status);
+
+// MARK: The command in the foreground, from the main thread
+
+/// Forks the process of a command, which waits for `qd_foreground_start`. So it has the signals, limits and descriptors
+/// that this process was given. It is killed when this process ends. Returns its pid or -errno. Call before any thread
+/// exists.
+/// - `line`: the arguments of `main`. The command begins at the index `first`.
+pid_t qd_foreground_prepare(char **line, int first);
+/// Runs the command, and lets go of the descriptors that are now its own. Returns 0, or the error of `execvp`.
+/// - `changes`: texts that end with NUL. `NAME=VALUE` sets a variable, and `NAME` removes it.
+int qd_foreground_start(const char *changes, size_t count, bool keeps_output);
+
+typedef struct {
+    /// A signal that this process has received. 0: none.
+    int signal;
+    /// The command has received it too, since it was sent to the whole job.
+    bool is_shared;
+    bool has_ended;
+    /// As `waitpid` reports it.
+    int status;
+} qd_foreground_event;
+/// Waits for a signal, for the command's end, or until `other` is readable. If job control stops the command, this
+/// process stops too.
+/// - `caught`: the pipe of `qd_install_signals`.
+qd_foreground_event qd_foreground_wait(int caught, int other);
 
 // MARK: Signals
 
