@@ -30,6 +30,10 @@ extension KeySummary {
 public struct ReceivedEvent: Hashable, Sendable {
     public var at: Moment
     public var change: WatchEvent
+    /// The general paths of the fields in which the value differs from the previous one. nil: it was not compared.
+    package var changedFields: [String]?
+    /// For the deletion of a key with a lease: the lease was gone just afterwards. nil: it is not known.
+    package var hasLeaseEnded: Bool?
 
     public init(_ change: WatchEvent, at: Moment) {
         self.change = change
@@ -42,4 +46,11 @@ public struct ReceivedEvent: Hashable, Sendable {
     public var isDelete: Bool { change.kind == .delete }
     /// nil if the event created the key, or if the earlier version is compacted.
     public var previousValue: [UInt8]? { change.previous?.value }
+    /// About the memory that it takes.
+    package var weightBytes: Int { 400 + 2 * kv.key.count + kv.value.count + (previousValue?.count ?? 0) }
+}
+
+extension Key {
+    /// The canary and the workload write below it.
+    package static let consolePrefix = "/quarterdeck/"
 }

@@ -3,6 +3,7 @@ import Testing
 @testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
+@testable import QuarterdeckValues
 @testable import QuarterdeckWidgets
 
 /// What is shown is what is stored, and nothing changes that the person did not change.

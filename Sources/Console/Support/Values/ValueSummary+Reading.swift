@@ -150,7 +150,7 @@ extension ValueSummary {
 
 extension YAMLNode {
     /// The beginning of a large value decides whether it is YAML.
-    private static let headBytes = 32 << 10
+    static let headBytes = 32 << 10
 
     /// The first document of a text in block style. Almost any text is a YAML scalar, and one line with a colon is
     /// more often a sentence, so neither counts.

@@ -1,5 +1,4 @@
 import Base
-import QuarterdeckKubernetes
 import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckValues
@@ -62,37 +61,21 @@ struct SideBySide: Overlay {
     }
 
     private mutating func compare() {
-        var texts: [(plain: [String], covered: [String])] = []
+        var values: [(key: Key, bytes: [UInt8]?)] = []
         for side in sides {
             switch side.content {
             case .loading, .failed: return
-            case .missing: texts.append(([], []))
-            case .value(let bytes):
-                let value = ShownValue(bytes)
-                let isBytes = value.readable.kind == .binary
-                var mode = value.modes[0]
-                if isBytes, mode == .hex, String(validating: bytes, as: UTF8.self) != nil { mode = .text }
-                if value.object != nil, bytes.first == UInt8(ascii: "{") { mode = .json }
-                let text = value.text(in: mode, limitBytes: Self.limitBytes)
-                if text.isCut { isCut = true }
-                texts.append((Self.lines(text), Self.lines(text.covered(of: side.key))))
+            case .missing: values.append((side.key, nil))
+            case .value(let bytes): values.append((side.key, bytes))
             }
         }
-        pair = PairedLines(texts[0].plain, texts[1].plain)
-        covered = texts.map { $0.covered.count == $0.plain.count ? $0.covered : $0.plain.map { _ in Secrets.cover } }
+        let texts = values.map { ComparedText($0.bytes, of: $0.key, limitBytes: Self.limitBytes) }
+        isCut = texts.contains(where: \.isCut)
+        pair = PairedLines(texts[0].lines, texts[1].lines)
+        covered = texts.map(\.coveredLines)
         layOut()
         // Begin at the first difference.
         page.select((rows.firstIndex { !$0.isSame } ?? 0) - 2)
-    }
-
-    /// JSON by its members, bytes as digits.
-    private static func lines(_ text: ShownValue.Text) -> [String] {
-        switch text.mode {
-        case .hex: HexText.dump(text.bytes).split(separator: "\n").map(String.init)
-        case .json:
-            LineDiff.rawLines((try? JSON.formatted(Escapes.reduced(text.bytes))).map { Array($0.utf8) } ?? text.bytes)
-        default: LineDiff.rawLines(text.bytes)
-        }
     }
 
     private var hasSecret: Bool { pair.map { [$0.left, $0.right] != covered } ?? false }
@@ -115,8 +98,9 @@ struct SideBySide: Overlay {
             let (old, new) = (line.left.map { texts[0][$0] }, line.right.map { texts[1][$0] })
             var common = (head: 0, tail: 0)
             if !line.isSame, let old, let new { common = PairedLines.common(old, new) }
-            let left = ValueDocument.wrapped(Self.spans(old, line.isSame ? .text : .delete, common), textColumns)
-            let right = ValueDocument.wrapped(Self.spans(new, line.isSame ? .text : .add, common), textColumns)
+            let (removed, added): (Slot, Slot) = line.isSame ? (.text, .text) : (.delete, .add)
+            let left = ValueDocument.wrapped(ComparedText.spans(old, removed, common), textColumns)
+            let right = ValueDocument.wrapped(ComparedText.spans(new, added, common), textColumns)
             for part in 0..<max(left.count, right.count) {
                 var row = Row(isSame: line.isSame)
                 if old != nil, part < left.count { row.left = Cell(line: part == 0 ? line.left! + 1 : nil, spans: left[part]) }
@@ -125,17 +109,6 @@ struct SideBySide: Overlay {
             }
         }
         page.resize(to: rows.count)
-    }
-
-    /// The part in which two lines differ is bold, for terminals without colours.
-    private static func spans(_ line: String?, _ slot: Slot, _ common: (head: Int, tail: Int)) -> [Span] {
-        guard let line else { return [] }
-        if slot == .text { return ValueText.spans(line.utf8) }
-        let head = line.prefix(common.head), tail = line.dropFirst(common.head).suffix(common.tail)
-        let middle = line.dropFirst(common.head).dropLast(common.tail)
-        return (head.isEmpty ? [] : ValueText.spans(head.utf8, slot))
-            + (middle.isEmpty ? [] : ValueText.spans(middle.utf8, slot).map { Span($0.text, Style(foreground: $0.style.foreground, attributes: .bold)) })
-            + (tail.isEmpty ? [] : ValueText.spans(tail.utf8, slot))
     }
 
     mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool {

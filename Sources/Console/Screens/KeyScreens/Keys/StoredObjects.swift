@@ -12,8 +12,8 @@ extension StoredObject {
     private static let comparedBytes = 64 << 10
 
     /// The lines of an object that is not stored as JSON, for comparing versions.
-    package static func lines(_ value: [UInt8]) -> [String]? {
-        guard value.first != UInt8(ascii: "{"), value.count < comparedBytes else { return nil }
+    package static func lines(_ value: [UInt8], _ limitBytes: Int = 0) -> [String]? {
+        guard value.first != UInt8(ascii: "{"), value.count < max(comparedBytes, limitBytes) else { return nil }
         return StoredObject(value)?.yaml.plainLines
     }
 }

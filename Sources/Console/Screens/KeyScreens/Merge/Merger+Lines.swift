@@ -1,3 +1,5 @@
+import QuarterdeckValues
+
 extension Merger {
     /// Merges a text by lines. Returns nil, a conflict, if a changed line may belong to another record afterwards.
     ///

@@ -1,3 +1,5 @@
+import QuarterdeckValues
+
 /// Merges two edits of one base. Where both changed the same thing in different ways, `winner` decides.
 ///
 /// `ValueMerge` runs it once for each side. The places where the two results differ are the conflicts.

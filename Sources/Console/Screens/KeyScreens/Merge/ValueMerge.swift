@@ -1,5 +1,6 @@
 import QuarterdeckKubernetes
 import QuarterdeckModel
+import QuarterdeckValues
 import QuarterdeckYAML
 
 /// The merge of the user's edit with another client's change, as a text for the editor.

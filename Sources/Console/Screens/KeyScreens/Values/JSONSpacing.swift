@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckValues
 
 /// The blanks of a JSON value that is shown with a line for each member. They are restored when it is written, so that unchanged parts keep their bytes.
 struct JSONSpacing: Hashable, Sendable {

@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckValues
 
 /// Differences between texts by lines. Lines are compared as they are stored and shown as `ValueText` draws them.
 package enum LineDiff {

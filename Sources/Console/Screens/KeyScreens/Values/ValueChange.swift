@@ -18,13 +18,15 @@ struct ValueChange: Hashable, Sendable {
     static let limitBytes = 16 << 10
 
     /// In the order of the value. nil: the values are binary or too large. An empty list: only blanks differ.
-    static func between(_ old: [UInt8], _ new: [UInt8]) -> [ValueChange]? {
-        between(old, new) { $0 }
+    static func between(_ old: [UInt8], _ new: [UInt8], limitBytes: Int = limitBytes) -> [ValueChange]? {
+        between(old, new, limitBytes) { $0 }
     }
 
     /// - Parameter shown: changes each text before the comparison.
-    fileprivate static func between(_ old: [UInt8], _ new: [UInt8], shown: ([UInt8]) -> [UInt8]) -> [ValueChange]? {
-        if let old = StoredObject.lines(old), let new = StoredObject.lines(new) {
+    fileprivate static func between(
+        _ old: [UInt8], _ new: [UInt8], _ limitBytes: Int, shown: ([UInt8]) -> [UInt8]
+    ) -> [ValueChange]? {
+        if let old = StoredObject.lines(old, limitBytes), let new = StoredObject.lines(new, limitBytes) {
             let lines = [old, new].map { LineDiff.rawLines(shown(Array($0.joined(separator: "\n").utf8))) }
             return between(lines[0], lines[1], isYAML: true)
         }
@@ -41,16 +43,31 @@ struct ValueChange: Hashable, Sendable {
     }
 
     private static func between(json old: [UInt8], _ new: [UInt8]) -> [ValueChange]? {
-        guard let old = JSONNode(old), let new = JSONNode(new) else { return nil }
-        var changes: [ValueChange] = []
-        JSONNode.compare(old, new, path: "", &changes)
-        return changes
+        guard let old = FieldDocument(json: old), let new = FieldDocument(json: new) else { return nil }
+        return FieldDifference.between(old, new).map { field in
+            ValueChange(
+                ValueText.plain(field.path.text.utf8), field.old.map(old.json)?[...], field.new.map(new.json)?[...])
+        }
     }
+
+    /// Long texts begin shortly before their first difference.
+    private init(_ path: String, _ old: ArraySlice<UInt8>?, _ new: ArraySlice<UInt8>?) {
+        let shared = zip(old ?? [], new ?? []).prefix { $0 == $1 }.count
+        func text(_ bytes: ArraySlice<UInt8>) -> String {
+            guard shared > 1_000 else { return ValueText.plain(bytes) }
+            return "…" + ValueText.plain(bytes.dropFirst(shared - 40).drop { $0 & 0xc0 == 0x80 })
+        }
+        self.init(path: path, old: old.map(text), new: new.map(text))
+    }
+
+    init(path: String, old: String? = nil, new: String? = nil) { (self.path, self.old, self.new) = (path, old, new) }
 
     private static func between(_ old: [String], _ new: [String], isYAML: Bool) -> [ValueChange] {
         let isOneLine = max(old.count, new.count) == 1
-        return PairedLines(old, new).rows.filter { !$0.isSame }.flatMap { row -> [ValueChange] in
-            if isYAML {
+        let rows = PairedLines(old, new).rows.filter { !$0.isSame }
+        return rows.flatMap { row -> [ValueChange] in
+            // Each path costs a pass over the lines before it.
+            if isYAML, rows.count * new.count <= 4_000_000 {
                 let left = row.left.map { field(at: $0, in: old) }, right = row.right.map { field(at: $0, in: new) }
                 if let left, let right, left.path == right.path { return [ValueChange(path: left.path, old: left.text, new: right.text)] }
                 return [left.map { ValueChange(path: $0.path, old: $0.text) }, right.map { ValueChange(path: $0.path, new: $0.text) }].compactMap(\.self)
@@ -59,8 +76,8 @@ struct ValueChange: Hashable, Sendable {
             // The indentation is left out, unless nothing else differs.
             let lines = [row.left.map { old[$0][...] }, row.right.map { new[$0][...] }],
                 bare = lines.map { $0?.drop { $0 == " " || $0 == "\t" } }
-            let texts = (isOneLine || bare[0] == bare[1] ? lines : bare).map { $0.map { ValueText.plain($0.utf8) } }
-            return [ValueChange(path: path, old: texts[0], new: texts[1])]
+            let texts = (isOneLine || bare[0] == bare[1] ? lines : bare).map { $0.map { ArraySlice($0.utf8) } }
+            return [ValueChange(path, texts[0], texts[1])]
         }
     }
 
@@ -85,95 +102,12 @@ struct ValueChange: Hashable, Sendable {
     }
 }
 
-/// A JSON value with its members in their order.
-private indirect enum JSONNode {
-    case leaf(String)
-    case object([(name: String, value: JSONNode)])
-    case array([JSONNode])
-
-    /// nil: the bytes are not an object or an array in JSON.
-    init?(_ bytes: [UInt8]) {
-        guard ValueDocument.looksLikeJSON(bytes), let tokens = try? JSON.tokens(bytes) else { return nil }
-        var next = 0
-        self = JSONNode.read(bytes, tokens, &next)
-    }
-
-    /// The tokens are those of a valid document.
-    private static func read(_ bytes: [UInt8], _ tokens: [JSON.Token], _ next: inout Int) -> JSONNode {
-        func byte(_ index: Int) -> UInt8 { bytes[tokens[index].range.lowerBound] }
-        func text(_ index: Int) -> String { ValueText.plain(bytes[tokens[index].range]) }
-        let first = next
-        next += 1
-        guard tokens[first].kind == .punctuation else { return .leaf(text(first)) }
-        let isObject = byte(first) == UInt8(ascii: "{")
-        var members: [(name: String, value: JSONNode)] = []
-        while tokens[next].kind != .punctuation || ![UInt8(ascii: "}"), UInt8(ascii: "]")].contains(byte(next)) {
-            if tokens[next].kind == .punctuation, byte(next) == UInt8(ascii: ",") {
-                next += 1
-                continue
-            }
-            var name = ""
-            if isObject {
-                name = text(next)
-                next += 2
-            }
-            members.append((name, read(bytes, tokens, &next)))
-        }
-        next += 1
-        return isObject ? .object(members) : .array(members.map(\.value))
-    }
-
-    var text: String {
-        switch self {
-        case .leaf(let text): text
-        case .object(let members): "{" + members.map { "\($0.name): \($0.value.text)" }.joined(separator: ", ") + "}"
-        case .array(let items): "[" + items.map(\.text).joined(separator: ", ") + "]"
-        }
-    }
-
-    static func compare(_ old: JSONNode, _ new: JSONNode, path: String, _ changes: inout [ValueChange]) {
-        func member(_ name: String) -> String {
-            let plain = name.dropFirst().dropLast()
-            let isPlain = !plain.isEmpty && plain.allSatisfy { $0.isLetter || $0.isNumber || "_-".contains($0) }
-            return isPlain ? path.isEmpty ? String(plain) : "\(path).\(plain)" : "\(path)[\(name)]"
-        }
-        switch (old, new) {
-        case (.object(let old), .object(let new)):
-            let former = Dictionary(old.map { ($0.name, $0.value) }) { first, _ in first }, names = Set(new.map(\.name))
-            // Members with the same name cannot be paired.
-            guard former.count == old.count, names.count == new.count else {
-                let texts = [JSONNode.object(old).text, JSONNode.object(new).text]
-                if texts[0] != texts[1] { changes.append(ValueChange(path: path, old: texts[0], new: texts[1])) }
-                return
-            }
-            for item in old where !names.contains(item.name) { changes.append(ValueChange(path: member(item.name), old: item.value.text)) }
-            for item in new {
-                if let value = former[item.name] {
-                    compare(value, item.value, path: member(item.name), &changes)
-                } else {
-                    changes.append(ValueChange(path: member(item.name), new: item.value.text))
-                }
-            }
-        case (.array(let old), .array(let new)):
-            // Items that were added or removed move the others.
-            let oldTexts = old.map(\.text), newTexts = new.map(\.text)
-            guard old.count != new.count else {
-                for index in old.indices where oldTexts[index] != newTexts[index] { compare(old[index], new[index], path: "\(path)[\(index)]", &changes) }
-                return
-            }
-            let matches = LineDiff.matches(oldTexts, newTexts), kept = Set(matches.map(\.old)), known = Set(matches.map(\.new))
-            for index in old.indices where !kept.contains(index) { changes.append(ValueChange(path: "\(path)[\(index)]", old: oldTexts[index])) }
-            for index in new.indices where !known.contains(index) { changes.append(ValueChange(path: "\(path)[\(index)]", new: newTexts[index])) }
-        default:
-            if old.text != new.text { changes.append(ValueChange(path: path, old: old.text, new: new.text)) }
-        }
-    }
-}
-
 extension [ValueChange] {
     /// These changes between two values, without their secrets. A secret that has changed is still listed.
-    func covered(_ old: [UInt8], _ new: [UInt8], of key: Key) -> [ValueChange] {
-        let visible = ValueChange.between(old, new) { Secrets.covered($0, of: key) } ?? []
+    func covered(
+        _ old: [UInt8], _ new: [UInt8], of key: Key, limitBytes: Int = ValueChange.limitBytes
+    ) -> [ValueChange] {
+        let visible = ValueChange.between(old, new, limitBytes) { Secrets.covered($0, of: key) } ?? []
         let paths = Set(visible.map(\.path))
         let cover = Secrets.cover
         return visible
@@ -184,18 +118,24 @@ extension [ValueChange] {
 
     /// As many changes as fit, or their number. Old texts are quiet, and new ones are bright.
     package func spans(width: Int) -> [Span] {
+        guard count > 3 else { return texts(width: width) }
+        let number = Span(Format.plural(Int64(count), "change"), .title)
+        let (paths, room) = (map(\.path).joined(separator: ", "), width - number.text.cellWidth - 2)
+        return paths.isEmpty || room < 10 ? [number] : [number, Span("  "), Span(Format.fitted(paths, room), .dim)]
+    }
+
+    /// As many changes as fit, and the number of the others. A long change is shortened in favour of the next.
+    func texts(width: Int) -> [Span] {
         guard let first else { return [Span("only blanks differ", .dim)] }
-        let count = Span(Format.plural(Int64(self.count), "change"), .title)
-        if self.count > 3 {
-            let paths = map(\.path).joined(separator: ", ")
-            return paths.isEmpty || count.text.cellWidth + 12 > width ? [count] : [count, Span("  "), Span(Format.fitted(paths, width - count.text.cellWidth - 2), .dim)]
+        for shown in stride(from: Swift.min(count, width / 10), to: 0, by: -1) {
+            let rest = count > shown ? [Span("   +\(count - shown)", .dim)] : []
+            let share = (width - rest.cellWidth + 3) / shown - 3
+            for limit in shown > 1 ? [nil, Swift.max(48, share)] : [nil] {
+                let spans = prefix(shown).map { $0.spans(width: limit) }.joined(by: [Span("   ")]) + rest
+                if spans.cellWidth <= width { return spans }
+            }
         }
-        for shown in stride(from: self.count, to: 0, by: -1) {
-            let rest = self.count - shown
-            let spans = prefix(shown).map { $0.spans(width: nil) }.joined(by: [Span("   ")]) + (rest > 0 ? [Span("   +\(rest)", .dim)] : [])
-            if spans.cellWidth <= width { return spans }
-        }
-        let more = self.count > 1 ? [Span(" +\(self.count - 1)", .dim)] : []
+        let more = count > 1 ? [Span(" +\(count - 1)", .dim)] : []
         return first.spans(width: width - more.cellWidth) + more
     }
 }
@@ -207,11 +147,15 @@ extension [[Span]] {
 extension ValueChange {
     /// - Parameter width: the texts are cut to fit into it. nil: they are not cut.
     fileprivate func spans(width: Int?) -> [Span] {
-        let name = path.isEmpty ? [] : [Span(width.map { Format.fittedTail(path, $0 / 2) } ?? path, .jsonKey), Span("  ")]
+        // The path gives way to the texts, down to a third of the room.
+        let needed = (old?.cellWidth ?? 5) + (new?.cellWidth ?? 5) + 5
+        let shortPath = width.map { Self.fitted(path: path, Swift.max($0 / 3, $0 - needed)) } ?? path
+        let name = path.isEmpty ? [] : [Span(shortPath, .jsonKey), Span("  ")]
         let room = width.map { Swift.max(4, $0 - name.cellWidth) }
         func fitted(_ text: String, _ width: Int?) -> String { width.map { Format.fitted(text, $0) } ?? text }
         switch (old, new) {
-        case (let old?, let new?):
+        case (var old?, var new?):
+            if let room, old.cellWidth + new.cellWidth + 3 > room { Self.dropSharedStart(&old, &new, (room - 3) / 2) }
             // The old text gets the room that the new one leaves.
             let half = room.map { Swift.max(2, ($0 - 3) / 2) }, left = room.map { Swift.max(half!, $0 - 3 - new.cellWidth) }
             let before = fitted(old, left)
@@ -220,5 +164,24 @@ extension ValueChange {
         case (let old?, nil): return name + [Span("removed ", .dim), Span(fitted(old, room.map { $0 - 8 }), .dim)]
         case (nil, nil): return name
         }
+    }
+
+    /// A cut path begins with a whole name if it can.
+    private static func fitted(path: String, _ width: Int) -> String {
+        let tail = Format.fittedTail(path, width)
+        guard tail != path, let dot = tail.dropLast().firstIndex(of: ".") else { return tail }
+        return "…" + tail[tail.index(after: dot)...]
+    }
+
+    /// Removes the start that two texts share, if a cut to `width` would hide their first difference.
+    private static func dropSharedStart(_ old: inout String, _ new: inout String, _ width: Int) {
+        let shared = zip(old, new).prefix { $0 == $1 }.count
+        guard shared > width * 2 / 3 else { return }
+        // The rest fills the room, and does not begin inside a number.
+        var start = Swift.min(shared - width / 4, Swift.max(old.count, new.count) - width + 1)
+        let digits = old.prefix(Swift.max(0, start)).reversed().prefix { $0.isNumber || $0 == "." }.count
+        if digits < 12 { start -= digits }
+        guard start > 1 else { return }
+        (old, new) = ("…" + old.dropFirst(start), "…" + new.dropFirst(start))
     }
 }

@@ -27,6 +27,8 @@ package struct StoredObject: Hashable, Sendable {
 
     package var yaml: YAMLText { YAMLText(tree, comments: comments) }
 
+    package var json: [UInt8] { JSONText.write(tree) }
+
     /// The first lines, which cost no more than they are.
     package func yaml(lines: Int) -> YAMLText { YAMLText(tree, comments: comments, limit: lines) }
 

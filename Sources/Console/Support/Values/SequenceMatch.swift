@@ -1,12 +1,14 @@
 /// The common parts of two sequences.
-enum SequenceMatch {
+package enum SequenceMatch {
     /// Sequences that differ in more places are taken as replaced between their equal heads and tails: time and memory grow with the
     /// number of differences times the length, and with its square.
     static let differenceLimit = 500
 
     /// Pairs of equal elements, ascending, as many as there can be. (Myers, An O(ND) difference algorithm, 1986)
     /// - Parameter tableLimit: up to this length a table is used, which finds the longest common part whatever was changed.
-    static func matches<Element: Hashable>(_ old: [Element], _ new: [Element], tableLimit: Int = 0) -> [(old: Int, new: Int)] {
+    package static func matches<Element: Hashable>(
+        _ old: [Element], _ new: [Element], tableLimit: Int = 0
+    ) -> [(old: Int, new: Int)] {
         var head = 0
         while head < old.count, head < new.count, old[head] == new[head] { head += 1 }
         var tail = 0
@@ -28,7 +30,7 @@ enum SequenceMatch {
     }
 
     /// The parts between the matches: `old` was replaced by `new`.
-    static func differences<Element: Hashable>(
+    package static func differences<Element: Hashable>(
         _ old: [Element], _ new: [Element]
     ) -> [(old: Range<Int>, new: Range<Int>)] {
         var result: [(old: Range<Int>, new: Range<Int>)] = []
