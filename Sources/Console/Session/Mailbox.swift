@@ -12,6 +12,8 @@ package final class Mailbox: Sendable {
         /// The index of a waiting `.cluster`: only the newest state has to be drawn.
         var clusterIndex: Int?
         var isWoken = false
+        /// The memory of the waiting events of watches.
+        var weightBytes = 0
     }
 
     private let state = Mutex(State())
@@ -74,6 +76,9 @@ package final class Mailbox: Sendable {
                 }
                 state.clusterIndex = state.events.count
             }
+            if case .watch(_, .events(let events)) = event {
+                state.weightBytes = events.reduce(state.weightBytes) { $0 + $1.weightBytes }
+            }
             state.events.append(event)
             defer { state.isWoken = true }
             return !state.isWoken
@@ -93,13 +98,15 @@ package final class Mailbox: Sendable {
 
     /// Returns when the console's thread has caught up. A faster stream waits here, and so does its server.
     package func room() async {
-        while state.withLock({ $0.events.count > Mailbox.backlogLimit }), !Task.isCancelled {
+        while state.withLock({ $0.events.count > Self.backlogLimit || $0.weightBytes > Self.backlogLimitBytes }) {
+            if Task.isCancelled { return }
             try? await Task.sleep(for: .milliseconds(10))
         }
     }
 
     /// The number of waiting posts from which on streams have to wait: two seconds' worth of frames.
     private static let backlogLimit = 64
+    private static let backlogLimitBytes = 4 << 20
 
     private func wake() {
         var byte: UInt8 = 1

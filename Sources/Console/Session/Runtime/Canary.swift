@@ -13,7 +13,7 @@ import Synchronization
 /// ten seconds after the last sign of trouble in its own writes. It has no connection and no task while it does not
 /// run.
 final class Canary: Sendable {
-    static let prefix = "/quarterdeck/canary/"
+    static let prefix = Key.consolePrefix + "canary/"
     static let periodNanoseconds: Int64 = 20_000_000
     private static let timeoutNanoseconds: Int64 = 1_000_000_000
     /// Slower writes are a sign of trouble.

@@ -5,54 +5,6 @@ import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTransfer
-import Synchronization
-
-/// Collects items and passes them on once a frame, so that ten thousand a second become thirty messages for the
-/// console's thread. After a pause, the first item is passed on at once.
-final class FrameBatcher<Item: Sendable>: Sendable {
-    private struct State {
-        var items: [Item] = []
-        var lastFlush: Int64 = 0
-        var isScheduled = false
-    }
-
-    private static var frameNanoseconds: Int64 { 33_000_000 }
-    private let state = Mutex(State())
-    private let tasks: TaskTree
-    private let pass: @Sendable ([Item]) -> Void
-
-    init(in tasks: TaskTree, _ pass: @escaping @Sendable ([Item]) -> Void) {
-        self.tasks = tasks
-        self.pass = pass
-    }
-
-    func add(_ items: [Item]) {
-        let now = Clock.monotonicNanoseconds()
-        let wait = state.withLock { state -> Int64? in
-            state.items += items
-            guard !state.isScheduled else { return nil }
-            state.isScheduled = true
-            return max(0, state.lastFlush + Self.frameNanoseconds - now)
-        }
-        guard let wait else { return }
-        if wait == 0 { return flush() }
-        tasks.add {
-            if (try? await Task.sleep(for: .nanoseconds(wait))) != nil { self.flush() }
-        }
-    }
-
-    func flush() {
-        let items = state.withLock { state in
-            defer {
-                state.items = []
-                state.isScheduled = false
-                state.lastFlush = Clock.monotonicNanoseconds()
-            }
-            return state.items
-        }
-        if !items.isEmpty { pass(items) }
-    }
-}
 
 /// One watch of the Watch view. It reports events once a frame, and changes of its own state.
 final class WatchPump: Sendable {
@@ -70,12 +22,14 @@ final class WatchPump: Sendable {
             case .prefix(let prefix): .prefix(prefix)
             }
         let batcher = FrameBatcher<ReceivedEvent>(in: tasks) { mailbox.post(.watch(id, .events($0))) }
+        let examiner = EventExaminer(client: client)
         watch = LastingWatch(
             client: client, range: range, from: fromRevision, wantsPrevious: true, retries: retries,
             lostAt: { monitor.lostAt($0) }
         ) { news in
             // Show earlier events first.
             batcher.flush()
+            if case .live(let revision) = news { examiner.wentLive(at: revision) }
             let update: WatchUpdate =
                 switch news {
                 case .live(let revision): .live(revision: revision)
@@ -92,8 +46,8 @@ final class WatchPump: Sendable {
                 mailbox.post(.watch(id, .progress(revision: batch.header.revision)))
                 return
             }
-            let now = Clock.now()
-            batcher.add(batch.events.map { ReceivedEvent($0, at: now) })
+            let events = await examiner.examine(batch.events)
+            batcher.add(events, weightBytes: events.reduce(0) { $0 + $1.weightBytes })
             await mailbox.room()
         }
     }
