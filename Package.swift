@@ -197,7 +197,10 @@ let console = [
         ]),
     module(
         "Console/Screens/KeyScreens",
-        ["Auth", "Base", "Kubernetes", "Model", "ScreenKit", "Values", "Widgets", "YAML", "Algorithms"]),
+        [
+            "Auth", "Base", "Kubernetes", "Ledger", "Model", "ScreenKit", "Values", "Widgets", "YAML", "Algorithms",
+            "DequeModule",
+        ]),
     module(
         "Console/Screens/ClusterScreens",
         ["Base", "KeyScreens", "Ledger", "Model", "ScreenKit", "Widgets", "Algorithms"]),

@@ -50,6 +50,7 @@ public enum ConsoleCommand: Hashable, Sendable {
     case leavePast
     /// Clear the terminal and draw everything again.
     case redraw
+    case ringBell
     case suspend
     /// Stop everything that was started and leave.
     case quit

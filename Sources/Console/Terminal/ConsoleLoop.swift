@@ -252,6 +252,7 @@ package final class ConsoleLoop {
         switch command {
         case .quit: end = end ?? .quit
         case .suspend: suspend()
+        case .ringBell: terminal.write("\u{7}")
         case .redraw:
             renderer.invalidate()
             needsFrame = true

@@ -127,6 +127,27 @@ extension Integration {
             }
         }
 
+        @Test func aWatchTellsAnEndedLeaseFromADeletion() async throws {
+            try await withEtcd(1) { cluster in
+                try await cluster.etcdctl("put", "w/route", #"{"uri":"/","status":1}"#)
+                let terminal = try attach(cluster)
+                terminal.send("3")
+                try terminal.wait("the offered prefix", seconds: 30) { $0.text.contains("w/*") }
+                terminal.send("j\r")
+                try terminal.wait("a live watch") { $0.text.contains("is live") }
+                for (key, seconds) in [("w/deleted", "600"), ("w/expired", "4")] {
+                    let granted = try await cluster.etcdctl("lease", "grant", seconds)
+                    try await cluster.etcdctl("put", key, "pg-1", "--lease", String(granted.split(separator: " ")[1]))
+                }
+                try await cluster.etcdctl("del", "w/deleted")
+                try await cluster.etcdctl("put", "w/route", #"{"uri":"/","status":0}"#)
+                try terminal.wait("the expiry, the deletion and the changed field", seconds: 60) { screen in
+                    ["◷ w/expired", "− w/deleted", "status  1 → 0"].allSatisfy { screen.text.contains($0) }
+                }
+                try end(terminal)
+            }
+        }
+
         @Test func keysSayThatNobodyLeadsAndComeBackByThemselves() async throws {
             try await withEtcd(3) { cluster in
                 try await cluster.etcdctl("put", "kept", "value-of-it")

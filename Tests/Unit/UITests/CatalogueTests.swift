@@ -8,9 +8,9 @@ import Testing
 
 @Suite struct CatalogueTests {
     /// What keys mean in each panel of each screen, with the way to it.
-    static let places: [(keys: [KeyPress], stack: [Context])] = Screens.all.flatMap { screen in
-        screen.panels.enumerated().map { number, panel in
-            ([KeyPress(Character(screen.id.keyLabel))] + Array(repeating: KeyPress(.tab), count: number),
+    static let places: [(key: KeyPress, panel: Panel, stack: [Context])] = Screens.all.flatMap { screen in
+        screen.panels.map { panel in
+            (KeyPress(Character(screen.id.keyLabel)), panel,
              screen.contexts.filter { $0.panels.isEmpty || $0.panels.contains(panel) } + [.everywhere, .course])
         }
     }
@@ -58,7 +58,8 @@ import Testing
         }
         for place in Self.places {
             var session = Session(Size(columns: 120, rows: 36))
-            for key in place.keys { session.press(key) }
+            session.press(place.key)
+            for _ in 0..<10 where session.model.panel != place.panel { session.press(.tab) }
             check(session, place.stack)
         }
         var editing = Session(Size(columns: 120, rows: 36))

@@ -94,7 +94,7 @@ import Testing
         let event = ReceivedEvent(
             at: session.model.now, revision: 9, isDelete: false, key: key, value: versions[1].value,
             previousValue: versions[0].value, version: 2, lease: 0)
-        WatchScreen.act(in: &session.model) { $0.state.sessions[0].append([event]) }
+        session.tell(.watch(WatchID(number: 1), .events([event])))
         expectCovered("")
         session.type("u")
         #expect(session.screen.contains("Zq7") && session.screen.contains("u covers"), "\(session.screen)")

@@ -119,6 +119,7 @@ struct FakeCluster {
             switch command {
             case .copyToClipboard(let id, _), .saveScreen(let id), .export(let id, _, _):
                 return [.finished(CommandResult(request: id, outcome: .done(revision: revision, detail: nil), durationMicroseconds: 1_900))]
+            case .ringBell: return []
             case .openEditor, .useTheme, .watchClusters, .openCluster, .openPast, .openRecording, .leavePast, .redraw, .suspend, .quit: return []
             }
         }

@@ -125,9 +125,14 @@ import Testing
                         check(chaos.panels.map(\.rect) + [chaos.course], body, "chaos \(columns)x\(rows), \(members) members, \(focus)")
                     }
                 }
-                for watches in [0, 1, 5, 40] {
-                    let watch = WatchLayout(body: body, watches: watches)
-                    check([watch.list, watch.stream, watch.event], body, "watch \(columns)x\(rows), \(watches) watches")
+                for count in [0, 1, 5, 40] {
+                    for focus in WatchScreen.panels {
+                        let watch = WatchLayout(
+                            body: body, watches: count, families: 3 * (count / 2), pins: count % 4, focus: focus,
+                            isEnlarged: false)
+                        let panels = [watch.list, watch.busy, watch.stream, watch.change, watch.pins]
+                        check(panels, body, "watch \(columns)x\(rows), \(count) watches, \(focus)")
+                    }
                 }
             }
         }

@@ -69,10 +69,10 @@ import Testing
 
     @Test func aCompactionNamesWhatWasMissedAndNothingElseIsSaid() {
         var session = WatchTests.open()
-        session.tell(.watch(WatchID(number: 1), .live(revision: 100)))
-        session.tell(.watch(WatchID(number: 1), .resuming(afterRevision: 1_204, reason: "lost n3")))
-        session.tell(.watch(WatchID(number: 1), .live(revision: 1_500)))
-        session.tell(.watch(WatchID(number: 1), .compacted(compactRevision: 1_388, after: 1_204)))
+        session.type("a/app/\n")
+        session.tell(.watch(WatchID(number: 2), .resuming(afterRevision: 1_204, reason: "lost n3")))
+        session.tell(.watch(WatchID(number: 2), .live(revision: 1_500)))
+        session.tell(.watch(WatchID(number: 2), .compacted(compactRevision: 1_388, after: 1_204)))
         #expect(session.screen.contains("what changed from rev 1,205 to 1,388 is lost: it was compacted"))
         #expect(!session.screen.contains("no event missed"))
     }

@@ -174,11 +174,11 @@ import Testing
 
     // MARK: Lines that come all the time
 
-    @Test(arguments: [false, true]) func newLinesAreFollowedUntilThePersonMoves(newestFirst: Bool) {
-        var lines = LineBuffer<Int>(limit: 100, newestFirst: newestFirst)
+    @Test func newLinesAreFollowedUntilThePersonMoves() {
+        var lines = LineBuffer<Int>(limit: 100)
         lines.cursor.fit(Rect(column: 0, row: 0, columns: 40, rows: 10))
         lines.append(0..<50) { _ in true }
-        let newest = newestFirst ? Verb.top : .bottom, older = newestFirst ? Verb.down : .up, newer = newestFirst ? Verb.up : .down
+        let (newest, older, newer) = (Verb.bottom, Verb.up, Verb.down)
         func inSight() -> [Int] { Array(lines.rows.dropFirst(lines.cursor.top).prefix(10)) }
         func move(_ verb: Verb) {
             lines.cursor.move(verb)

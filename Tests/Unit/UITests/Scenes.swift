@@ -131,30 +131,9 @@ enum Scene: String, CaseIterable {
             run(.overview, &s)
             s.press(.control("c"))
         case .watch:
-            s.tell(.cluster(s.model.cluster))
-            s.press(KeyPress("3"), KeyPress("a"))
-            s.type("/app/\n")
-            s.press(KeyPress("a"))
-            s.type("/locks/\n")
-            s.wait()
-            s.press(.backTab)
-            s.press(KeyPress("g"))
-            s.press(KeyPress("k"), KeyPress(.enter))
-            var revision: Revision = 48_000
-            for second in 0..<30 {
-                var list: [ReceivedEvent] = []
-                for index in 0..<(10 + (second * 7) % 13) {
-                    revision += 1
-                    let isDelete = index % 7 == 3
-                    list.append(ReceivedEvent(at: s.model.now, revision: revision, isDelete: isDelete, key: Key("/app/web/cfg/\(["flags", "limits", "motd"][index % 3])"),
-                                           value: isDelete ? [] : Array(#"{"rps":\#(revision)}"#.utf8), previousValue: index % 5 == 0 ? nil : Array(#"{"rps":\#(revision - 3)}"#.utf8), version: index % 5 == 0 ? 1 : 14, lease: 0))
-                }
-                s.tell(.watch(WatchID(number: 1), .events(list)))
-                s.wait(1_000)
-            }
-            s.tell(.watch(WatchID(number: 1), .resuming(afterRevision: revision, reason: "lost n3")))
-            s.tell(.watch(WatchID(number: 1), .resumed(afterRevision: revision, endpoint: "n2", milliseconds: 212)))
-            s.tell(.cluster(s.model.cluster))
+            var feed = WatchFeed(playingIn: s)
+            feed.playFailover()
+            s = feed.session
         case .chaosQuiet:
             s.tell(.cluster(s.model.cluster))
             s.tell(.faultSupport(FaultSupport(reasons: [.diskSlow: "needs our own nodes", .diskStuck: "needs our own nodes", .diskFull: "needs our own nodes", .diskBroken: "needs our own nodes", .clockJump: "needs our own nodes", .clockDrift: "needs our own nodes", .tornTail: "needs our own nodes"])))
@@ -189,15 +168,14 @@ enum Scene: String, CaseIterable {
         case .mosaic:
             Sample.chaos(&s)
             Sample.logs(&s)
-            s.press(KeyPress("3"), KeyPress("a"))
-            s.type("/app/\n")
+            s.type("3xa/app/\n")
             let now = s.model.now
             let events = (0..<40).map { (index: Int) -> ReceivedEvent in
                 let key = Key("/app/web/cfg/" + ["flags", "limits", "motd"][index % 3])
                 return ReceivedEvent(at: now.advanced(byMilliseconds: Int64(index - 40) * 20), revision: 71_000 + Int64(index), isDelete: index % 9 == 4, key: key, value: Array("{\"rps\":\(index)}".utf8),
                                   previousValue: nil, version: Int64(index + 2), lease: 0)
             }
-            s.tell(.watch(WatchID(number: 1), .events(events)))
+            s.tell(.watch(WatchID(number: 2), .events(events)))
             s.wait(1_000)
             Sample.samples(&s)
             s.press(KeyPress("1"))

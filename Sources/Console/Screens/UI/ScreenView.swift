@@ -272,12 +272,7 @@ extension Model {
         let keys = screens[KeysScreen.self], watch = screens[WatchScreen.self]
         if keys.tree.isOld, screen == .keys { return "may be old" }
         if case .stopped? = keys.following { return "keys have stopped" }
-        let stopped = watch.sessions.count { session in
-            switch session.state {
-            case .opening, .live: false
-            case .resuming, .stopped, .failed: true
-            }
-        }
+        let stopped = watch.sessions.count(where: \.isInterrupted)
         if stopped > 0 { return stopped == 1 ? "a watch has stopped" : "\(stopped) watches have stopped" }
         return lacksLeader && (screen == .keys || screen == .watch) ? "no leader" : nil
     }

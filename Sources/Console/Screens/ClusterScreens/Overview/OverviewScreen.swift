@@ -80,7 +80,7 @@ struct OverviewScreen: Screen {
         content.hasGuide = state.showsGuide
         content.hasRaft = !samples.isEmpty
         content.hasPuts = !workload.samples.isEmpty
-        content.hasWatch = others[WatchScreen.self].selected?.lines.count ?? 0 > 0
+        content.hasWatch = others[WatchScreen.self].selected?.hasEvents == true
         content.hasLog = others[LogScreen.self].lines.count > 0
         return OverviewLayout(body: body, content, enlarged: enlargedPanel)
     }

@@ -1,117 +1,187 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
+/// The Watch view's reaction to data and time.
 extension WatchScreen {
-    package func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
-        let layout = WatchLayout(body: body, watches: state.sessions.count, enlarged: enlargedPanel)
-        return [(.watchList, layout.list), (.stream, layout.stream)]
-    }
+    /// A playground's first watch begins so many revisions in the past.
+    private static let recentRevisions: Int64 = 50
 
-    package mutating func moved(in panel: Panel) { if panel == .stream, let index = state.index { state.sessions[index].lines.moved() } }
-    package mutating func filtered(_ panel: Panel) { if let index = state.index { state.sessions[index].filter = EventFilter(state.stream.filter.text) } }
-
-    package mutating func openWatch(_ target: WatchTarget, from revision: Revision?) {
-        panel = .stream
-        if revision == nil, let open = state.sessions.first(where: { $0.target == target }) {
-            state.list.select(open.id)
-            return
+    package static func hears(_ event: DataEvent) -> Bool {
+        switch event {
+        case .watch, .directory: true
+        default: false
         }
-        let id = state.newID()
-        state.sessions.append(WatchSession(id: id, target: target, fromRevision: revision))
-        state.list.select(id)
-        ask(.openWatch(id, target: target, fromRevision: revision))
     }
 
-    package mutating func perform(_ verb: Verb) {
-        switch verb {
-        case .left: panel = .watchList
-        case .right: if !state.sessions.isEmpty { panel = .stream }
-        case .open:
-            if panel == .watchList {
-                if !state.sessions.isEmpty { panel = .stream }
-            } else { openEventKey() }
-        case .own(OwnVerb(ReadingVerb.uncover)): toggleSecrets()
-        case .own(let own): if let verb = own.verb as? WatchVerb { perform(verb) }
+    package mutating func hear(_ event: DataEvent) {
+        switch event {
+        case .watch(let id, let update):
+            guard let index = state.sessions.firstIndex(where: { $0.id == id }) else { return }
+            state.sessions[index].receive(update, at: now)
+        case .directory(let page): if let next = state.offers.receive(page) { ask(.loadDirectory(next)) }
         default: break
         }
     }
 
-    private mutating func perform(_ verb: WatchVerb) {
-        if verb == .add {
-            let isFromKeys = console.lastScreen == .keys
-            overlay = Form(NewWatch(isFromKeys ? others[KeysScreen.self].selectedRow?.path : nil))
+    package mutating func enter() {
+        state.isEntering = true
+        if !state.sessions.isEmpty { panel = .stream }
+    }
+
+    mutating func findOffers() {
+        if replay == nil { ask(.loadDirectory(state.offers.start(separator: others[KeysScreen.self].separator))) }
+    }
+
+    // MARK: Time
+
+    /// Events are counted, and the bell rings, whatever view is shown.
+    package static let runsUnseen = true
+
+    package mutating func advance() {
+        noteElections()
+        let isShown = screen == .watch
+        for index in state.sessions.indices {
+            let isSelected = index == state.index
+            let ticks = state.sessions[index].tickedSecond != now.milliseconds / 1_000
+            if let next = state.sessions[index].nextFilter,
+                next.at <= now || !state.sessions[index].list.cursor.isFiltering
+            {
+                state.sessions[index].selection.filter = next.filter
+                state.sessions[index].nextFilter = nil
+            }
+            if ticks { state.sessions[index].tick(at: now) }
+            if let line = state.sessions[index].judge() { raiseAlarm(of: index, at: line) }
+            state.sessions[index].trim(limitBytes: WatchSession.limitBytes / state.sessions.count)
+            if ticks { state.sessions[index].showBusy(isFocused: isShown && isSelected && isInBusy, at: now) }
+            let next = state.sessions[index].log.nextNumber
+            state.sessions[index].list.arrange(nextLine: next, atMilliseconds: now.milliseconds)
+        }
+        findWriters()
+        if screen == .overview, let session = state.selected {
+            state.texts.prepare(session.previewRows, in: session, at: now)
+        }
+    }
+
+    private var isInBusy: Bool { panel == .busy || panel == .change && state.detailed == .busy }
+
+    package var due: Moment? {
+        guard let session = state.selected else { return nil }
+        if !session.unjudged.isEmpty { return now }
+        let times = [
+            session.list.dueMilliseconds.map { Moment(milliseconds: $0) }, state.texts.due, session.nextFilter?.at,
+            session.asked.isEmpty ? nil : now.advanced(byMilliseconds: 300),
+        ]
+        return times.compactMap(\.self).min()
+    }
+
+    package mutating func settle() {
+        if exchange(&state.isEntering, with: false), state.sessions.isEmpty { begin() }
+        guard let index = state.index else {
+            state.offers.show(others[KeysScreen.self].access)
+            panel = .watchList
             return
         }
-        guard let index = state.index else { return }
-        switch verb {
-        case .add: break
-        case .close:
-            ask(.closeWatch(state.sessions[index].id))
-            state.sessions.remove(at: index)
-            if state.sessions.isEmpty { panel = .watchList }
-        case .freeze:
-            if state.sessions[index].lines.isHeld { return state.sessions[index].lines.follow() }
-            state.sessions[index].lines.hold()
-            panel = .stream
-        case .clear: state.sessions[index].lines.clear()
-        case .save: askWhereToSave(state.sessions[index])
+        if panel != .change { state.detailed = panel == .busy ? .busy : .stream }
+        state.sessions[index].showBusyIfChanged(isFocused: isInBusy, at: now)
+        let session = state.sessions[index]
+        state.texts.prepare(session.list.rowsInSight + session.samplesInSight, in: session, at: now)
+        let place = layout(bodyRect).change
+        guard !place.isEmpty else { return }
+        let family = state.detailed == .busy ? selectedFamily(in: session) : nil
+        let isChosen = panel == .change || state.detailed == .stream && session.list.isHeld
+        // A family's sample does not change while the person scrolls through it.
+        if panel == .change, state.detailed == .busy, state.detail.isWhole(showsSecrets: console.showsSecrets) {
+            return
         }
+        state.detail.show(
+            subject(in: session), of: family, watch: session.id, isChosen: isChosen, columns: place.content.columns,
+            showsSecrets: console.showsSecrets)
     }
 
-    private mutating func askWhereToSave(_ session: WatchSession) {
-        let name = session.target.bytes.bytes.map { byte -> Character in
-            let character = Character(Unicode.Scalar(byte))
-            return byte < 0x80 && (character.isLetter || character.isNumber) ? character : "-"
-        }
-        let slug = String(name.prefix(40)).split(separator: "-").joined(separator: "-")
-        overlay = Form(file: "~/watch-\(slug.isEmpty ? "all" : slug)-\(clockDigits).jsonl", title: "Save events", hint: "one JSON object a line; an existing file is not overwritten") { (model, path) throws(Refusal) in
-            let events = model.screens[WatchScreen.self].selected?.keptEvents ?? []
-            if events.isEmpty { throw Refusal("there is no event to save yet") }
-            model.send(Errand("save", receipt: "saved") { .saveEvents($0, path: path, events: events) })
-        }
+    private mutating func begin() {
+        guard cluster.kind == .playground, replay == nil else { return findOffers() }
+        openWatch(.prefix(Key([])), from: cluster.revision.map { max(1, $0 - Self.recentRevisions) })
+        state.sessions[0].isLookingBack = true
     }
 
-    /// The event's key in the Keys view.
-    private mutating func openEventKey() {
-        guard let lines = state.selected?.lines, let event = (lines.selected ?? lines.newest)?.event else { return }
-        open(KeysScreen.self) { $0.show(event.key) }
-    }
-
-    // MARK: Receiving
-
-    package static func hears(_ event: DataEvent) -> Bool { if case .watch = event { true } else { false } }
-
-    package mutating func hear(_ event: DataEvent) { if case .watch(let id, let update) = event { receive(id, update) } }
-
-    private mutating func receive(_ id: WatchID, _ update: WatchUpdate) {
-        guard let index = state.sessions.firstIndex(where: { $0.id == id }) else { return }
-        switch update {
-        case .events(let events): state.sessions[index].append(events)
-        case .live(let revision): state.sessions[index].wentLive(at: revision)
-        case .resuming(let revision, let reason):
-            state.sessions[index].state = .resuming(since: now)
-            state.sessions[index].note("\(reason), resuming after rev \(Format.count(revision))", at: now, isBad: true)
-        case .resumed(let revision, let endpoint, let milliseconds):
-            state.sessions[index].state = .live
-            state.sessions[index].note("resumed on \(endpoint) after rev \(Format.count(revision)) in \(Format.span(milliseconds: milliseconds)), no event missed", at: now)
-        case .compacted(let revision, let after):
-            state.sessions[index].state = .live
-            state.sessions[index].missed()
-            let first = min(after, revision - 1) + 1
-            let span = first == revision ? "at rev \(Format.count(revision))" : "from rev \(Format.count(first)) to \(Format.count(revision))"
-            state.sessions[index].note("what changed \(span) is lost: it was compacted", at: now, isBad: true)
-        case .stopped(let reason, let nextTry):
-            if case .stopped(let since, _, _) = state.sessions[index].state {
-                state.sessions[index].state = .stopped(since: since, reason: reason, nextTry: nextTry)
-            } else {
-                state.sessions[index].state = .stopped(since: now, reason: reason, nextTry: nextTry)
-                state.sessions[index].note("stands still: \(reason)", at: now, isBad: true)
+    private mutating func noteElections() {
+        let last = state.lastEventID
+        guard let newest = events.suffix(32).map(\.id).max(), newest != last else { return }
+        state.lastEventID = newest
+        for event in events.suffix(32) where last.map({ event.id > $0 }) ?? true {
+            let text: String
+            switch event.kind {
+            case .elected(let leader, _, _, let term, _, _): text = "\(leader) leads term \(Format.count(term))"
+            case .leaderLost(let previous, _): text = "\(previous) no longer leads"
+            default: continue
             }
-        case .progress(let revision): state.sessions[index].revision = max(revision, state.sessions[index].revision ?? revision)
+            for index in state.sessions.indices where state.sessions[index].openedAt <= event.at {
+                state.sessions[index].note(text, at: event.at)
+            }
+        }
+    }
+
+    private mutating func findWriters() {
+        guard clients.hasLedger || cluster.kind == .playground else { return }
+        var missing: [Revision] = []
+        for index in state.sessions.indices {
+            let isShown = screen == .watch && index == state.index && clients.hasLedger
+            let rows = isShown ? state.sessions[index].list.rowsInSight + state.sessions[index].samplesInSight : []
+            missing += state.sessions[index].findWriters(of: rows.map(\.line), in: world.clients, at: world.now)
+        }
+        findAuthors(of: missing)
+    }
+
+    private mutating func raiseAlarm(of index: Int, at line: Int) {
+        let alarm = state.sessions[index].alarm
+        guard alarm != .off, !state.sessions[index].list.cursor.isFiltering else { return }
+        if alarm == .hold {
+            guard !state.sessions[index].list.isHeld else { return }
+            state.sessions[index].list.hold(at: line)
+        } else {
+            guard state.rangAt.map({ abs(now - $0) >= 1_000 }) ?? true else { return }
+            state.rangAt = now
+            ask(.ringBell)
+        }
+        let session = state.sessions[index]
+        guard let kept = session.log[line], let first = session.listedChanges(of: kept).first else { return }
+        let key = Format.fittedTail(Format.text(kept.changes[first].event.key), 50)
+        say("\(alarm == .hold ? "Watch is held" : "Watch"): \(key) \(kept.changes[first].kind.phrase)", .warn)
+    }
+}
+
+extension WatchSession {
+    fileprivate mutating func receive(_ update: WatchUpdate, at now: Moment) {
+        switch update {
+        case .events(let events): append(events)
+        case .live(let revision): wentLive(at: revision)
+        case .resuming(let revision, let reason):
+            state = .resuming(since: now)
+            note("\(reason), resuming after rev \(Format.count(revision))", at: now, isBad: true)
+        case .resumed(let revision, let endpoint, let milliseconds):
+            state = .live
+            let (after, took) = (Format.count(revision), Format.span(milliseconds: milliseconds))
+            note("resumed on \(endpoint) after rev \(after) in \(took), no event missed", at: now)
+        case .compacted(let revision, let after):
+            state = .live
+            guard !isLookingBack || revision > past else { return }
+            hasGap = true
+            let (first, last) = (min(after, revision - 1) + 1, Format.count(revision))
+            let span = first == revision ? "at rev \(last)" : "from rev \(Format.count(first)) to \(last)"
+            note("what changed \(span) is lost: it was compacted", at: now, isBad: true)
+        case .stopped(let reason, let nextTry):
+            if case .stopped(let since, _, _) = state {
+                state = .stopped(since: since, reason: reason, nextTry: nextTry)
+            } else {
+                state = .stopped(since: now, reason: reason, nextTry: nextTry)
+                note("stands still: \(reason)", at: now, isBad: true)
+            }
+        case .progress(let revision): self.revision = max(revision, self.revision ?? revision)
         case .failed(let message):
-            state.sessions[index].state = .failed(message)
-            state.sessions[index].note(message, at: now, isBad: true)
+            state = .failed(message)
+            note(message, at: now, isBad: true)
         }
     }
 }

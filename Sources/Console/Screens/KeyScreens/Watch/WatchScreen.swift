@@ -1,4 +1,3 @@
-import Base
 import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
@@ -18,89 +17,112 @@ package struct WatchScreen: Screen {
     }
 
     package static let id = ViewID.watch
-    package static let panels: [Panel] = [.watchList, .stream]
-    package static let contexts: [Context] = [.watchList, .stream, .watch]
-    package static let lists: [Panel: PanelList<WatchScreen>] = [.watchList: PanelList(\.state.list.cursor), .stream: PanelList(\.state.stream, hasFilter: true)]
+    package static let panels: [Panel] = [.watchList, .stream, .busy, .change]
+    package static let contexts: [Context] = [.watchList, .stream, .busy, .watch]
+    package static let lists: [Panel: PanelList<WatchScreen>] = [
+        .watchList: PanelList(\.state.watches),
+        .stream: PanelList(\.state.stream, hasFilter: true),
+        .busy: PanelList(\.state.busy, resting: .hidden),
+        .change: PanelList(\.state.detail.cursor, head: 0),
+    ]
     package static let initial = WatchState()
 
     package static let entries: [CatalogueEntry] = [
-        CatalogueEntry(.open, "follow-watch", .watchList, KeyPress(.enter), "stream", "go to this watch's stream", rank: 10),
-        CatalogueEntry(.open, "open-event-key", .stream, KeyPress(.enter), "key", "show the event's key in Keys", rank: 10),
-        WatchVerb.row(.add, "add-watch", .watch, "a", "add", "open a watch", rank: 12),
-        WatchVerb.row(.close, "close-watch", .watch, "x", "close", "close this watch", rank: 14),
-        WatchVerb.row(.freeze, "freeze", .watch, " ", "freeze", "hold the stream still, or follow it again; all is counted and kept", rank: 11),
-        WatchVerb.row(.clear, "clear-stream", .watch, "c", "clear", "forget the events so far", rank: 20),
-        WatchVerb.row(.save, "save-stream", .watch, "o", "save", "save the events to a JSON-lines file", rank: 21),
+        CatalogueEntry(
+            .open, "follow-watch", .watchList, KeyPress(.enter), "stream", "go to this watch's stream", rank: 10),
+        CatalogueEntry(
+            .open, "open-event-key", .stream, KeyPress(.enter), "key", "open a transaction, or show the key in Keys",
+            rank: 10),
+        CatalogueEntry(.open, "open-family", .busy, KeyPress(.enter), "events", "list this row's events", rank: 10),
+        WatchVerb.row(.sort, "sort-busiest", .busy, "s", "sort", "by rate, bytes, unchanged or key", rank: 12),
+        WatchVerb.row(.freeze, "freeze", .watch, " ", "hold", "hold the stream still, or follow it again", rank: 11),
+        WatchVerb.row(.diff, "event-difference", .watch, "d", "diff", "scroll through the difference", rank: 13),
+        WatchVerb.row(.pin, "pin-field", .watch, "p", "pin", "show a field over time, or stop that", rank: 14),
+        WatchVerb.row(.plain, "plain-stream", .watch, "v", "every event", "list every event, or fold again", rank: 20),
+        WatchVerb.row(.mute, "mute-family", .watch, "m", "mute", "hide this family of keys, or show it", rank: 21),
+        WatchVerb.row(.alarm, "notify", .watch, "n", "notify", "ring or hold when the filter matches", rank: 22),
+        WatchVerb.row(.revert, "revert-change", .watch, "B", "revert", "take this change back (review)", rank: 18),
+        WatchVerb.row(.add, "add-watch", .watch, "a", "add", "open a watch", rank: 15),
+        WatchVerb.row(.close, "close-watch", .watch, "x", "close", "close this watch", rank: 23),
+        WatchVerb.row(.own, "own-writes", .watch, "i", nil, "show the writes of canary and workload"),
+        WatchVerb.row(.clear, "clear-stream", .watch, "c", "clear", "forget the events so far", rank: 24),
+        WatchVerb.row(.save, "save-stream", .watch, "o", "save", "save the events to a JSON-lines file", rank: 25),
         ReadingVerb.uncoverRow(in: .watch),
     ]
 
     package func obstacle(to verb: Verb) -> String? {
-        let needsWatch =
-            switch verb {
-            case .own(let own): own.verb is WatchVerb && own.verb as? WatchVerb != .add
-            case .filter: true
-            default: false
-            }
-        return needsWatch && state.sessions.isEmpty ? "no watch is open: a opens one" : nil
+        let own: WatchVerb? = if case .own(let own) = verb { own.verb as? WatchVerb } else { nil }
+        guard verb == .filter || own != nil, own != .add else { return nil }
+        guard let session = state.selected else { return "no watch is open: a opens one" }
+        switch own {
+        case .mute: return selectedFamily(in: session) == nil ? "no family of keys is selected" : nil
+        case .diff, .revert: return subject(in: session) == nil ? "no change is selected" : nil
+        case .pin: return subject(in: session) == nil && session.pins.isEmpty ? "no change is selected" : nil
+        default: return nil
+        }
     }
 
-    package mutating func enter() { if !state.sessions.isEmpty { panel = .stream } }
-
-    package mutating func stepBack() -> Bool {
-        guard let index = state.index, state.sessions[index].lines.isHeld else { return false }
-        state.sessions[index].lines.follow()
-        return true
+    package func hint(of verb: Verb) -> String? {
+        guard let session = state.selected else { return verb == .open ? "watch" : nil }
+        switch verb {
+        case .open where panel == .stream:
+            guard let row = session.list.current, row.change == nil else { return nil }
+            if session.list.opened?.line == row.line { return "close" }
+            return session.log[row.line]?.changes.count ?? 0 > 1 ? "open" : nil
+        case .own(OwnVerb(WatchVerb.plain)): return session.selection.isPlain ? "fold" : nil
+        case .own(OwnVerb(WatchVerb.freeze)): return session.list.isHeld ? "follow" : nil
+        case .own(OwnVerb(WatchVerb.mute)): return selectedFamily(in: session)?.isMuted == true ? "unmute" : nil
+        default: return nil
+        }
     }
 
-    /// Rates are counted whatever is shown.
-    package static let runsUnseen = true
-    package mutating func advance() { for index in state.sessions.indices { state.sessions[index].advance(to: now) } }
+    /// The event that the detail shows and that actions apply to.
+    struct Subject {
+        var line: StreamLine
+        /// Not empty.
+        var changes: [KeptChange]
+        /// It stands for its whole revision.
+        var isWhole = false
+    }
 
-    package mutating func settle() {
-        guard let index = state.index else { return }
-        let session = state.sessions[index]
-        state.sessions[index].lines.step = session.lines.isHeld ? 1 : session.oneIn(visibleRows: session.lines.cursor.visible)
-        let (rows, cursor) = (state.sessions[index].lines.rows, session.lines.cursor)
-        let visible = rows.dropFirst(cursor.top).prefix(cursor.visible).compactMap(\.event)
-        state.decode(visible)
-        if clients.hasLedger { findAuthors(of: visible.map(\.revision)) }
+    func subject(in session: WatchSession) -> Subject? {
+        // Without a rare change, the busiest family is the news.
+        guard state.detailed == .stream, var row = session.list.current else {
+            let sample = session.busy.panel.selected.flatMap(session.sample)
+            return sample.map { Subject(line: $0.line, changes: [$0.change]) }
+        }
+        // The newest line can be a note about the stream.
+        if !session.list.isHeld,
+            let first = session.list.rowsInSight.first(where: { session.log[$0.line]?.note == nil })
+        {
+            row = first
+        }
+        guard let line = session.log[row.line], line.note == nil else { return nil }
+        let indexes = row.change.map { [$0] } ?? state.texts.listedChanges(of: line, in: session)
+        return indexes.isEmpty
+            ? nil : Subject(line: line, changes: indexes.map { line.changes[$0] }, isWhole: row.change == nil)
+    }
+
+    func selectedFamily(in session: WatchSession) -> KeyFamily? {
+        let id = state.detailed == .busy ? session.busy.panel.selected : subject(in: session)?.changes[0].family
+        return id.flatMap { session.families[$0] }
     }
 }
 
 enum WatchVerb: ScreenVerb {
-    case add, close, freeze, clear, save
+    case add, close, freeze, clear, save, diff, pin, plain, mute, alarm, revert, own, sort
 }
 
 extension Panel {
     static let watchList = Panel("watchList")
     static let stream = Panel("stream")
+    static let busy = Panel("busy")
+    static let change = Panel("change")
 }
 
 extension Context {
     package static let watch = Context(screen: .watch)
     static let watchList = Context(screen: .watch, panels: [.watchList])
     static let stream = Context(screen: .watch, panels: [.stream])
-}
-
-/// Asks for the key or prefix of a watch.
-struct NewWatch: FormContent {
-    let title = "Open a watch", action = "opens it"
-    var prefix: FormField
-    var fields: [FieldPath] { [\.prefix] }
-
-    /// - Parameter place: the selected key or directory in Keys.
-    init(_ place: Key?) {
-        let hint = place == nil ? "add @REVISION to start in the past" : "typing replaces it, → keeps it · add @REVISION to start in the past"
-        prefix = .key("prefix", place?.bytes ?? [], hint: hint, ifEmpty: "all keys", isProposed: true)
-    }
-
-    func submit(in model: inout Model) throws(Refusal) {
-        let order: (key: Key, revision: Revision?)
-        do throws(KeyNotation.Problem) { order = try KeyNotation.readWatch(prefix.text) } catch { throw prefix.refusal(error.description, at: error.offset) }
-        // A text that does not end with the separator may be one key or a prefix: a known key is a key.
-        let keys = model.screens[KeysScreen.self]
-        let isKey = keys.selectedKey == order.key || keys.tree.index(ofKey: order.key) != nil
-        guard model.enter(.watch) else { return }
-        WatchScreen.act(in: &model) { $0.openWatch(isKey ? .key(order.key) : .prefix(order.key), from: order.revision) }
-    }
+    static let busy = Context(screen: .watch, panels: [.busy])
 }

@@ -1,7 +1,7 @@
 import Algorithms
 
-/// The newest lines of a log or of a watch, as a list. It follows its newest line until the person moves or holds it still. While it is held, newer
-/// lines are kept, but not shown.
+/// The newest lines of a log, as a list. It follows its newest line until the person moves or holds it still.
+/// While it is held, newer lines are kept, but not shown.
 ///
 /// A new line costs O(1), and a frame costs the rows in sight. Only a change of the filter looks at all lines.
 package struct LineBuffer<Line: Hashable & Sendable>: Hashable, Sendable {
@@ -11,23 +11,18 @@ package struct LineBuffer<Line: Hashable & Sendable>: Hashable, Sendable {
         fileprivate var numbers: Range<Int>
         /// Index `n` of `numbers` is the line `passing[n]`. nil: the line `n`.
         fileprivate var passing: [Int]?
-        fileprivate var newestFirst: Bool
-        fileprivate var step: Int
 
         package var startIndex: Int { 0 }
-        package var endIndex: Int { (numbers.count + step - 1) / step }
+        package var endIndex: Int { numbers.count }
         package subscript(row: Int) -> Line { ring[number(row) % ring.count] }
 
         fileprivate func number(_ row: Int) -> Int {
-            // A line stays among those that are shown while new ones come.
-            let newest = numbers.upperBound - 1, place = newestFirst ? newest - newest % step - row * step : numbers.lowerBound + row * step
-            let index = Swift.max(numbers.lowerBound, place)
+            let index = numbers.lowerBound + row
             return passing.map { $0[index] } ?? index
         }
     }
 
     package let limit: Int
-    let newestFirst: Bool
     /// Line `n`, counted from 0, is at `n % limit`.
     private var ring: [Line] = []
     package private(set) var appended = 0
@@ -38,11 +33,9 @@ package struct LineBuffer<Line: Hashable & Sendable>: Hashable, Sendable {
     /// Numbers of the lines that pass the filter, ascending. nil: all of them pass.
     private var passing: [Int]?
     package var cursor = ListCursor()
-    /// Of a fast stream, only one of so many lines is shown, so that a person can read them. All are kept.
-    package var step = 1
 
-    package init(limit: Int, newestFirst: Bool = false) {
-        (self.limit, self.newestFirst) = (limit, newestFirst)
+    package init(limit: Int) {
+        self.limit = limit
         cursor.isUnmarked = true
     }
 
@@ -54,7 +47,7 @@ package struct LineBuffer<Line: Hashable & Sendable>: Hashable, Sendable {
     private var all: Range<Int> { place(of: oldest)..<place(of: appended) }
     private var numbers: Range<Int> { place(of: oldest)..<max(place(of: oldest), place(of: end ?? appended)) }
     private func place(of number: Int) -> Int { passing.map { passing in passing.partitioningIndex { $0 >= number } } ?? number }
-    package var rows: Rows { Rows(ring: ring, numbers: numbers, passing: passing, newestFirst: newestFirst, step: step) }
+    package var rows: Rows { Rows(ring: ring, numbers: numbers, passing: passing) }
     /// All lines that pass, oldest first.
     package var kept: [Line] { all.map { self[passing?[$0] ?? $0] } }
     private var newestNumber: Int? { all.last.map { passing?[$0] ?? $0 } }
@@ -107,17 +100,17 @@ package struct LineBuffer<Line: Hashable & Sendable>: Hashable, Sendable {
     /// The number of rows that are newer than those in sight.
     package var newer: Int {
         let first = cursor.first(of: cursor.visible), hidden = all.count - numbers.count
-        return hidden + (newestFirst ? first : max(0, numbers.count - first - cursor.visible))
+        return hidden + max(0, numbers.count - first - cursor.visible)
     }
 
-    private var newestRow: Int { newestFirst ? 0 : max(0, numbers.count - 1) }
+    private var newestRow: Int { max(0, numbers.count - 1) }
 
     /// Keeps the selected line at its place on the screen, or the newest one in sight.
     private mutating func settle(on number: Int?) {
-        if !isHeld { end = nil } else if end == nil { (end, step) = (appended, 1) }
+        if !isHeld { end = nil } else if end == nil { end = appended }
         guard isHeld, let number else { return cursor.resize(to: numbers.count, selecting: newestRow) }
         let row = min(max(0, place(of: number) - numbers.lowerBound), max(0, numbers.count - 1))
-        cursor.resize(to: numbers.count, selecting: newestFirst ? max(0, numbers.count - 1 - row) : row)
+        cursor.resize(to: numbers.count, selecting: row)
     }
 
     /// Selects the newest line, and holds it still.
@@ -142,6 +135,6 @@ package struct LineBuffer<Line: Hashable & Sendable>: Hashable, Sendable {
 
     /// Called after the person moved. Beyond its newest row, the list follows again.
     package mutating func moved() {
-        if cursor.isUnmarked || cursor.beyond == (newestFirst ? -1 : 1) { follow() } else { settle(on: selectedNumber) }
+        if cursor.isUnmarked || cursor.beyond == 1 { follow() } else { settle(on: selectedNumber) }
     }
 }

@@ -150,12 +150,21 @@ extension Glossary {
         "WHEN | @elections": "The moment at which the leader was lost. Attached to etcd it is as exact as the polling, a quarter of a second.",
         "FROM | @watch": "The revision that the watch began with. \"now\" means that it has only the changes since it was opened.",
         "AT REV | @watch": "The revision up to which this watch has reported all changes. If it stays behind the one in the header, events are still on their way.",
-        "EVENTS | EV/S | ev/s | RATE | @watch": "The number of changes that this watch has reported, and their rate. Changes that are not drawn are counted, too.",
+        "EVENTS | /S | events/s | LAST | @watch":
+            "The number of changes that have arrived, and their rate over the last minute. Folded changes count, too.",
+        "Busiest | busy | family | @watch":
+            "Keys of one shape that change all the time in the same way. "
+            + "Their usual changes are folded into one row, and any other change is listed.",
+        "KEYS | @watch": "The keys below a prefix. In Busiest, the keys of the family that changed in the last minute.",
+        "BYTES/S | @watch": "The bytes of keys and values that are written each second. They stay until a compaction.",
+        "SAME | @watch":
+            "The share of the last minute's writes that stored the same value again. "
+            + "Each still costs a revision, and wakes every watcher.",
+        "FIELDS | @watch": "The fields that usually change in this family. Other values show a recent change.",
+        "Pinned | @watch": "Fields over time: a chart for numbers, and bands for words. `p` pins and unpins them.",
         "STATE | @watch": "Whether changes arrive: live, or interrupted and resumed by itself. While a watch is held, they still arrive and are kept.",
-        "buffer | @watch": "Events that are kept for looking back and saving. When it is full, new events replace the oldest ones.",
         "TIME | @watch": "When the change arrived here. etcd keeps no times: a change from before the watch was opened has none.",
         "TIME | @latency": "When the request was due or began. It took the time beside it from then on.",
-        "OP | PUT | DEL | @watch": "PUT wrote the key, and DEL deleted it. The colour of PUT distinguishes a new key from one that changed.",
         "OP | @latency": "The request of the workload. A put writes a key, a get reads one.",
         "KEY | @watch | @latency | @registry": "The key that it was about. Enter shows it in the Keys view.",
     ]
@@ -229,7 +238,6 @@ extension Glossary {
         "scenario | scenarios": "A story that breaks the cluster step by step and says what should happen. At its end it checks that this did happen.",
         "# | @chaos": "The number of the fault. `heal #3` in the palette ends this one.",
         "# | @elections": "The number of the election in this session. ★ marks the one that you keep for comparing.",
-        "# | @watch": "The number of the watch. It has no meaning beyond this list.",
     ]
 
     private static let clients: KeyValuePairs = [

@@ -1,0 +1,203 @@
+import Algorithms
+import Base
+import QuarterdeckModel
+
+/// An event in the memory of a watch.
+struct KeptChange: Sendable {
+    private(set) var event: ReceivedEvent
+    private(set) var kind: ChangeKind
+    /// The console's canary or workload wrote it.
+    let isOwn: Bool
+    let isInTransaction: Bool
+    var family: Int
+    var isFolded = false
+    /// The size of its value, once both values were dropped to save memory.
+    private(set) var droppedBytes: Int?
+
+    init(_ event: ReceivedEvent, family: Int, isInTransaction: Bool) {
+        (self.event, self.family, self.isInTransaction) = (event, family, isInTransaction)
+        kind = ChangeKind(event)
+        isOwn = event.kv.key.starts(with: Key.consolePrefix.utf8)
+    }
+
+    var valueBytes: Int { event.kv.value.count + (event.previousValue?.count ?? 0) }
+
+    /// A call that the ledger knows has deleted the key, so its lease ended only afterwards.
+    mutating func noteCall() { if kind == .expired { kind = .deleted } }
+
+    fileprivate mutating func dropValues() {
+        droppedBytes = event.isDelete ? valueBytes : event.kv.value.count
+        event.change.kv.value = []
+        event.change.previous?.value = []
+    }
+}
+
+/// One revision of a watch, or a note about the stream.
+struct StreamLine: Sendable {
+    struct Note: Sendable {
+        var text: String
+        var isBad: Bool
+    }
+
+    enum Writer: Sendable {
+        case unasked, asked
+        /// The ledger has no call for this revision: a lease expired, or the call is too old.
+        case unknown
+        case known(name: String, user: String, at: Moment)
+
+        var name: String? { if case .known(let name, _, _) = self { name } else { nil } }
+        var isOpen: Bool {
+            switch self {
+            case .unasked, .asked: true
+            case .unknown, .known: false
+            }
+        }
+    }
+
+    let number: Int
+    let at: Moment
+    var revision: Revision = 0
+    var changes: [KeptChange] = []
+    /// The number of the revision's events, including those that were dropped.
+    var eventCount = 0
+    var note: Note?
+    var writer = Writer.unasked
+    /// It is older than the watch, so `at` is not its time.
+    var isPast = false
+    /// The filter has not judged it yet.
+    var isNew = true
+
+    var weightBytes: Int { changes.reduce(note == nil ? 0 : 400) { $0 + $1.event.weightBytes } }
+}
+
+/// The lines of a watch within a budget of memory.
+///
+/// Each busy family drops its own oldest events, so a flood displaces neither rare events nor the history of a slower
+/// family. Rare events lose their large values before they lose their rows.
+struct StreamLog: Sendable {
+    /// The events that share one part of the budget.
+    private enum Shelf: Hashable {
+        case rareRows, rareValues
+        /// Busy events that the list shows.
+        case listed
+        case family(Int)
+    }
+
+    /// Smaller values belong to their row.
+    private static let smallValueBytes = 256
+
+    /// By ascending number.
+    private(set) var lines: [StreamLine] = []
+    private(set) var nextNumber = 0
+    private(set) var weightBytes = 0
+    private(set) var dropped = (busy: 0, rare: 0, values: 0)
+
+    func index(of number: Int) -> Int? {
+        let index = lines.partitioningIndex { $0.number >= number }
+        return index < lines.count && lines[index].number == number ? index : nil
+    }
+
+    subscript(number: Int) -> StreamLine? { index(of: number).map { lines[$0] } }
+
+    /// - Parameter change: must keep the line's events.
+    mutating func update(_ number: Int, _ change: (inout StreamLine) -> Void) {
+        if let index = index(of: number) { change(&lines[index]) }
+    }
+
+    mutating func append(_ line: StreamLine) {
+        precondition(line.number == nextNumber, "line \(line.number) in place of \(nextNumber)")
+        lines.append(line)
+        nextNumber += 1
+        weightBytes += line.weightBytes
+    }
+
+    mutating func clear() { (lines, weightBytes, dropped) = ([], 0, (0, 0, 0)) }
+
+    /// Does nothing below the limit. Above it, two passes over all lines free a quarter of the limit.
+    /// - Parameters:
+    ///   - spared: the lines that stay whole, and do not count.
+    ///   - listed: the numbers of the lines in the list, ascending.
+    /// - Returns: whether it has dropped anything.
+    mutating func trim(limitBytes: Int, spared: Set<Int>, listed: some Sequence<Int>) -> Bool {
+        guard weightBytes > limitBytes,
+            weightBytes - spared.reduce(0, { $0 + (self[$1]?.weightBytes ?? 0) }) > limitBytes
+        else { return false }
+        var rows = listed.makeIterator()
+        var row = rows.next()
+        var isListed = [Bool](repeating: false, count: lines.count)
+        var used: [Shelf: Int] = [:]
+        for index in lines.indices where !spared.contains(lines[index].number) {
+            while let number = row, number < lines[index].number { row = rows.next() }
+            isListed[index] = row == lines[index].number
+            if lines[index].note != nil { used[.rareRows, default: 0] += lines[index].weightBytes }
+            for change in lines[index].changes {
+                let large = Self.largeValueBytes(change)
+                if large > 0 { used[.rareValues, default: 0] += large }
+                used[Self.shelf(change, isListed[index]), default: 0] += change.event.weightBytes - large
+            }
+        }
+        var excess = Self.excess(of: used, over: limitBytes / 4 * 3)
+        for index in lines.indices where !spared.contains(lines[index].number) {
+            trimLine(index, isListed: isListed[index], &excess)
+        }
+        lines.removeAll { $0.changes.isEmpty && $0.note == nil }
+        return true
+    }
+
+    private mutating func trimLine(_ index: Int, isListed: Bool, _ excess: inout [Shelf: Int]) {
+        func takes(_ bytes: Int, from shelf: Shelf) -> Bool {
+            guard let place = excess.index(forKey: shelf), excess.values[place] > 0 else { return false }
+            excess.values[place] -= bytes
+            return true
+        }
+        var (freed, counts) = (0, dropped)
+        if lines[index].note != nil, takes(lines[index].weightBytes, from: .rareRows) {
+            (freed, counts.rare) = (lines[index].weightBytes, counts.rare + 1)
+            lines[index].note = nil
+        }
+        for place in lines[index].changes.indices {
+            let large = Self.largeValueBytes(lines[index].changes[place])
+            guard large > 0, takes(large, from: .rareValues) else { continue }
+            lines[index].changes[place].dropValues()
+            (freed, counts.values) = (freed + large, counts.values + 1)
+        }
+        let count = lines[index].changes.count
+        lines[index].changes.removeAll { change in
+            let (shelf, weight) = (Self.shelf(change, isListed), change.event.weightBytes)
+            guard takes(weight - Self.largeValueBytes(change), from: shelf) else { return false }
+            freed += weight
+            if shelf == .rareRows { counts.rare += 1 } else { counts.busy += 1 }
+            if change.droppedBytes != nil { counts.values -= 1 }
+            return true
+        }
+        // The rest of a large transaction must not keep its whole array.
+        if lines[index].changes.count < count { lines[index].changes = lines[index].changes.map(\.self) }
+        (weightBytes, dropped) = (weightBytes - freed, counts)
+    }
+
+    private static func shelf(_ change: KeptChange, _ isListed: Bool) -> Shelf {
+        !change.isFolded ? .rareRows : isListed ? .listed : .family(change.family)
+    }
+
+    private static func largeValueBytes(_ change: KeptChange) -> Int {
+        !change.isFolded && change.valueBytes > smallValueBytes ? change.valueBytes : 0
+    }
+
+    /// Max-min fairness. Each shelf that is not a family weighs as much as all families together.
+    private static func excess(of used: [Shelf: Int], over budget: Int) -> [Shelf: Int] {
+        func family(_ shelf: Shelf) -> Int? { if case .family(let id) = shelf { id } else { nil } }
+        let familyCount = max(1, used.keys.count { family($0) != nil })
+        let order: [Shelf] = [.rareRows, .rareValues, .listed]
+        let shelves = used.map { (shelf: $0.key, bytes: $0.value, weight: family($0.key) == nil ? familyCount : 1) }
+            .map { ($0, rank: ($0.bytes / $0.weight, family($0.shelf) ?? -(order.firstIndex(of: $0.shelf) ?? 0))) }
+            .sorted { $0.rank < $1.rank }.map(\.0)
+        var (left, weights) = (budget, shelves.reduce(0) { $0 + $1.weight })
+        var excess: [Shelf: Int] = [:]
+        for (shelf, bytes, weight) in shelves {
+            let granted = min(bytes, left * weight / weights)
+            if granted < bytes { excess[shelf] = bytes - granted }
+            (left, weights) = (left - granted, weights - weight)
+        }
+        return excess
+    }
+}

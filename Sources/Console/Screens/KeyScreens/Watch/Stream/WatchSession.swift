@@ -1,0 +1,212 @@
+import Algorithms
+import Base
+import DequeModule
+import QuarterdeckModel
+
+/// One watch: its state, its memory of events, and the person's view of them.
+package struct WatchSession: Sendable {
+    package enum State: Hashable, Sendable {
+        case opening
+        case live
+        case resuming(since: Moment)
+        /// The server ended it. It is opened again at `nextTry`.
+        case stopped(since: Moment, reason: String, nextTry: Moment)
+        case failed(String)
+    }
+
+    /// The reaction to a new event in the list.
+    enum Alarm: CaseIterable, Sendable { case off, bell, hold }
+
+    /// The settings that decide which events are listed.
+    struct Selection: Sendable {
+        var filter = EventFilter()
+        /// Busy keys are listed too.
+        var isPlain = false
+        var showsOwn = false
+        /// Only this family is listed, with all its events.
+        var family: Int?
+
+        var folds: Bool { !isPlain && family == nil && !filter.selects }
+    }
+
+    /// The limit for the events of all watches together, by `weightBytes`.
+    static let limitBytes = 24 << 20
+    static let pinLimit = 6
+
+    package let id: WatchID
+    let target: WatchTarget
+    let fromRevision: Revision?
+    let openedAt: Moment
+    /// The console chose `fromRevision`, to have something to show. A compaction before the opening is not a gap.
+    var isLookingBack = false
+    package var state = State.opening
+    var revision: Revision?
+    /// Changes up to this revision are older than the watch.
+    private(set) var past: Revision = 0
+    /// Changes were compacted before the server could send them.
+    var hasGap = false
+    /// All events of other programs, and those of the console's canary and workload.
+    private(set) var total = 0
+    private(set) var ownTotal = 0
+    /// Events that came too fast for a comparison of their fields.
+    private(set) var uncomparedCount = 0
+    private(set) var traffic = Traffic()
+
+    var log = StreamLog()
+    var families = Families()
+    var pins: [PinnedField] = []
+    var alarm = Alarm.off
+    var list = StreamList()
+    var busy = BusyList()
+    var selection = Selection() { didSet { relist() } }
+    /// The filter's text as it was last read, and its mistake. The last valid filter stays in force.
+    var typed: (text: String, mistake: EventFilter.Mistake?) = ("", nil)
+
+    /// A filter that is being typed takes effect at a pause.
+    var nextFilter: (filter: EventFilter, at: Moment)?
+
+    /// The lines that the selection has not judged, oldest first.
+    var unjudged = Deque<Int>()
+    /// The lines that cannot be judged without their writer.
+    var awaitingWriter = Deque<Int>()
+    /// The lines whose writers were asked for.
+    var asked: [(line: Int, revision: Revision, at: Moment)] = []
+    /// Lines that were dropped before the filter saw them.
+    var unfilteredCount = 0
+    /// The families with an event that passes the filter.
+    var matchingFamilies: Set<Int> = []
+    /// For each busy family, an event of the last second.
+    var samples: [Int: (line: Int, key: Key)] = [:]
+    /// The recent writers of those events, the latest last.
+    var writers: [Int: [String]] = [:]
+    /// Counts the changes of the selection, so that views know when their texts are old.
+    var listingCount = 0
+    var busyStamp: [Int] = []
+    var tickedSecond: Int64 = 0
+
+    init(id: WatchID, target: WatchTarget, fromRevision: Revision?, at now: Moment) {
+        (self.id, self.target, self.fromRevision, openedAt) = (id, target, fromRevision, now)
+        if case .key = target { selection.isPlain = true }
+        selection.showsOwn = target.bytes.bytes.starts(with: Key.consolePrefix.utf8.dropLast())
+    }
+
+    package var isInterrupted: Bool { state != .opening && state != .live }
+    package var hasEvents: Bool { !list.lines.isEmpty || !busy.panel.rows.isEmpty }
+
+    // MARK: Receiving
+
+    /// A server has taken the watch.
+    mutating func wentLive(at revision: Revision) {
+        if state == .opening, fromRevision != nil { past = revision }
+        state = .live
+        self.revision = max(revision, self.revision ?? revision)
+    }
+
+    /// - Parameter events: whole revisions, in their order.
+    mutating func append(_ events: [ReceivedEvent]) {
+        for group in events.chunked(by: { $0.revision == $1.revision }) {
+            guard let first = group.first else { continue }
+            var line = StreamLine(number: log.nextNumber, at: first.at, revision: first.revision)
+            (line.eventCount, line.isPast) = (group.count, first.revision <= past)
+            let changes = group.map { count($0, in: line) }
+            line.changes = changes
+            add(line)
+            revision = max(revision ?? 0, first.revision)
+        }
+    }
+
+    private mutating func count(_ event: ReceivedEvent, in line: StreamLine) -> KeptChange {
+        let change = families.add(event, line: line)
+        if change.isOwn { ownTotal += 1 } else { total += 1 }
+        if event.changedFields == nil, change.isFolded { uncomparedCount += 1 }
+        guard !line.isPast else { return change }
+        if !change.isOwn || selection.showsOwn { traffic.add(bytes: 0, isUnchanged: false, at: event.at) }
+        for index in pins.indices where pins[index].id.key.bytes == event.kv.key { pins[index].add(event) }
+        return change
+    }
+
+    mutating func note(_ text: String, at now: Moment, isBad: Bool = false) {
+        add(StreamLine(number: log.nextNumber, at: now, note: StreamLine.Note(text: text, isBad: isBad)))
+    }
+
+    private mutating func add(_ line: StreamLine) {
+        log.append(line)
+        unjudged.append(line.number)
+    }
+
+    mutating func trim(limitBytes: Int) {
+        let spared = Set([list.selected?.line, list.opened?.line].compactMap(\.self))
+        let end = list.isHeld ? list.end : .max
+        guard log.trim(limitBytes: limitBytes, spared: spared, listed: list.lines.lazy.filter { $0 < end }) else {
+            return
+        }
+        let (log, waiting) = (log, unjudged.count + awaitingWriter.count)
+        list.keep { log.index(of: $0) != nil }
+        unjudged.removeAll { log.index(of: $0) == nil }
+        awaitingWriter.removeAll { log.index(of: $0) == nil }
+        if !selection.filter.terms.isEmpty { unfilteredCount += waiting - unjudged.count - awaitingWriter.count }
+    }
+
+    mutating func clear() {
+        log.clear()
+        list.follow()
+        relist()
+    }
+
+    /// Folds the first events of keys that have turned out to be busy, and renews the samples. Called once a second.
+    mutating func tick(at now: Moment) {
+        tickedSecond = now.milliseconds / 1_000
+        if tickedSecond % 10 == 0 { families.forget(at: now, keeping: selection.family) }
+        samples = families.all.mapValues(\.newest)
+        writers = writers.filter { families[$0.key] != nil }
+        // Rows do not vanish while a person reads them.
+        guard selection.folds, !list.isHeld else { return }
+        // Taken out, so that the log's closure can change it in place.
+        var taken = exchange(&families, with: Families())
+        var work = 0
+        for number in list.lines.reversed() where work < 5_000 {
+            guard let line = log[number], now - line.at < 120_000 else { break }
+            guard !line.isPast else { continue }
+            work += line.changes.count
+            var hasFolded = false
+            log.update(number) { line in
+                for index in line.changes.indices where !line.changes[index].isFolded {
+                    taken.fold(&line.changes[index], at: now)
+                    hasFolded = hasFolded || line.changes[index].isFolded
+                }
+            }
+            if hasFolded { unjudged.append(number) }
+        }
+        families = taken
+    }
+
+    // MARK: Pins
+
+    /// Pins a field with the history that is kept, or unpins it.
+    mutating func togglePin(_ id: PinnedField.ID) {
+        if let index = pins.firstIndex(where: { $0.id == id }) {
+            pins.remove(at: index)
+            return
+        }
+        var pin = PinnedField(id)
+        let isWhole = !hasGap && log.lines.count == log.nextNumber && log.dropped == (0, 0, 0)
+        for line in log.lines {
+            for change in line.changes where change.event.kv.key == id.key.bytes && change.droppedBytes == nil {
+                // Changes from before the watch have no time. The last of them held at its opening.
+                var event = change.event
+                if line.isPast { (pin, event.change.previous) = (PinnedField(id), nil) }
+                pin.add(event, since: isWhole ? openedAt : nil)
+            }
+        }
+        pins.append(pin)
+    }
+}
+
+extension WatchTarget {
+    var title: String {
+        switch self {
+        case .key(let key): Format.text(key)
+        case .prefix(let prefix): prefix.bytes.isEmpty ? "all keys" : Format.text(prefix) + "*"
+        }
+    }
+}

@@ -1,0 +1,234 @@
+import Base
+import QuarterdeckLedger
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The list of a watch's changes.
+extension WatchScreen {
+    func drawStream(_ session: WatchSession, _ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty else { return }
+        let (list, selection) = (session.list, session.selection)
+        let isRest = selection.folds && !session.busy.panel.rows.isEmpty
+        let name =
+            selection.family.flatMap { session.families[$0] }.map { Format.text($0.name) } ?? session.target.title
+        let title = [
+            Span(isRest ? "Other changes " : selection.filter.selects ? "Matches " : "Changes ", .title, .bold),
+            Span(Format.fittedTail(name, max(10, rect.columns / 3)), .text),
+        ]
+        var facts: [String] = []
+        if session.alarm != .off { facts.append(session.alarm == .bell ? "rings at a new row" : "holds at a new row") }
+        if !session.unjudged.isEmpty || !session.awaitingWriter.isEmpty { facts.append("filtering…") }
+        facts.append(Format.plural(Int64(list.lines.count), "row"))
+        if selection.family != nil { facts.append("Esc shows all keys") }
+        if session.ownTotal > 0, !selection.showsOwn {
+            facts.append("i shows \(Format.plural(Int64(session.ownTotal), "own write"))")
+        }
+        var keys = list.isHeld ? [Span("‖ held", .accent, .bold)] : []
+        if state.texts.hasSecret, !list.cursor.isFiltering {
+            keys += (keys.isEmpty ? [] : [Span("  ")]) + console.secretKeys(if: true)
+        }
+        let rows = (0..<list.count).lazy.map { list[$0] }
+        drawList(
+            &canvas, rect, .stream, title: title,
+            right: facts.enumerated().map { Span(($0 > 0 ? " · " : "") + $1, .dim) },
+            keys: keys,
+            streamTable(rows, inSight: list.rowsInSight, of: session, rect.content.columns, showsWriters: true))
+    }
+
+    func streamTable<Rows>(
+        _ rows: Rows, inSight: [StreamList.Row], of session: WatchSession, _ room: Int, showsWriters: Bool
+    ) -> Table<Rows> where Rows.Element == StreamList.Row {
+        let shown = Dictionary(inSight.compactMap { row in ShownRow(row, session, state.texts).map { (row, $0) } }) {
+            first, _ in first
+        }
+        func cell(_ make: @escaping (ShownRow) -> TableCell) -> (StreamList.Row) -> TableCell {
+            { shown[$0].map(make) ?? .empty }
+        }
+        // The change gets the room that the keys do not need. Steps keep the columns from moving with each row.
+        let longest = shown.values.map(\.name.cellWidth).max() ?? 0
+        let keyWidth = min((longest + 9) / 8 * 8, max(14, room * (room < 100 ? 36 : 40) / 100))
+        let (hasFractions, zone) = (room >= 110, timeZoneOffsetSeconds)
+        func time(_ moment: Moment) -> String {
+            hasFractions ? Format.stamp(moment, zone: zone) : Format.clock(moment, zone: zone)
+        }
+        var columns: [Column<StreamList.Row>] = [
+            Column("TIME", hasFractions ? 12 : 8, rank: 3, cell { .text($0.isPart ? "" : $0.time.map(time), .faint) }),
+            Column("", 1, rank: 0, cell { .spans([mark(of: $0)]) }),
+            Column("KEY", keyWidth, rank: 1, cell { row in .fitted { key(of: row, in: session, room: $0) } }),
+            Column(
+                "CHANGE", 16, rank: 2, isFlexible: true,
+                cell { row in .fitted { change(of: row, in: session, room: $0) } }),
+        ]
+        if room >= 150 {
+            columns.insert(
+                Column("REV", 10, .right, rank: 5, cell { .text(Format.count($0.line.revision), .faint) }), at: 1)
+        }
+        if showsWriters, clients.hasLedger {
+            columns.append(
+                Column("BY", room >= 150 ? 24 : room >= 100 ? 14 : 10, rank: 4, cell { writer(of: $0.line) }))
+        }
+        var table = Table(rows, columns, empty: emptyLines(session))
+        table.remark = { row in
+            guard let line = session.log[row.line], let note = line.note else { return nil }
+            let text = note.isBad ? Span("▲ " + note.text, .warn) : Span("── \(note.text) ──", .dim)
+            return (0, [Span(time(line.at) + " ", .faint), text])
+        }
+        return table
+    }
+
+    private func emptyLines(_ session: WatchSession) -> [[Span]] {
+        switch session.state {
+        case .opening: return [[Span("opening…", .faint)]]
+        case .stopped(_, let reason, _), .failed(let reason): return [[Span(reason, .faint)]]
+        case .live, .resuming: break
+        }
+        if !session.selection.filter.terms.isEmpty { return [[Span("no event matches the filter", .faint)]] }
+        guard session.selection.folds, !session.busy.panel.rows.isEmpty else { return [[Span("no event yet", .faint)]] }
+        return [
+            [
+                Span("Only busy keys have changed. ", .faint), Span("v", .key, .bold),
+                Span(" lists every event.", .faint),
+            ]
+        ]
+    }
+
+    private func mark(of row: ShownRow) -> Span {
+        if row.count > 1 { return Span(row.isOpen ? "▾" : "›", .accent) }
+        return row.changes[0].kind.mark
+    }
+
+    /// The part that all keys of the watch share is quiet.
+    private func key(of row: ShownRow, in session: WatchSession, room: Int) -> [Span] {
+        let indent = row.isPart ? "  " : ""
+        let (text, shared) = (Format.fitted(key: row.name, room - indent.count), Format.text(session.target.bytes))
+        let word = session.typed.text.split(separator: " ").first { text.lowercased().contains($0.lowercased()) }
+        if let word { return [Span(indent)] + Span.highlighted(text, String(word)) }
+        guard text.hasPrefix(shared), text != shared else { return [Span(indent + text, .text)] }
+        return [Span(indent + shared, .dim), Span(String(text.dropFirst(shared.count)), .text)]
+    }
+
+    private func change(of row: ShownRow, in session: WatchSession, room: Int) -> [Span] {
+        let usual = session.families[row.changes[0].family]?.commonFields(at: now) ?? []
+        func spans(_ change: KeptChange, _ width: Int) -> [Span]? {
+            state.texts[change]?.spans(width: width, usual: usual, now: now, showsSecrets: console.showsSecrets)
+        }
+        let ending = leaseEnd(of: row)
+        guard row.count > 1 else {
+            let part =
+                row.line.eventCount > 1 && !row.isPart
+                ? "in a transaction of \(Format.count(row.line.eventCount))" : nil
+            let remark = (ending ?? part).map { [Span("; " + $0, ending == nil ? .faint : .warn)] } ?? []
+            let width = max(room / 3, room - remark.cellWidth)
+            let waiting = {
+                ChangeText(row.changes[0], compares: false).spans(width: width, now: now, showsSecrets: false)
+            }
+            return (spans(row.changes[0], width) ?? waiting()) + remark
+        }
+        let total = row.line.eventCount > row.count ? " of \(Format.count(row.line.eventCount))" : ""
+        let keys = "\(Format.count(row.count))\(total) keys"
+        // A few keys are named, without the start that the row already shows.
+        let start = row.name.prefix { $0 != "*" }
+        let names = row.changes.prefix(row.count <= 4 ? 4 : 0).flatMap { change in
+            let name = Format.text(change.event.key)
+            return [
+                change.kind.mark, Span(" \(name.hasPrefix(start) ? name.dropFirst(start.count) : name[...])  ", .text),
+            ]
+        }
+        if let ending { return (names.isEmpty ? [Span(keys + " gone; ", .dim)] : names) + [Span(ending, .warn)] }
+        // A common change is named only if every key was compared.
+        if row.changes.count == row.count, row.kinds.count == 1, row.kinds[0].kind == .changed {
+            let tail = Span(" in \(keys)", .dim)
+            let texts = row.changes.map { spans($0, 400) }
+            if texts[0] != nil, texts.allSatisfy({ $0 == texts[0] }),
+                let common = spans(row.changes[0], room - tail.text.cellWidth)
+            {
+                return common + [tail]
+            }
+        }
+        let counts = row.kinds.map { (row.kinds.count > 1 ? "\(Format.count($0.count)) " : "") + $0.kind.word }
+        let fields = Set(row.changes.flatMap { $0.event.changedFields ?? [] }).sorted().map { ValueText.plain($0.utf8) }
+        let changed = Span(fields.joined(separator: ", "), .jsonKey)
+        if !names.isEmpty { return names + [Span(total.isEmpty ? "" : "(\(keys))  ", .faint), changed] }
+        return [
+            Span(keys + (row.kinds.count > 1 ? ": " : " ") + counts.joined(separator: ", "), .text),
+            Span("  "), changed,
+        ]
+    }
+
+    /// etcd alone shows only that the lease of deleted keys is gone. The ledger shows why.
+    private func leaseEnd(of row: ShownRow) -> String? {
+        guard row.kinds.count == 1, row.kinds[0].kind == .expired else { return nil }
+        let id = row.changes[0].event.change.previous?.lease
+        let known = clients.programs.flatMap(\.report.leases).filter { $0.id == id }
+        let seconds = Int64(known.map(\.ttlSeconds).max() ?? 0)
+        let lease =
+            (row.count > 1 ? "their lease" : "its lease") + (seconds > 0 ? " of \(Format.span(seconds: seconds))" : "")
+        if known.contains(where: { $0.state == .revoked }) { return "\(lease) was revoked" }
+        guard seconds > 0, let renewedAt = known.map(\.renewedAt).max() else { return "\(lease) ended" }
+        return (row.line.at.microseconds - renewedAt) / 1_000_000 >= seconds ? "\(lease) expired" : "\(lease) ended"
+    }
+
+    private func writer(of line: StreamLine) -> TableCell {
+        guard case .known(let name, let user, _) = line.writer else { return .empty }
+        let whole = [Span(name, .text), Span(user.isEmpty ? "" : " as " + user, .dim)]
+        return .fitted { whole.cellWidth <= $0 ? whole : [Span(Format.fitted(name, $0), .text)] }
+    }
+}
+
+/// A row of the stream with the facts that its cells share.
+private struct ShownRow {
+    let line: StreamLine
+    /// The first of its changes. Not empty.
+    let changes: [KeptChange]
+    let count: Int
+    let kinds: [(kind: ChangeKind, count: Int)]
+    let name: String
+    /// It is one key of the opened transaction.
+    let isPart: Bool
+    let isOpen: Bool
+
+    /// nil for a note.
+    init?(_ row: StreamList.Row, _ session: WatchSession, _ texts: RowTexts) {
+        guard let line = session.log[row.line] else { return nil }
+        let indexes = row.change.map { [$0] } ?? texts.listedChanges(of: line, in: session)
+        guard !indexes.isEmpty else { return nil }
+        var counts = [Int](repeating: 0, count: ChangeKind.allCases.count)
+        for index in indexes { counts[line.changes[index].kind.rawValue] += 1 }
+        self.line = line
+        changes = indexes.prefix(RowTexts.sampleCount).map { line.changes[$0] }
+        count = indexes.count
+        kinds = zip(ChangeKind.allCases, counts).filter { $1 > 0 }
+        name = Format.text(KeyOutline.name(of: indexes.lazy.map { line.changes[$0].event.key }))
+        (isPart, isOpen) = (row.change != nil, session.list.opened?.line == row.line)
+    }
+
+    /// nil: it is older than the watch, and no ledger has its time.
+    var time: Moment? { if case .known(_, _, let at) = line.writer { at } else { line.isPast ? nil : line.at } }
+}
+
+extension ChangeKind {
+    var mark: Span {
+        switch self {
+        case .created: Span("+", .add, .bold)
+        case .changed, .newLease: Span("~", .change)
+        case .unchanged: Span("=", .dim)
+        case .deleted: Span("−", .delete, .bold)
+        case .expired: Span("◷", .warn, .bold)
+        }
+    }
+
+    var word: String {
+        switch self {
+        case .created: "created"
+        case .changed: "changed"
+        case .unchanged: "written unchanged"
+        case .newLease: "given another lease"
+        case .deleted: "deleted"
+        case .expired: "gone with a lease"
+        }
+    }
+
+    /// Follows the name of a key.
+    var phrase: String { self == .expired ? "went with its lease" : "was \(word)" }
+}

@@ -1,0 +1,121 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+extension WatchScreen {
+    /// A mistake in the filter, a watch that does not receive its changes, or else the news of the selected one.
+    package var sentence: Sentence {
+        guard let selected = state.selected else { return clusterSentence }
+        if let mistake = selected.typed.mistake {
+            return Sentence(.warning, "The filter is not applied. \(mistake.text).", mistake.text, next: Self.grammar)
+        }
+        let cluster = clusterSentence
+        guard cluster.tone != .bad else { return cluster }
+        if let trouble = ([selected] + state.sessions).lazy.compactMap(trouble).first { return trouble }
+        var own = news(of: selected)
+        own.next = losses(of: selected)
+        if cluster.tone == .warning {
+            (own.line, own.next) = (cluster.line, Sentence.Line(tone: .neutral, texts: own.line.texts))
+        }
+        if selected.list.cursor.isFiltering { own.next = Self.grammar }
+        return own
+    }
+
+    private static let grammar = Sentence.Line(
+        tone: .neutral,
+        texts: [
+            "word  !word  ~regex  key:word  =value  is:del  by:program  .field (changed)  .lag>100  old.role=primary",
+            "word  !word  ~regex  is:del  by:program  .changed  .lag>100  old.role=primary",
+        ])
+
+    /// nil: the changes arrive.
+    private func trouble(of session: WatchSession) -> Sentence? {
+        let watch = "The watch on \(Format.fittedTail(session.target.title, 40))"
+        switch session.state {
+        case .opening, .live: return nil
+        case .resuming(let since):
+            let age = Format.age(milliseconds: now - since)
+            return Sentence(.warning, "\(watch) has been interrupted for \(age).", "Interrupted for \(age).")
+        case .stopped(let since, let reason, let nextTry):
+            let age = Format.age(milliseconds: now - since)
+            let again = "Again in \(Format.age(milliseconds: nextTry - now))."
+            return Sentence(
+                .warning, "\(watch) has been interrupted for \(age): \(reason). \(again)",
+                "No changes for \(age): \(reason). \(again)", "No changes for \(age). \(again)",
+                "No changes for \(age).",
+                facts: [[Span("F5", .key, .bold), Span(" now", .dim)]])
+        case .failed(let reason):
+            return Sentence(.bad, "\(watch) has failed: \(reason)", "The watch has failed: \(reason)")
+        }
+    }
+
+    private func news(of session: WatchSession) -> Sentence {
+        let name = Format.fittedTail(session.target.title, 40)
+        if session.state == .opening {
+            return Sentence(.neutral, "Opening the watch on \(name).", "Opening the watch.")
+        }
+        if session.list.isHeld {
+            let newer = session.list.newer
+            let text =
+                newer == 0
+                ? "No newer row waits." : newer == 1 ? "1 newer row waits." : "\(Format.count(newer)) newer rows wait."
+            let hint = [Span("space", .key, .bold), Span(" follows", .dim)]
+            return Sentence(.neutral, "The stream is held. \(text)", "Held. \(text)", facts: [hint])
+        }
+        if session.total == 0 {
+            return Sentence(.good, "The watch on \(name) is live. No change yet.", "Live. No change yet.")
+        }
+        let rate = session.traffic.rates(at: now).events
+        let total = Format.plural(Int64(session.total), "event")
+        if let newest = cluster.revision, let own = session.revision, rate >= 100,
+            newest.since(own) > 3 * Int64(rate) + 1_000
+        {
+            let lag = "\(Format.count(newest.since(own))) revisions behind"
+            return Sentence(.warning, "The watch on \(name) is \(lag). A smaller prefix can keep up.", "It is \(lag).")
+        }
+        let missed = session.hasGap ? Span("some were compacted and are lost", .warn) : Span("none missed", .ok)
+        let speed = Span("\(Format.rate(rate)) events/s · ", .dim)
+        let texts = latest(in: session) + ["\(total) on \(name).", "\(total)."]
+        return Sentence(
+            line: Sentence.Line(tone: session.hasGap ? .neutral : .good, texts: texts),
+            facts: [[Span("\(total) · ", .dim), speed, missed], [speed, missed], [missed]])
+    }
+
+    /// The newest rare change of the last minute, among folded ones.
+    private func latest(in session: WatchSession) -> [String] {
+        guard session.selection.folds, !session.busy.panel.rows.isEmpty,
+            let line = session.list.lines.suffix(8).compactMap({ session.log[$0] }).last(where: { $0.note == nil }),
+            !line.isPast, now - line.at < 60_000,
+            case let indexes = state.texts.listedChanges(of: line, in: session), let first = indexes.first
+        else { return [] }
+        let change = line.changes[first]
+        let subject =
+            indexes.count > 1
+            ? "A transaction changed \(Format.count(indexes.count)) keys"
+            : "\(Format.fitted(key: Format.text(change.event.key), 50)) \(change.kind.phrase)"
+        let text = "\(subject) \(Format.age(milliseconds: now - line.at)) ago"
+        return (line.writer.name.map { ["\(text), by \($0)."] } ?? []) + [text + "."]
+    }
+
+    /// The events that the watch has received, and cannot show in full.
+    private func losses(of session: WatchSession) -> Sentence.Line? {
+        let dropped = session.log.dropped
+        let parts = [
+            (dropped.rare, "other"), (dropped.busy, "busy"),
+        ].filter { $0.0 > 0 }.map { "the oldest \(Format.count($0.0)) \($0.1) events" }
+        let values = dropped.values > 0 ? ["the values of \(Format.plural(Int64(dropped.values), "event"))"] : []
+        var texts = parts.isEmpty && values.isEmpty ? [] : ["Dropped \(Format.list(parts + values)) to save memory."]
+        if session.unfilteredCount > 0 {
+            texts.insert(
+                "The filter could not keep up with \(Format.plural(Int64(session.unfilteredCount), "revision")).", at: 0
+            )
+        }
+        if session.uncomparedCount > 0 {
+            texts.append("\(Format.count(session.uncomparedCount)) came too fast to compare their fields.")
+        }
+        guard !texts.isEmpty else { return nil }
+        return Sentence.Line(
+            tone: session.unfilteredCount > 0 ? .warning : .neutral,
+            texts: (1...texts.count).reversed().map { texts.prefix($0).joined(separator: " ") })
+    }
+}

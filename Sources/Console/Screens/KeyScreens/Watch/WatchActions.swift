@@ -1,0 +1,213 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The person's actions in the Watch view.
+extension WatchScreen {
+    package mutating func openWatch(_ target: WatchTarget, from revision: Revision?) {
+        if let open = state.sessions.first(where: { $0.target == target }), revision == nil {
+            state.list.select(open.id)
+        } else {
+            guard state.sessions.count < WatchState.watchLimit else {
+                return say("\(WatchState.watchLimit) watches are open: x closes one", .warn)
+            }
+            let id = state.newID()
+            state.sessions.append(WatchSession(id: id, target: target, fromRevision: revision, at: now))
+            state.list.select(id)
+            ask(.openWatch(id, target: target, fromRevision: revision))
+        }
+        panel = .stream
+    }
+
+    package mutating func moved(in panel: Panel) {
+        if panel == .stream, let index = state.index { state.sessions[index].list.moved() }
+    }
+
+    package mutating func filtered(_ panel: Panel) {
+        let text = state.stream.filter.text
+        guard let index = state.index, text != state.sessions[index].typed.text else { return }
+        do {
+            let filter = try EventFilter(text, knowsWriters: clients.hasLedger || cluster.kind == .playground)
+            state.sessions[index].nextFilter = (filter, now.advanced(byMilliseconds: 120))
+            state.sessions[index].typed = (text, nil)
+        } catch {
+            state.sessions[index].typed = (text, error)
+        }
+    }
+
+    package mutating func stepBack() -> Bool {
+        guard let index = state.index else { return false }
+        if panel == .change || panel == .busy {
+            panel = panel == .change ? state.detailed : .stream
+        } else if state.sessions[index].list.opened != nil {
+            state.sessions[index].list.close()
+        } else if state.sessions[index].list.isHeld {
+            state.sessions[index].list.follow()
+        } else if state.sessions[index].selection.family != nil {
+            state.sessions[index].selection.family = nil
+        } else {
+            return false
+        }
+        return true
+    }
+
+    package mutating func perform(_ verb: Verb) {
+        switch verb {
+        case .left: panel = .watchList
+        case .right: panel = .stream
+        case .open: openRow()
+        case .refresh: if state.sessions.isEmpty { findOffers() }
+        case .own(OwnVerb(ReadingVerb.uncover)): toggleSecrets()
+        case .own(OwnVerb(WatchVerb.add)):
+            overlay = Form(NewWatch(console.lastScreen == .keys ? others[KeysScreen.self].selectedRow?.path : nil))
+        case .own(let own): if let verb = own.verb as? WatchVerb, let index = state.index { perform(verb, on: index) }
+        default: break
+        }
+    }
+
+    private mutating func perform(_ verb: WatchVerb, on index: Int) {
+        switch verb {
+        case .add: break
+        case .close:
+            ask(.closeWatch(state.sessions[index].id))
+            state.sessions.remove(at: index)
+            if state.sessions.isEmpty { findOffers() }
+        case .freeze:
+            if state.sessions[index].list.isHeld { return state.sessions[index].list.follow() }
+            state.sessions[index].list.hold()
+            panel = .stream
+        case .clear: state.sessions[index].clear()
+        case .save: askWhereToSave(state.sessions[index])
+        case .diff:
+            if panel == .change { return panel = state.detailed }
+            if state.detailed == .stream, let line = subject(in: state.sessions[index])?.line {
+                state.sessions[index].list.hold(selecting: line.number)
+            }
+            panel = .change
+        case .pin: pin(in: state.sessions[index])
+        case .plain:
+            state.sessions[index].selection.isPlain.toggle()
+            panel = .stream
+        case .own:
+            state.sessions[index].selection.showsOwn.toggle()
+            let shown = state.sessions[index].selection.showsOwn ? "shown" : "hidden"
+            say("the console's own keys below \(Key.consolePrefix) are \(shown)", .dim)
+        case .mute: mute(in: index)
+        case .alarm: nextAlarm(in: index)
+        case .revert: revert(in: state.sessions[index])
+        case .sort:
+            let families = state.sessions[index].families
+            state.sessions[index].busy.nextOrder(families, at: now)
+        }
+    }
+
+    private mutating func openRow() {
+        guard let index = state.index else {
+            if let target = state.offers.list.selected { openWatch(target, from: nil) }
+            return
+        }
+        if panel == .busy, let family = state.sessions[index].busy.panel.selected {
+            state.sessions[index].list.follow()
+            state.sessions[index].selection.family = family
+        }
+        guard panel == .stream else { return panel = .stream }
+        guard let subject = subject(in: state.sessions[index]) else { return }
+        guard subject.isWhole, subject.line.changes.count > 1 else {
+            let key = subject.changes[0].event.key
+            return open(KeysScreen.self) { $0.show(key) }
+        }
+        if state.sessions[index].list.opened?.line == subject.line.number { return state.sessions[index].list.close() }
+        state.sessions[index].list.hold(selecting: subject.line.number)
+        // The changes that the row stands for come first.
+        let listed = state.sessions[index].listedChanges(of: subject.line)
+        let rest = Set(subject.line.changes.indices).subtracting(listed).sorted()
+        state.sessions[index].list.open(subject.line.number, changes: listed + rest)
+    }
+
+    private mutating func mute(in index: Int) {
+        guard let family = selectedFamily(in: state.sessions[index]) else { return }
+        state.sessions[index].families.toggleMute(family.id)
+        state.sessions[index].selection.family = nil
+        let name = Format.fittedTail(Format.text(family.name), 40)
+        say(
+            family.isMuted ? "\(name) is shown again" : "\(name) is muted: m on its row in Busiest shows it again", .dim
+        )
+    }
+
+    private mutating func nextAlarm(in index: Int) {
+        let cause = state.stream.isFiltered ? "the filter matches" : "a new change is listed"
+        switch state.sessions[index].alarm {
+        case .off:
+            state.sessions[index].alarm = .bell
+            say("the bell rings when \(cause), also in other views", .dim)
+        case .bell:
+            state.sessions[index].alarm = .hold
+            say("the stream is held when \(cause)", .dim)
+        case .hold:
+            state.sessions[index].alarm = .off
+            say("no bell, and the stream is not held", .dim)
+        }
+    }
+
+    private mutating func pin(in session: WatchSession) {
+        var changes = subject(in: session)?.changes ?? []
+        if state.detailed == .busy, let family = selectedFamily(in: session), !family.isOneKey {
+            changes = session.newestChanges(of: family.busiestKeys(PinPicker.keyLimit).map(\.key))
+        }
+        overlay = PinPicker(changes, pinned: session.pins.map(\.id), showsSecrets: console.showsSecrets)
+    }
+
+    /// A row stands for its whole revision, because a part of a transaction may make no sense alone.
+    private mutating func revert(in session: WatchSession) {
+        guard let subject = subject(in: session) else { return }
+        let changes = subject.isWhole ? subject.line.changes : subject.changes
+        if subject.isWhole && changes.count < subject.line.eventCount
+            || changes.contains(where: { $0.droppedBytes != nil })
+        {
+            return say("the old values were dropped to save memory: the history in Keys may have them", .warn)
+        }
+        if changes.contains(where: { $0.kind != .created && $0.event.change.previous == nil }) {
+            return say("the value before this change is compacted", .warn)
+        }
+        let edits = changes.filter { $0.kind != .unchanged }.map { KeyEdit(reverting: $0.event) }
+        guard !edits.isEmpty else { return say("this write changed nothing", .dim) }
+        var set = ChangeSet("revert", edits)
+        if subject.isWhole, changes.count > 1, !session.target.bytes.bytes.isEmpty {
+            set.notes = ["The transaction may also have changed keys outside \(session.target.title)."]
+        }
+        ask(toWrite: KeyWrite(.edits(set)))
+    }
+
+    private mutating func askWhereToSave(_ session: WatchSession) {
+        let name = session.target.bytes.bytes.map { byte -> Character in
+            let character = Character(Unicode.Scalar(byte))
+            return byte < 0x80 && (character.isLetter || character.isNumber) ? character : "-"
+        }
+        let slug = String(name.prefix(40)).split(separator: "-").joined(separator: "-")
+        let file = "~/watch-\(slug.isEmpty ? "all" : slug)-\(clockDigits).jsonl"
+        let hint = "one JSON object a line; an existing file is not overwritten"
+        overlay = Form(file: file, title: "Save events", hint: hint) { (model, path) throws(Refusal) in
+            guard let session = model.screens[WatchScreen.self].selected else { throw Refusal("no watch is open") }
+            let events = session.passingChanges.filter { $0.droppedBytes == nil }.map(\.event)
+            if events.isEmpty { throw Refusal("there is no event to save yet") }
+            let dropped = session.log.dropped
+            let missing = Int64(dropped.busy + dropped.rare + dropped.values)
+            let save = Errand("save") {
+                .saveEvents($0, path: path, events: events)
+            } receipt: { answer in
+                let loss = missing > 0 ? "; \(Format.plural(missing, "older event")) had been dropped" : ""
+                return ((answer.detail ?? "saved") + loss, missing > 0 ? .warn : .ok)
+            }
+            model.send(save)
+        }
+    }
+}
+
+extension KeyEdit {
+    fileprivate init(reverting event: ReceivedEvent) {
+        let before = event.change.previous
+        self.init(event.key, seen: event.isDelete ? nil : event.kv, value: before?.value, lease: before?.lease ?? 0)
+        keepsLease = !event.isDelete && before?.lease == event.kv.lease
+    }
+}
