@@ -36,12 +36,15 @@ private struct Write: AsyncParsableCommand {
     @Option(help: "Bytes of each value.") var value = 256
     @Option(help: "Puts in a transaction.") var puts = 100
     @Option(help: "Transactions under way on a connection.") var underWay = 16
+    @Option(help: "Different keys; after so many, it begins with the first again.") var distinct = Int.max
+    @Flag(help: "Values are JSON objects whose last field counts the writes.") var json = false
     @Option(help: "Keys a second; without it, as many as the server takes.") var rate: Int?
 
     func run() async throws {
         let loop = server.loop
-        let value = Array(repeating: UInt8(ascii: "v"), count: value)
-        let (first, last, puts) = (first, first + keys, puts)
+        let fields = (0..<self.value / 40).map { #""field\#($0)":"a value that stays the same","# }
+        let value = json ? Array(("{" + fields.joined()).utf8) : Array(repeating: UInt8(ascii: "v"), count: self.value)
+        let (first, last, puts, distinct, json) = (first, first + keys, puts, distinct, json)
         let interval = rate.map { TimeAmount.nanoseconds(Int64(puts) * 1_000_000_000 / Int64($0)) }
         let result = try await Requests.run(
             "/etcdserverpb.KV/Txn", count: (keys + puts - 1) / puts, underWay: underWay, every: interval, over: server.open(on: loop), on: loop
@@ -49,8 +52,8 @@ private struct Write: AsyncParsableCommand {
             for key in first + number * puts..<min(last, first + (number + 1) * puts) {
                 txn.writeMessage(2) { operation in
                     operation.writeMessage(2) { put in
-                        put.writeField(1, Write.key(key))
-                        put.writeField(2, value)
+                        put.writeField(1, Write.key(first + (key - first) % distinct))
+                        put.writeField(2, json ? value + #""count":\#(key)}"#.utf8 : value)
                     }
                 }
             }
