@@ -173,6 +173,7 @@ let console = [
     module("Console/Model", ["Auth", "Base", "Client", "Faults", "Ledger", "Algorithms"]),
     module("Console/Support/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
     module("Console/Support/YAML", ["CYAML"]),
+    module("Console/Shop", ["Client"]),
     module("Console/Incidents", ["Base", "Model"]),
     module(
         "Console/Support/Kubernetes", ["Base", "CIncluded", "Model", "YAML"],
@@ -249,7 +250,7 @@ let console = [
             "Auth", "Backup", "Base", "CProcesses", "Client", "Connections", "HTTP", "Incidents", "Kubernetes",
             "Ledger",
             "Model", "Platform", "Playground", "Processes", "Server", "Simulation", "Store", "System", "Transfer",
-            "Values", "YAML", "Algorithms", "HeapModule",
+            "Shop", "Values", "YAML", "Algorithms", "HeapModule",
         ]),
     module(
         "Console/Terminal",
