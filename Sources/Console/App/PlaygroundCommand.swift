@@ -26,6 +26,7 @@ struct PlaygroundCommand: ParsableCommand {
     )
 
     @OptionGroup var playground: PlaygroundFlags
+    @OptionGroup var sample: SampleFlag
     @OptionGroup var container: PlaygroundContainerFlags
     @OptionGroup var console: ConsoleFlags
     @Argument(parsing: .postTerminator, help: "After --, the command to run.")
@@ -81,8 +82,11 @@ struct PlaygroundCommand: ParsableCommand {
         let mailbox = Mailbox()
         // The console alone needs no leader.
         let needsSetup = setup.seed != nil || playground.auth || printsJSON || !program.isEmpty || readyFile != nil
-        var companions: [any PlaygroundCompanion] = needsSetup ? [setup] : []
+        var companions: [any PlaygroundCompanion] = needsSetup || sample.isOn ? [setup] : []
+        // `reset data` returns to the shop's configuration, without the leases of its services.
+        if sample.isOn { companions.append(SampleShop.Configuration()) }
         companions.append(PlaygroundStartingData(snapshot: setup.seed?.snapshot))
+        if sample.isOn { companions.append(SampleShop(mailbox)) }
         if let faultPort { companions.append(faultPort) }
         if let readyFile { companions.append(readyFile) }
         if printsJSON { companions.append(ReadyLine()) }

@@ -4,6 +4,7 @@ import CQuarterdeckOpenSSL
 import QuarterdeckCtl
 import QuarterdeckPlatform
 import QuarterdeckServe
+import QuarterdeckSession
 import QuarterdeckSystem
 
 /// The program's entry point.
@@ -63,6 +64,7 @@ struct Quarterdeck: ParsableCommand {
         FirstProcess.endOnSignals()
         // As `etcdctl` or `etcdutl`, by a link: then nothing here is this program's own.
         if let tool = Ctl.tool(namedBy: CommandLine.arguments.first ?? "") { tool.run(Ctl.arguments(behind: 1)) }
+        ShopProcess.runIfMeant(by: CommandLine.arguments)
         let arguments = arguments(of: CommandLine.arguments)
         CtlCommand.runIfMeant(by: arguments)
         let root: any ParsableCommand.Type = Synopsis.isAsked(by: arguments) ? Synopsis.self : NamedCommand.suffices(for: arguments) ? NamedCommand.self : self

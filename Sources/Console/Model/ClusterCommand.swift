@@ -55,6 +55,8 @@ public enum ClusterCommand: Hashable, Sendable {
     /// Answers: `.scenario` until it has ended.
     case runScenario(RequestID, name: String)
     case stopScenario(RequestID)
+    /// Start or stop the sample shop. Answers: `.isShopOpen` and `.finished`.
+    case setShop(RequestID, isOpen: Bool)
     /// Answers: `.lesson`.
     case lesson(LessonControl)
     /// Also for attached clusters (MoveLeader).
@@ -138,6 +140,7 @@ extension ClusterCommand {
             Change(request: id, title: "move leader", disturbsNodes: true) { _ in "etcdctl move-leader \(member.description)" }
         case .members(let command): command.change
         case .runScenario(let id, _): Change(request: id, disturbsNodes: true)
+        case .setShop(let id, let isOpen): Change(request: id, title: isOpen ? "shop on" : "shop off")
         case .stopScenario(let id), .setCanary(let id, _): Change(request: id)
         case .setWorkload(let id, let settings): Change(request: id, title: settings == nil ? "workload off" : "workload on")
         case .leases(let command): command.change

@@ -133,6 +133,8 @@ public enum DataEvent: Sendable {
     /// In the order in which they were due.
     case canary([CanaryWrite])
     case isCanaryOn(Bool)
+    /// Whether the sample shop of a playground runs.
+    case isShopOpen(Bool)
     /// The writes since the canary started. The newest check replaces the one before.
     case canaryCheck(CanaryCheck)
     /// All active faults, oldest first.

@@ -157,6 +157,7 @@ struct FakeCluster {
         case .addFault(let id, _, _), .healFault(let id, _), .healAllFaults(let id), .restartNode(let id, _), .transferLeadership(let id, _), .runScenario(let id, _), .stopScenario(let id),
              .setCanary(let id, _), .record(let id, _), .readLog(let id, _), .endLog(let id, _):
             return done(id)
+        case .setShop(let id, let isOpen): return [.isShopOpen(isOpen)] + done(id)
         case .registry, .report, .clients: return []
         case .past(let command): return carryOut(command)
         // Its answers are the test's.

@@ -9,6 +9,7 @@ package enum Verb: Hashable, Sendable {
     /// On the selected node, from every screen that lists nodes.
     case kill, restart, pause, isolate, lead, copyEndpoint
     case workload, workloadSettings, healAll
+    case shop
     case replay(ReplayVerb)
     case lesson(LessonVerb)
     case own(OwnVerb)

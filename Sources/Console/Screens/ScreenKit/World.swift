@@ -36,6 +36,7 @@ package struct World: Sendable {
     package var faultSupport = FaultSupport()
     package var isCanaryOn = false
     package var canaryCheck: CanaryCheck?
+    package var isShopOpen = false
     package var scenarios: [ScenarioSummary] = []
     /// The one that runs, or the last that ran.
     package var scenario: ScenarioProgress?

@@ -5,7 +5,7 @@ import QuarterdeckWidgets
 /// its own rows.
 enum Catalogue {
     static let entries: [CatalogueEntry] =
-        Screens.all.flatMap { $0.entries } + replayEntries + lessonEntries + CatalogueEntry.shared
+        Screens.all.flatMap { $0.entries } + replayEntries + lessonEntries + [shopEntry] + CatalogueEntry.shared
 
     static func entry(for view: ViewID) -> CatalogueEntry? { entries.first { $0.verb == .view(view) } }
 

@@ -116,6 +116,7 @@ extension Model {
         case .quit: overlay = Confirmation(Quit())
         case .replay(let verb): perform(verb)
         case .lesson(let verb): perform(verb)
+        case .shop: switchShop()
         case .goBack: if !stepBack() { overlay = Confirmation(Quit()) }
         case .back: _ = stepBack()
         default: shownScreen.perform(entry.verb, in: &self)
@@ -138,6 +139,7 @@ extension Model {
         case .enlarge where isSmall, .shrink where isSmall: return "this window has room for one panel: Tab shows the next"
         case .replay(let verb): return obstacle(to: verb)
         case .lesson(let verb): return obstacle(to: verb)
+        case .shop: return obstacleToShop
         default:
             let id = entry.context.screen ?? console.screen
             if let known = screens[id] { return known(entry.verb) }

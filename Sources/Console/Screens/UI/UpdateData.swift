@@ -26,6 +26,7 @@ extension Model {
         case .clients(let news): world.clients.hear(news)
         case .canary(let writes): world.elections.heard(writes)
         case .isCanaryOn(let isOn): world.isCanaryOn = isOn
+        case .isShopOpen(let isOpen): receive(isShopOpen: isOpen)
         case .canaryCheck(let check):
             world.canaryCheck = check
             world.elections.heard(check, at: now)

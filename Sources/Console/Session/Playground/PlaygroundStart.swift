@@ -28,6 +28,9 @@ package final class PlaygroundStart: Sendable {
         self.isReadOnly = isReadOnly
     }
 
+    /// The shop of `--sample`.
+    var shop: SampleShop? { companions.lazy.compactMap { $0 as? SampleShop }.first }
+
     /// Returns when all companions have begun.
     /// - Throws: the first error of the start.
     package func ready() async throws -> RunningPlayground {

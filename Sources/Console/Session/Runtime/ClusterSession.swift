@@ -22,6 +22,8 @@ package final class ClusterSession: CommandRunner {
     private let guest: GuestNodeHost?
     /// nil: only the nodes start.
     private let playgroundStart: PlaygroundStart?
+    /// nil: this console has not started the nodes.
+    let shop: SampleShop?
     let canary: Canary
     private let outages: OutageMeter
     private let clients: ClientFeed
@@ -85,6 +87,7 @@ package final class ClusterSession: CommandRunner {
         self.host = host
         guest = host as? GuestNodeHost
         playgroundStart = start
+        shop = start.map { $0.shop ?? SampleShop(mailbox) }
         let ownHost = guest == nil ? host : nil
         past = RecorderLink(recording, mailbox: mailbox)
         journal = Journal(logs ?? LogFunnel(mailbox)) { [past] in past.note(change: $0) }
@@ -218,6 +221,8 @@ package final class ClusterSession: CommandRunner {
         case .healAllFaults(let id): control(id) { try await $0.healAll() }
         case .runScenario(let id, let name): runScenario(id, name)
         case .stopScenario(let id): tasks.add { await self.stopScenario(id) }
+        case .setShop(let id, let isOpen):
+            tasks.add { await self.setShop(id, isOpen: isOpen, start: self.playgroundStart) }
         case .lesson(let control): scenarios?.perform(control, in: self)
         case .record(let id, let path): tasks.add { self.record(id, path) }
         case .readLog(let id, let source): answer(id, logs.follow(source), "reading \(source.name)")
@@ -286,6 +291,7 @@ package final class ClusterSession: CommandRunner {
             let ranges = [workload.map { KeyRange.prefix(Key($0.keyPrefix)) }, canaryKey.map { .single(Key($0)) }]
             for case let range? in ranges { _ = try? await client.delete(DeleteCommand(range), options: limit) }
         }
+        await shop?.end()
         await playgroundStart?.end()
         await client.close()
         // An operation on a node with a stuck disk ends only with the node.

@@ -30,7 +30,9 @@ extension ClientsScreen {
         }
         let present = clients.userPrograms.filter { $0.isPresent(at: now.microseconds) }
         guard let busiest = present.max(by: { callRate($0) < callRate($1) }) else {
-            return Sentence(.neutral, "No program talks to the cluster now, apart from this console.", "No program.")
+            let offer = shopOffer.map { Sentence.Line(tone: .neutral, texts: [$0.map(\.text).joined() + "."]) }
+            return Sentence(
+                .neutral, "No program talks to the cluster now, apart from this console.", "No program.", next: offer)
         }
         let rate = ClientText.rate(present.reduce(0) { $0 + callRate($1) })
         let subject = present.count == 1 ? "\(busiest.name) makes" : "\(Format.count(present.count)) programs make"
@@ -39,7 +41,7 @@ extension ClientsScreen {
             $0 + $1.series(60, at: now.microseconds + 1_000_000, \.failed).reduce(0) { $0 + ($1 ?? 0) }
         }
         let failures = failed == 0 ? "None" : Format.count(failed)
-        return Sentence(.neutral, "\(fact) \(failures) failed in the last minute.", fact)
+        return Sentence(.neutral, "\(fact) \(failures) failed in the last minute.", fact, next: shopBugTip)
     }
 
     private func callRate(_ program: ClientProgram) -> Double { program.rate(at: now.microseconds, \.calls) }

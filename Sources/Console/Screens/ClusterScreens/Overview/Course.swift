@@ -149,20 +149,24 @@ extension OverviewScreen {
     /// A playground in which nothing has happened yet.
     var isUntouched: Bool {
         cluster.kind == .playground && mode != .readOnly && replay == nil && workload.samples.isEmpty && !workload.isOn && !isSwitchingWorkload && faults.isEmpty && scenario == nil
-            && world.lesson == nil
+            && world.lesson == nil && !world.isShopOpen
             && elections.elections.allSatisfy { $0.cause == .firstLeader } && rates.perSecond.allSatisfy { $0 ?? 0 == 0 }
     }
 
     func drawGuide(_ canvas: inout Canvas, _ rect: Rect) {
         guard !rect.isEmpty else { return }
         let inside = canvas.panel(rect, title: [Span("Begin here", .title, .bold)])
-        let lines = [
+        var lines = [
+            ("Z", "run a sample shop", "real programs with keys, leases, orders, and one bug"),
             ("^n", "take the course", "ten short lessons on etcd and Raft, on a live cluster"),
             ("W", "start a workload", "puts and gets; their rate and latency are drawn here"), ("2", "see the keys", "A adds one; what etcdctl writes appears at once"),
             ("4", "see elections", "K kills the leader; every step is drawn"), ("9", "inject faults", "cut links, slow disks, wrong clocks; H ends them all"),
             ("?", "all keys", "and what the words on the screen mean"),
         ]
+        if shopOffer == nil { lines.removeFirst() }
         let address = cluster.members.first.map { "etcdctl --endpoints \($0.endpoint) put /greeting hello" }
+        // The address matters more than the last line, whose key is also in the hints.
+        if inside.rows == lines.count { lines.removeLast() }
         // Blank rows where there is room for them.
         let step = inside.rows >= 2 * lines.count + 3 ? 2 : 1
         var row = inside.row + step - 1

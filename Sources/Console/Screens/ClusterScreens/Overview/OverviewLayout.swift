@@ -91,5 +91,7 @@ struct OverviewLayout: Hashable {
     }
 
     /// With curves of this height, a blank row above each, and the axis.
-    private static func courseRows(_ content: Content, height: Int) -> Int { content.hasGuide ? 17 : content.lanes + content.curves * (height + 1) + 3 }
+    private static func courseRows(_ content: Content, height: Int) -> Int {
+        content.hasGuide ? 19 : content.lanes + content.curves * (height + 1) + 3
+    }
 }

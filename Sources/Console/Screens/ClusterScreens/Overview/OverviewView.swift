@@ -20,6 +20,7 @@ extension OverviewScreen {
             case let shares = limits.compactMap(\.share), let highest = shares.max(), highest <= Limit.warningShare {
             sentence.line.texts.insert(sentence.line.texts[0] + " No limit is near.", at: 0)
         }
+        if sentence.tone == .good, sentence.next == nil { sentence.next = shopRateTip }
         return sentence
     }
 

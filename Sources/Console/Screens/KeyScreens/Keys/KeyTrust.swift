@@ -89,7 +89,10 @@ extension KeysScreen {
 
     /// The reason for an empty tree, if no read has failed.
     var emptyTreeLines: [[Span]] {
-        if state.access.isAll || !state.access.keys.isEmpty { return [[Span(mode == .readOnly ? "no keys yet" : "no keys yet · A adds one", .dim)]] }
+        if state.access.isAll || !state.access.keys.isEmpty {
+            let line = [Span(mode == .readOnly ? "no keys yet" : "no keys yet · A adds one", .dim)]
+            return [line, shopOffer].compactMap(\.self)
+        }
         if state.access.isCertain { return [[Span("this user may read no key", .warn)]] }
         return [[Span("this user may not list all keys", .warn)], [Span(":", .key, .bold), Span(" go /a/key opens that", .dim)]]
     }

@@ -83,7 +83,8 @@ extension LeasesScreen {
         return [
             [Span("A key that is put with a lease is deleted when the lease ends.", .dim)],
             [Span("A", mode == .readOnly ? .faint : .key, .bold), Span(" grants one", .dim)],
-        ]
+            shopOffer,
+        ].compactMap(\.self)
     }
 
     private func columns(room: Int) -> [Column<LeaseID>] {

@@ -1,0 +1,138 @@
+import Client
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckPlayground
+import QuarterdeckProcesses
+import QuarterdeckShop
+import QuarterdeckSystem
+import Synchronization
+
+/// Starts and stops the sample shop beside a playground. Each service is a process (`ShopProcess`), because the ledger
+/// and the faults know a program by its process.
+package final class SampleShop: PlaygroundCompanion {
+    /// Writes the shop's configuration, and starts no service.
+    package struct Configuration: PlaygroundCompanion {
+        package init() {}
+
+        package func begin(on playground: RunningPlayground) async throws {
+            do { try await Shop.seed(playground.client) } catch let error as EtcdError {
+                throw CommandFailure(description: "--sample: the shop's configuration was not written: \(error)")
+            }
+        }
+
+        package func end() async {}
+    }
+
+    private struct State {
+        var processes: [ChildProcess] = []
+        var isSwitching = false
+        /// The services are expected to run, so the end of one is reported.
+        var isOpen = false
+    }
+
+    /// A service gets this long to revoke its leases. Without a quorum it cannot, and the console must end soon.
+    private static let stopMilliseconds = 1_000
+    /// A fault may keep a service from registering. It then registers later.
+    private static let startLimit = Duration.seconds(10)
+
+    private let mailbox: Mailbox
+    private let funnel: LogFunnel
+    private let state = Mutex(State())
+
+    package init(_ mailbox: Mailbox) {
+        self.mailbox = mailbox
+        funnel = LogFunnel(mailbox)
+    }
+
+    package func begin(on playground: RunningPlayground) async throws {
+        try await setOpen(true, playground.access, playground.client)
+    }
+
+    package func end() async { await close() }
+
+    /// Returns when the services have registered, or have ended.
+    /// - Parameter client: writes the configuration. The services use its login.
+    func setOpen(_ isOpen: Bool, _ access: PlaygroundAccess, _ client: EtcdClient) async throws {
+        guard !state.withLock({ exchange(&$0.isSwitching, with: true) }) else {
+            throw NodeHostError("the shop is starting or stopping: try again in a moment")
+        }
+        defer { state.withLock { $0.isSwitching = false } }
+        guard state.withLock(\.isOpen) != isOpen else { return }
+        if isOpen { try await open(access, client) } else { await close() }
+        mailbox.post(.isShopOpen(isOpen))
+        mailbox.publish(.event(.note(isOpen ? "the sample shop runs" : "the sample shop has stopped", isBad: false)))
+    }
+
+    private func open(_ access: PlaygroundAccess, _ client: EtcdClient) async throws {
+        try await Shop.seed(client)
+        var connection = access.connection
+        (connection.user, connection.password) = (client.configuration.user, client.configuration.password)
+        let runID = String(UInt32.random(in: 0x10_0000...0xff_ffff), radix: 16)
+        let deadline = ContinuousClock.now + Self.startLimit
+        state.withLock { $0.isOpen = true }
+        do {
+            // One after another, so that the mailer is the first row of Clients, also in a small window.
+            for service in Shop.Service.allCases {
+                let isReady = try await start(ShopProcess(service: service, runID: runID, connection: connection))
+                await isReady.wait(within: max(.zero, deadline - .now))
+                try Task.checkCancellation()
+            }
+        } catch {
+            await close()
+            throw error
+        }
+    }
+
+    /// - Returns: opens when the service has registered or ended.
+    private func start(_ service: ShopProcess) async throws -> Latch {
+        let (name, isReady) = (service.service.rawValue, Latch())
+        let process = try await ChildProcess.start(service.command, environment: service.environment, takesInput: false)
+        { [funnel] text in
+            if text == Shop.readyLine { isReady.open() }
+            funnel.add(LogLine(at: Clock.now(), node: 0, level: .info, part: "shop", text: text, source: name))
+        } ended: { [self] _, end in
+            isReady.open()
+            guard state.withLock(\.isOpen) else { return }
+            let text = "the shop's \(name) has ended (\(end.text)): stop and start the shop to get it back"
+            mailbox.publish(.event(.note(text, isBad: true)))
+        }
+        state.withLock { $0.processes.append(process) }
+        return isReady
+    }
+
+    private func close() async {
+        let processes = state.withLock { state in
+            state.isOpen = false
+            return exchange(&state.processes, with: [])
+        }
+        await withTaskGroup { group in
+            for process in processes {
+                group.addTask {
+                    process.signal(SIGTERM)
+                    _ = await process.ended(withinMilliseconds: Self.stopMilliseconds)
+                    process.signal(SIGKILL)
+                    _ = await process.ended()
+                }
+            }
+        }
+    }
+}
+
+extension ClusterSession {
+    /// - Parameter start: nil: this console has not started the nodes.
+    func setShop(_ id: RequestID, isOpen: Bool, start: PlaygroundStart?) async {
+        let began = Clock.monotonicNanoseconds()
+        do {
+            guard let start, let shop, let host else {
+                throw NodeHostError("the shop runs only on nodes that this console started")
+            }
+            // The users and the keys of `--from` come first. If one node has not started, the others serve.
+            _ = try? await start.ready()
+            try await shop.setOpen(isOpen, host.access, client)
+            finish(id, .done(revision: nil, detail: nil), since: began)
+        } catch {
+            finish(id, .failed(Self.text(of: error)), since: began)
+        }
+    }
+}
