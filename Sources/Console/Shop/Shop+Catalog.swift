@@ -6,7 +6,7 @@ extension Shop {
         await retrying("reading the configuration") {
             while true {
                 _ = try await client.range(RangeQuery(.prefix(Key("/shop/config/prod/catalog/"))))
-                try await Task.sleep(for: .milliseconds(500))
+                try await Task.sleep(for: .seconds(1))
             }
         }
     }
