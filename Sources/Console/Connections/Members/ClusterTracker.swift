@@ -216,15 +216,38 @@ package struct ClusterTracker: Sendable {
         if followsWrites, revisions.updateValue(answer.revision, forKey: answer.member) != answer.revision {
             unstableUntil = max(unstableUntil, now.advanced(byMilliseconds: 2_000))
         }
+        let report = ConsensusReport(
+            member: answer.member, leader: answer.leader, term: answer.term, commit: answer.raftIndex,
+            applied: answer.appliedIndex)
+        take(report, index, isLearner: answer.isLearner, at: now, toleranceMilliseconds: toleranceMilliseconds)
+    }
+
+    /// Takes a refusal of Status from a node of this console, with the state that it reports without a login.
+    mutating func refused(_ report: ConsensusReport, reason: String, at now: Moment, toleranceMilliseconds: Int64) {
+        guard let index = index(report.member) else { return }
+        failures[report.member] = 0
+        guard !streaming.contains(report.member), state.members[index].isUp else { return }
+        state.members[index].refusal = reason
+        var report = report
+        report.term = report.term.clamped(to: Bounds.term)
+        report.commit = report.commit.clamped(to: Bounds.index)
+        report.applied = report.applied.clamped(to: Bounds.index)
+        take(report, index, isLearner: false, at: now, toleranceMilliseconds: toleranceMilliseconds)
+    }
+
+    private mutating func take(
+        _ answer: ConsensusReport, _ index: Int, isLearner: Bool, at now: Moment, toleranceMilliseconds: Int64?
+    ) {
         state.members[index].term = answer.term
         // Status reports the newest entry that the member knows. In real etcd this is its commit index.
-        state.members[index].commit = answer.raftIndex
-        state.members[index].applied = answer.appliedIndex
+        state.members[index].commit = answer.commit
+        state.members[index].applied = answer.applied
         measureLag(index)
         state.members[index].sampledAt = now
         setLeader(answer.leader, of: answer.member, at: now)
         defer { updateLeaderReports() }
-        state.members[index].role = answer.isLearner ? .learner : answer.leader == answer.member ? .leader : answer.leader == 0 ? .unknown : .follower
+        state.members[index].role =
+            isLearner ? .learner : answer.leader == answer.member ? .leader : answer.leader == 0 ? .unknown : .follower
         if answer.leader == answer.member {
             lead(answer.member, term: answer.term, at: now, tolerance: toleranceMilliseconds)
             // Only one member can lead. An older leader that has not answered since then has lost its role.

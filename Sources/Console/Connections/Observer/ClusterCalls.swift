@@ -16,6 +16,8 @@ struct ClusterCalls: Sendable {
     private let metrics: MetricsProbe
     private let certificates: CertificateReader
     private let processes: @Sendable () -> [NodeStatus]
+    /// The nodes of a playground.
+    private let nodes: [KnownMember]
 
     init(
         _ client: EtcdClient, _ options: Observer.Options, limit: TimeSpan,
@@ -24,6 +26,7 @@ struct ClusterCalls: Sendable {
         self.client = client
         self.limit = limit
         self.processes = processes
+        nodes = options.nodes
         statusLimit = options.pace.isLasting ? .milliseconds(Observer.Pace.beatMilliseconds.quiet) : limit
         reader = LinearizableRead(client)
         metrics = MetricsProbe(client.configuration, endpoints: options.metricsEndpoints)
@@ -35,7 +38,7 @@ struct ClusterCalls: Sendable {
         case .login:
             .login(
                 await call(nil, limit: Self.loginLimit) { _ in try await client.renewLogin(timeout: Self.loginLimit) })
-        case .status(let endpoint): .status(await status(at: endpoint))
+        case .status(let endpoint): .status(await addingConsensus(to: status(at: endpoint), at: endpoint))
         case .members(let endpoint):
             .members(await call(endpoint) { try await client.members(isLinearizable: false, options: $0) })
         case .others(let known): .others(await client.others(behind: known, timeout: limit))
@@ -74,6 +77,18 @@ struct ClusterCalls: Sendable {
         } catch {
             return Outcome(error, limit: limit)
         }
+    }
+
+    /// A playground must know its leader, also if its data have users whose passwords it does not know.
+    private func addingConsensus(to outcome: Outcome<MemberStatus>, at endpoint: Endpoint) async
+        -> Outcome<MemberStatus>
+    {
+        guard var refusal = outcome.refusal, let node = nodes.first(where: { $0.advertises(endpoint) }),
+            let page = try? await metrics.fetch(endpoint, path: ConsensusReport.path),
+            let report = ConsensusReport(variables: page), report.member == node.id
+        else { return outcome }
+        refusal.consensus = report
+        return .refused(refusal)
     }
 
     /// A member checks a token only after it has applied that login. So one that is stuck answers only without a token.

@@ -42,7 +42,11 @@ extension Observer {
                 tracker.receive(ClusterTracker.StatusAnswer(status), at: now, toleranceMilliseconds: tolerance)
                 if options.nodes.isEmpty { tracker.setServerVersion("etcd \(status.version)") }
             } else if let refusal = visit.answer.refusal {
-                tracker.refused(id, reason: refusal.reason, hasLeader: refusal.hasLeader, at: now)
+                if let report = refusal.consensus {
+                    tracker.refused(report, reason: refusal.reason, at: now, toleranceMilliseconds: beatMilliseconds)
+                } else {
+                    tracker.refused(id, reason: refusal.reason, hasLeader: refusal.hasLeader, at: now)
+                }
             }
             reportAlarms()
         }

@@ -145,6 +145,15 @@ package struct Observer: Sendable {
         return visit.askedAt.map { (status, $0) }
     }
 
+    /// Also of a playground's node that refuses Status. nil: it does not answer.
+    package func consensus(of member: MemberID) -> (report: ConsensusReport, askedAt: Moment)? {
+        guard let visit = directory.visit(of: member), let askedAt = visit.askedAt else { return nil }
+        return (visit.status.map(ConsensusReport.init) ?? visit.answer.refusal?.consensus).map { ($0, askedAt) }
+    }
+
+    /// The same as a search in `cluster`, without its copy.
+    package func isMember(_ id: MemberID) -> Bool { directory.members.contains { $0.id == id } }
+
     // MARK: Inputs
 
     private mutating func take(_ input: Input) {
@@ -292,7 +301,8 @@ package struct Observer: Sendable {
         for endpoint in beatEndpoints {
             let delay = endpoint == leader ? Self.leaderDelayMilliseconds : 0
             // Until the user gives another password, a refusal will stay the answer.
-            let isFutile = login.refusedPassword != nil && directory[endpoint]?.refusal != nil
+            let isRefused = directory[endpoint]?.answer.refusal.map { $0.consensus == nil } ?? false
+            let isFutile = login.refusedPassword != nil && isRefused
             let period = isFutile ? options.pace.calmMilliseconds : beatMilliseconds
             schedule.ask(.status(endpoint), every: period, delay: delay)
         }

@@ -56,6 +56,8 @@ package struct Refusal: Hashable, Sendable {
     /// A member that refuses Status may show these in other calls. nil: it has not.
     var member: MemberID?
     var hasLeader: Bool?
+    /// Only the nodes of a playground are asked for this.
+    var consensus: ConsensusReport?
 
     init(_ cause: Cause, _ reason: String) {
         self.cause = cause

@@ -31,14 +31,18 @@ package struct PlaygroundNodes: Sendable {
                 case .paused: .paused
                 case .dead: .down
                 }
+            let (answer, revision, isMember) = observer.read {
+                ($0.consensus(of: node.id), $0.status(of: node.id)?.status.header.revision, $0.isMember(node.id))
+            }
+            var view = NodeView(id: node.id, process: process, isAnswering: false)
             // The answer may have been given at any time after the request.
-            guard let (status, askedAt) = observer.read({ $0.status(of: node.id) }),
-                now - askedAt < Self.staleMilliseconds
-            else { return NodeView(id: node.id, process: process, isAnswering: false) }
-            return NodeView(
-                id: node.id, process: process, isAnswering: true, leader: status.leader, term: status.raftTerm,
-                commit: status.raftIndex.rawValue, applied: status.raftAppliedIndex.rawValue,
-                revision: status.header.revision)
+            if let (report, askedAt) = answer, now - askedAt < Self.staleMilliseconds {
+                view = NodeView(
+                    id: node.id, process: process, isAnswering: true, leader: report.leader, term: report.term,
+                    commit: report.commit, applied: report.applied, revision: revision ?? 0)
+            }
+            view.isMember = isMember
+            return view
         }
     }
 
@@ -57,8 +61,10 @@ package struct PlaygroundNodes: Sendable {
         while true {
             let isLate = ContinuousClock.now > deadline
             let views = await freshViews()
-            if let leader = views.agreedLeader, views.allSatisfy({ $0.isUp && $0.leader == leader.id }) {
-                return leader.id
+            if let leader = views.agreedLeader?.id ?? addedLeader(views),
+                views.allSatisfy({ $0.isUp && $0.leader == leader })
+            {
+                return leader
             }
             for (node, status) in zip(host.nodes, host.statuses()) {
                 if case .dead(let reason) = status.process { throw NodeHostError("\(node.name) is down: \(reason)") }
@@ -68,12 +74,23 @@ package struct PlaygroundNodes: Sendable {
         }
     }
 
+    /// The leader, if it is a member that the user has added and runs.
+    private func addedLeader(_ views: [NodeView]) -> MemberID? {
+        views.first.flatMap { $0.leader != .none && endpoints[$0.leader] == nil ? $0.leader : nil }
+    }
+
     /// Asks the leader of the last answers to hand over.
     package func transferLeadership(to node: MemberID) async throws {
         guard let leader = views().agreedLeader else { throw NodeHostError("no leader is known to ask") }
         guard leader.id != node else { return }
-        try await client.moveLeader(
-            to: node, options: CallOptions(timeout: .seconds(10), endpoint: endpoints[leader.id]))
+        do {
+            try await client.moveLeader(
+                to: node, options: CallOptions(timeout: .seconds(10), endpoint: endpoints[leader.id]))
+        } catch let error as EtcdError where error.isService(.userEmpty) || error.isService(.authFailed) {
+            throw NodeHostError(
+                "only root may move the leader, and the playground does not know its password: "
+                    + "run etcdctl move-leader as root")
+        }
     }
 }
 

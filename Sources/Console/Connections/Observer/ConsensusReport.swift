@@ -1,0 +1,47 @@
+import Base
+import Client
+import QuarterdeckPlatform
+
+/// A member's place in the consensus. Status has it, and so does `/debug/vars`, which needs no login.
+package struct ConsensusReport: Hashable, Sendable {
+    package var member: MemberID
+    /// `.none`: the member does not know a leader.
+    package var leader: MemberID
+    package var term: Term
+    package var commit: UInt64
+    package var applied: UInt64
+}
+
+extension ConsensusReport {
+    static let path = "/debug/vars"
+
+    private struct Variables: Decodable {
+        struct Raft: Decodable {
+            var id: String
+            var lead: String
+            var term: UInt64
+            var commit: UInt64
+            var applied: UInt64
+        }
+
+        enum CodingKeys: String, CodingKey { case raft = "raft.status" }
+
+        var raft: Raft
+    }
+
+    init(_ status: MemberStatus) {
+        self.init(
+            member: status.header.memberID, leader: status.leader, term: status.raftTerm,
+            commit: status.raftIndex.rawValue, applied: status.raftAppliedIndex.rawValue)
+    }
+
+    /// Reads the page at `path`. nil: it does not have the state of a member.
+    init?(variables page: String) {
+        guard let raft = try? JSONDecoder().decode(Variables.self, from: Data(page.utf8)).raft,
+            let member = UInt64(raft.id, radix: 16), let leader = UInt64(raft.lead, radix: 16)
+        else { return nil }
+        self.init(
+            member: MemberID(member), leader: MemberID(leader), term: Term(raft.term), commit: raft.commit,
+            applied: raft.applied)
+    }
+}
