@@ -30,7 +30,7 @@ enum PlaygroundSeed: Sendable {
 
     private static func checkedFile(_ path: String, format: TransferFormat?) throws -> TransferFile {
         do {
-            let file = try TransferFile(path, format: format, base: nil, prefersMap: true)
+            let file = try TransferFile(path, format: format, base: nil)
             let reading = try file.reading()
             if let refusal = Safeguard().refusal(of: WriteEffect(added: 1), reading.doubts, flag: nil) {
                 throw CommandFailure(description: "\(file.name): \(refusal)")

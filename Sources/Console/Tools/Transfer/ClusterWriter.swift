@@ -51,6 +51,8 @@ package final class ClusterWriter {
     package struct Order: Sendable {
         /// Only find out what would happen.
         package var isRehearsal = false
+        /// False: the same command would begin anew, so a failure does not promise that it continues.
+        package var canResume = true
         /// Leave keys alone that exist.
         package var keepsExisting = false
         /// Fail where a key has another value: another client wrote it after the plan was made.
@@ -385,9 +387,10 @@ package final class ClusterWriter {
     private func refusal(_ error: EtcdError, _ record: TransferRecord) -> CommandFailure {
         let what =
             ClusterWriter.isTooMuch(error)
-            ? "\(KeyNotation.drawn(record.key)) has \(Format.bytes(record.key.count + record.value.count)), more than the cluster takes (--max-request-bytes)"
+            ? "\(KeyNotation.drawn(record.key)) has \(Format.bytes(record.key.count + record.value.count)), "
+                + "more than the cluster takes (the --max-request-bytes of its members)"
             : "at \(KeyNotation.drawn(record.key)): \(error)"
-        if order.isRehearsal { return CommandFailure(description: what) }
+        if order.isRehearsal || !order.canResume { return CommandFailure(description: what) }
         let before = tally.writes == 0 ? "Nothing was written before" : "\(Format.plural(Int64(tally.writes), "key")) had been written before"
         guard unanswered.isEmpty else {
             return CommandFailure(description: "\(what). \(doubt!). \(before). The same command finds out, and goes on from there", status: CommandFailure.unanswered)

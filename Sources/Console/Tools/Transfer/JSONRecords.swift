@@ -19,6 +19,8 @@ final class JSONRecords: RecordSource {
     private var isOpen = false
     /// All keys before the dump that is being read.
     private var keysBefore = 0
+    /// The last line of a dump that came before its first one, as after `sort`.
+    private var earlyEnd: (count: Int64, keysBefore: Int)?
 
     private enum Frame {
         case list
@@ -231,6 +233,7 @@ final class JSONRecords: RecordSource {
         }
         if fields.isEnd {
             if isOpen, let count = fields.count { account.compare(count, with: intake.keys - keysBefore) }
+            if account.head == nil, let count = fields.count { earlyEnd = (count, intake.keys) }
             if fields.turns { account.notes.append("not all of its keys are of one revision: the last line says which") }
             isOpen = false
             return nil
@@ -271,7 +274,13 @@ final class JSONRecords: RecordSource {
     }
 
     private func finish() {
-        if isOpen { account.endsEarly(after: intake.keys - keysBefore) }
+        // In any other order, and with another count, the early line may be the rest of another dump.
+        let isSorted = earlyEnd?.keysBefore == 0 && keysBefore == intake.keys
+        if isOpen, let earlyEnd, isSorted || earlyEnd.count == intake.keys {
+            account.compare(earlyEnd.count, with: intake.keys)
+        } else if isOpen {
+            account.endsEarly(after: intake.keys - keysBefore)
+        }
         account.doubts += intake.doubts
     }
 }

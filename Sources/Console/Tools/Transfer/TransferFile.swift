@@ -13,19 +13,24 @@ package final class TransferFile: Sendable {
     private let descriptor: Int32
     private let base: [UInt8]?
     private let encoding: TextEncoding?
+    private let isFormatNamed: Bool
+
+    /// Any file of settings looks like a map. So one that was not named as such may only add keys.
+    package static let guessedMap = Doubt(
+        .lines, stops: .losses, "it is not a dump, so each name is taken as a key: --format map confirms that")
 
     /// - Parameters:
     ///   - path: `-` for standard input.
     ///   - format: nil: what the content says.
     ///   - base: what the keys in a tree of files begin with; nil: as the tree says.
     ///   - encoding: nil: as the form defines it.
-    ///   - prefersMap: read a file that is not a dump as names with values. Only for an empty cluster.
     package init(
-        _ path: String, format: TransferFormat?, base: [UInt8]?, encoding: TextEncoding? = nil, prefersMap: Bool = false
+        _ path: String, format: TransferFormat?, base: [UInt8]?, encoding: TextEncoding? = nil
     ) throws(CommandFailure) {
         self.path = path
         self.base = base
         self.encoding = encoding
+        isFormatNamed = format != nil
         name = path == "-" ? "standard input" : Paths.abbreviated(path)
         var found = stat()
         let opened = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
@@ -45,12 +50,11 @@ package final class TransferFile: Sendable {
         let file = kind == S_IFREG ? opened : try TransferFile.kept(opened)
         do throws(RecordFault) {
             let head = try FileGuess.head(of: file)
-            if format == nil, prefersMap, FileGuess.isMap(head) {
-                self.format = .map
-            } else if let format {
+            if let format {
                 self.format = format
             } else {
-                self.format = try FileGuess.format(of: head)
+                let guess = try FileGuess.format(of: head)
+                self.format = guess == .json && FileGuess.isJSONMap(file) ? .map : guess
             }
         } catch {
             close(file)
@@ -155,6 +159,7 @@ package final class TransferFile: Sendable {
                 try refuseRepetitions(census.repeatedHashes(), selection, mapping)
                 (reading.chosen, reading.isOrdered) = (census.keys, census.isOrdered)
                 reading.doubts = records.account.doubts + search.doubts + census.doubts
+                if format == .map, !isFormatNamed { reading.doubts.append(TransferFile.guessedMap) }
                 (reading.head, reading.notes) = (records.account.head, records.account.notes)
                 return reading
             }
@@ -211,11 +216,12 @@ enum FileGuess {
         if first == UInt8(ascii: "{") || first == UInt8(ascii: "[") { return .json }
 
         let lines = String(decoding: head, as: UTF8.self).split(whereSeparator: \.isNewline).map { $0.drop(while: \.isWhitespace) }
-        if lines[0].hasPrefix("#!") || lines.contains(where: { $0.hasPrefix("etcdctl put") || $0.hasPrefix("printf ") }) { throw RecordFault(shellLines) }
+        if lines[0].hasPrefix("#!") || hasShellLine(head) { throw RecordFault(shellLines) }
         if lines[0].hasPrefix("\"ClusterID\"") { throw RecordFault("this is the output of etcdctl -w fields: take -w json") }
         let line = lines.first { line in !["#", "---", "%", "// ", "/*"].contains { line.hasPrefix($0) } } ?? ""
         if line.hasPrefix("{") || line.hasPrefix("[") { throw RecordFault("JSON has no comments: take the lines above the first { or [ out", line: 1) }
         if line.hasPrefix("- key") || line.hasPrefix("- value") || ["quarterdeck_dump:", "keys:"].contains(where: line.hasPrefix) { return .yaml }
+        if isYAMLMap(lines) { return .map }
         for (sign, name) in [(",", "commas"), (";", "semicolons"), ("\t", "tabs")] where line.contains(sign) {
             let heads = line.split(separator: Character(sign)).map { $0.lowercased().filter(\.isLetter) }
             if heads.contains("key"), heads.contains("value") {
@@ -232,15 +238,56 @@ enum FileGuess {
         head.count > 20 && head[16..<20].elementsEqual([0xed, 0xda, 0x0c, 0xed])
     }
 
-    /// Whether the text begins with a name and a colon, and that name is not one of a dump or of etcdctl's JSON.
-    static func isMap(_ head: [UInt8]) -> Bool {
+    /// A line that is indented further than the first one may be part of a value.
+    private static func hasShellLine(_ head: [UInt8]) -> Bool {
         let lines = String(decoding: head, as: UTF8.self).split(whereSeparator: \.isNewline)
-        let text = lines.map(\.trimmedOfBlanks).filter { !$0.hasPrefix("#") && $0 != "---" && !$0.isEmpty }
-        guard let first = text.first, !first.hasPrefix("["), !first.hasPrefix("- ") else { return false }
-        let start = first.hasPrefix("{") ? text.joined().dropFirst().trimmedOfBlanks : first
-        guard let colon = start.firstIndex(of: ":") else { return false }
-        let known = ["quarterdeck_dump", "keys", "key", "key_base64", "value", "header", "kvs", "count"]
-        return !known.contains(start[..<colon].filter { $0 != "\"" && $0 != " " })
+        let code = lines.filter { $0.first(where: { !$0.isWhitespace }).map { $0 != "#" } ?? false }
+        func indent(_ line: Substring) -> Int { line.prefix(while: \.isWhitespace).count }
+        return code.contains { line in
+            guard indent(line) <= indent(code[0]) else { return false }
+            let words = line[..<(line.firstRange(of: ": ")?.lowerBound ?? line.endIndex)].split(separator: " ")
+            let program = words.firstIndex { $0 == "etcdctl" || $0.hasSuffix("/etcdctl") }
+            return words.count > 1 && words[0] == "printf" || program.map { words[$0...].contains("put") } ?? false
+        }
+    }
+
+    /// Whether the text begins with a name and a colon.
+    /// - Parameter lines: without their indentation.
+    private static func isYAMLMap(_ lines: [Substring]) -> Bool {
+        let code = lines.filter { line in !line.isEmpty && !["#", "---", "%YAML"].contains { line.hasPrefix($0) } }
+        guard let first = code.first, !first.hasPrefix("- ") else { return false }
+        func name(_ line: Substring) -> String? {
+            let text = line.replacing("\t", with: " ") + " "
+            return text.firstRange(of: ": ").map { String(text[..<$0.lowerBound]) }
+        }
+        guard let start = first.hasPrefix("? ") ? "" : name(first) else { return false }
+        // A quote that opens in the name belongs to a command whose argument has the colon.
+        let isCommand = start.contains(" \"") && start.count { $0 == "\"" } == 1
+        return !isCommand && !isRecord(code.compactMap(name))
+    }
+
+    /// Whether the file has no key in any other form of JSON, and begins with names whose values are text.
+    static func isJSONMap(_ file: Int32) -> Bool {
+        if (try? JSONRecords(ByteInput(file)).next()) != nil { return false }
+        var names: [String] = []
+        do {
+            let records = JSONRecords(try ByteInput(file), isMap: true)
+            while names.count < 100, let record = try records.next() {
+                names.append(String(decoding: record.key, as: UTF8.self))
+            }
+        } catch {
+            return false
+        }
+        return !names.isEmpty && !isRecord(names)
+    }
+
+    /// Whether these are the fields of one key or of an answer of etcd, and not keys themselves.
+    private static func isRecord(_ names: [String]) -> Bool {
+        let plain = names.map { $0.filter { !"\"' ".contains($0) } }
+        let starts = ["quarterdeck_dump", "key", "key_base64", "value", "header", "kvs"]
+        if let first = plain.first, starts.contains(first) { return true }
+        // The longest record has nine fields.
+        return plain.count < 10 && Set(plain.map { $0.lowercased() }).isSuperset(of: ["key", "value"])
     }
 
     private static func binary(_ head: [UInt8]) -> String? {

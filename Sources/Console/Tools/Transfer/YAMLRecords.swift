@@ -18,6 +18,8 @@ final class YAMLRecords: RecordSource {
     private var hasBegun = false
     /// How far the entries of the list are indented: formatters do that.
     private var listIndent = 0
+    /// How far the names of a map are indented. nil: none was read yet.
+    private var mapIndent: Int?
     private var isOpen = false
     /// All keys before the dump that is being read.
     private var keysBefore = 0
@@ -83,11 +85,19 @@ final class YAMLRecords: RecordSource {
             ahead = try readLine()
         }
         guard let (first, number) = ahead else { return nil }
-        var bytes = first
+        // libyaml does not take a directive or the end of a document alone.
+        var bytes = YAMLRecords.isBorder(first) ? [10] : first
         ahead = nil
         let isName = !YAMLRecords.beginsEntry(bytes, 0) && ![0x20, UInt8(ascii: "#")].contains(bytes[0])
         var hasMore = false
+        // A long name is written as `? name`, with `: value` below it.
+        var awaitsValue = YAMLRecords.begins(first, with: "?")
         while let (line, next) = try readLine() {
+            if awaitsValue, YAMLRecords.begins(line, with: ":") {
+                awaitsValue = false
+                bytes += line
+                continue
+            }
             let indent = line.prefix { $0 == 0x20 }.count
             // Below a key of its own, such a line is text.
             if isName, !isMap, !hasMore, YAMLRecords.beginsEntry(line, indent) { listIndent = indent }
@@ -106,11 +116,36 @@ final class YAMLRecords: RecordSource {
     private func readLine() throws(RecordFault) -> ([UInt8], Int)? {
         let number = input.line
         var line: [UInt8] = []
-        guard try input.take(until: { $0 == 10 }, into: &line, limit: YAMLRecords.entryLimitBytes) else { return line.isEmpty ? nil : (line, number) }
+        guard try input.take(until: { $0 == 10 }, into: &line, limit: YAMLRecords.entryLimitBytes) else {
+            return line.isEmpty ? nil : (withoutMapIndent(line), number)
+        }
         input.skip()
         if line.last == 13 { line.removeLast() }
         line.append(10)
-        return (line, number)
+        return (withoutMapIndent(line), number)
+    }
+
+    /// A map that was cut out of another file is indented as a whole.
+    private func withoutMapIndent(_ line: [UInt8]) -> [UInt8] {
+        guard isMap, mapIndent != 0 else { return line }
+        let indent = line.prefix { $0 == 0x20 }.count
+        let isBlank = indent == line.count || [9, 10, UInt8(ascii: "#")].contains(line[indent])
+        if !isBlank, !YAMLRecords.isBorder(line), !YAMLRecords.begins(line, with: "---") {
+            mapIndent = min(indent, mapIndent ?? indent)
+        }
+        let rest = Array(line.dropFirst(min(indent, mapIndent ?? 0)))
+        return rest.isEmpty ? [10] : rest
+    }
+
+    /// Whether the line's first word is this one.
+    private static func begins(_ line: [UInt8], with word: String) -> Bool {
+        line.starts(with: word.utf8) && [nil, 0x20, 9, 10].contains(line.dropFirst(word.utf8.count).first)
+    }
+
+    /// `%YAML 1.1`, or `...` with at most a comment.
+    private static func isBorder(_ line: [UInt8]) -> Bool {
+        guard begins(line, with: "...") else { return begins(line, with: "%YAML") }
+        return [nil, UInt8(ascii: "#")].contains(line.dropFirst(3).first { ![0x20, 9, 10].contains($0) })
     }
 
     /// `- `, behind so many blanks.
@@ -168,6 +203,9 @@ final class YAMLRecords: RecordSource {
         case "ranges": break
         case "keys":
             if isOpen { account.head = head }
+            if !text.isEmpty, !value.isNull {
+                throw RecordFault("keys is not a list; if each name is a key, say --format map", line: line)
+            }
             // `keys: []` has none; anything else in one line is not what was written.
             if case .sequence(let items) = value, !items.isEmpty { throw RecordFault("write each entry of keys on lines of its own, beginning with \"- key: \"", line: line) }
         case "end_of_dump":
