@@ -29,10 +29,9 @@ struct CopyCommand: ParsableCommand {
     @OptionGroup var destinationFlags: DestinationFlags
 
     func run() throws {
-        let words: [KeyWord]
-        do throws(RecordFault) { words = try keys.map { (word) throws(RecordFault) in try KeyWord(word) } } catch { throw ValidationError(error.reason) }
+        let words = try [KeyWord](parsing: keys)
         let ranges = KeySelection.bounds(words.map(\.range))
-        let mapping = try write.mapping(), safeguard = try write.safeguard()
+        let mapping = try write.keys.mapping(), safeguard = try write.keys.safeguard()
         let order = try write.order(ranges)
         let from = try ReachedCluster.find(try sourceFlags.flags(source), environment: [:]), to = try ReachedCluster.find(try destinationFlags.flags(destination), environment: [:])
         let work = CommandTask(signals: SignalInbox.install())
@@ -48,60 +47,13 @@ struct CopyCommand: ParsableCommand {
                 throw CommandFailure(description: "--delete would remove keys that are being copied: the new place overlaps the old one", status: 64)
             }
         }
-        let doubts = try work.run {
-            let doubts = try await KeyWord.doubts(words, in: reader)
-            if mapping.isEmpty { return doubts }
-            let census = try await KeyCensus.take(ranges, in: reader, revision: .zero, mapping)
-            guard order.removesIn.isEmpty || census.isOrdered else {
-                throw CommandFailure(description: "--delete: the rules of --map change the order of the keys: copy one folder at a time")
-            }
-            return doubts + census.doubts
-        }
-        let state = CopyState()
-        var run = TransferRun(work: work, client: client, cluster: to, flags: write, source: from.name, order: order) { writer in
-            // The writing pass reads what the person has seen.
-            var pages = KeyPages(reader, ranges, revision: state.revision)
-            var leases = LeaseTerms(reader)
-            while true {
-                let page: [KeyValue]
-                do {
-                    guard let next = try await pages.next() else { break }
-                    page = next
-                } catch let error as EtcdError where error.isService(.compacted) && pages.revision != .zero {
-                    state.turned()
-                    pages.turn()
-                    continue
-                }
-                state.begin(pages.revision)
-                let terms = order.grantsLeases ? try await leases.seconds(of: page) : [:]
-                for pair in page {
-                    var record = TransferRecord(mapping(pair.key), pair.value)
-                    record.lease = pair.lease
-                    record.leaseSeconds = terms[pair.lease]
-                    try await writer.take(record)
-                }
-            }
-            if !order.removesIn.isEmpty, writer.tally.arrived == 0, pages.counted == 0 {
-                throw CommandFailure(description: "\(from.name) has none of these keys: with --delete everything would be removed")
-            }
-        }
-        (run.doubts, run.safeguard) = (doubts, safeguard)
+        let input = ClusterInput(reader, name: from.name, words: words, mapping: mapping, order: order)
+        var run = TransferRun(
+            work: work, client: client, cluster: to, flags: write, source: from.name, order: order, feed: input.feed)
+        (run.doubts, run.safeguard) = (try work.run(input.doubts), safeguard)
         try run.run()
-        if state.hasTurned { Quarterdeck.complain("\(from.name) was compacted while it was read: not all keys are as they were at one moment") }
+        if let note = input.note { Quarterdeck.complain(note) }
     }
-}
-
-/// What the passes of a copy know of each other.
-private final class CopyState: @unchecked Sendable {
-    // @unchecked: all of it is under the lock.
-    private let lock = ThreadLock()
-    private var first = Revision.zero
-    private var turns = 0
-
-    var revision: Revision { lock.withLock { first } }
-    var hasTurned: Bool { lock.withLock { turns > 0 } }
-    func begin(_ revision: Revision) { lock.withLock { if first == .zero { first = revision } } }
-    func turned() { lock.withLock { turns += 1 } }
 }
 
 /// How to reach the cluster that is read. A cluster with a name needs none of it.

@@ -6,20 +6,56 @@ import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTransfer
 
-/// How keys are written into a cluster; the same for `load` and `copy`.
-struct WriteFlags: ParsableArguments {
+/// The changes to keys on their way into a cluster. The same for `load`, `copy` and `--from`.
+struct KeyFlags: ParsableArguments {
     @Option(
-        name: .customLong("map"), help: ArgumentHelp("Give keys another beginning on their way, such as --map /staging/=/production/. Several are possible.", valueName: "old=new"))
+        name: .customLong("map"),
+        help: ArgumentHelp(
+            "Give keys another beginning on their way, such as --map /staging/=/production/. Several are possible.",
+            valueName: "old=new"))
     var mappings: [String] = []
-    @Flag(name: .customLong("keep-existing"), help: "Leave keys alone that have another value there.") var keepsExisting = false
-    @Flag(name: .customLong("delete"), help: "Also remove the keys there that are missing here, in the same folders and ranges.") var removes = false
-    @Flag(help: "Grant the leases again, with their IDs and times. Keys end with them unless somebody renews them. (default: keys stay)") var leases = false
+    @Flag(
+        help: ArgumentHelp(
+            "Grant the leases again, with their IDs and times. Keys end with them unless a client renews them. "
+                + "(default: keys stay)"))
+    var leases = false
     @Option(
         name: .customLong("accept"),
         help: ArgumentHelp(
-            "Write although there is this doubt about the keys: \(Doubt.Kind.ofKeys.map(\.rawValue).joined(separator: ", ")). The message that stopped the command names it.",
-            valueName: "doubt"))
+            "Write although there is this doubt about the keys: \(Self.doubtNames). "
+                + "The message that stopped the command names it.", valueName: "doubt"))
     var accepted: [String] = []
+
+    private static let doubtNames = Doubt.Kind.ofKeys.map(\.rawValue).joined(separator: ", ")
+
+    func validate() throws {
+        _ = try mapping()
+        _ = try safeguard()
+    }
+
+    func safeguard() throws -> Safeguard {
+        var guarded = Safeguard()
+        for word in accepted.flatMap({ $0.split(separator: ",") }) {
+            guard let kind = Doubt.Kind(rawValue: word.lowercased()), Doubt.Kind.ofKeys.contains(kind) else {
+                throw ValidationError("--accept \(word): the doubts are \(Self.doubtNames)")
+            }
+            guarded.accepted.insert(kind)
+        }
+        return guarded
+    }
+
+    func mapping() throws -> KeyMapping {
+        do throws(RecordFault) { return KeyMapping(try mappings.map { (text) throws(RecordFault) in try KeyMapping.Rule(text) }) } catch {
+            throw ValidationError("--map \(error.reason)")
+        }
+    }
+}
+
+/// How keys are written into a cluster; the same for `load` and `copy`.
+struct WriteFlags: ParsableArguments {
+    @OptionGroup var keys: KeyFlags
+    @Flag(name: .customLong("keep-existing"), help: "Leave keys alone that have another value there.") var keepsExisting = false
+    @Flag(name: .customLong("delete"), help: "Also remove the keys there that are missing here, in the same folders and ranges.") var removes = false
     @Flag(name: [.customLong("dry-run"), .customShort("n")], help: "Only say what would be added, changed, removed and left alone.") var isRehearsal = false
     @Flag(help: "Print every key that is added (+), changed (~) or removed (-).") var list = false
     @Flag(name: [.customLong("yes"), .customShort("y")], help: "Write without asking.") var isAgreed = false
@@ -32,35 +68,16 @@ struct WriteFlags: ParsableArguments {
         if let rate, !(rate > 0 && rate.isFinite) { throw ValidationError("--rate \(rate): give a number of keys above 0") }
         if json, list { throw ValidationError("give either --json or --list") }
         if removes, keepsExisting { throw ValidationError("--delete and --keep-existing contradict each other") }
-        _ = try mapping()
-        _ = try safeguard()
-    }
-
-    func safeguard() throws -> Safeguard {
-        var guarded = Safeguard()
-        for word in accepted.flatMap({ $0.split(separator: ",") }) {
-            guard let kind = Doubt.Kind(rawValue: word.lowercased()), Doubt.Kind.ofKeys.contains(kind) else {
-                throw ValidationError("--accept \(word): the doubts are \(Doubt.Kind.ofKeys.map(\.rawValue).joined(separator: ", "))")
-            }
-            guarded.accepted.insert(kind)
-        }
-        return guarded
-    }
-
-    func mapping() throws -> KeyMapping {
-        do throws(RecordFault) { return KeyMapping(try mappings.map { (text) throws(RecordFault) in try KeyMapping.Rule(text) }) } catch {
-            throw ValidationError("--map \(error.reason)")
-        }
     }
 
     /// - Parameter ranges: where the keys come from that arrive.
     func order(_ ranges: [KeyBounds]) throws -> ClusterWriter.Order {
         var order = ClusterWriter.Order()
         order.keepsExisting = keepsExisting
-        order.grantsLeases = leases
+        order.grantsLeases = keys.leases
         order.pace = Pace(limit: rate, isHurried: isHurried)
         guard removes else { return order }
-        let mapping = try mapping()
+        let mapping = try keys.mapping()
         order.removesIn = try ranges.map {
             guard let range = mapping($0) else {
                 throw CommandFailure(description: "--delete needs each --map to concern whole folders that are transferred, not parts of them", status: 64)
@@ -200,7 +217,7 @@ struct TransferRun: Sendable {
         if tally.unleased > 0 {
             say(
                 "  \(Format.plural(Int64(tally.unleased), "key")) had a lease and get none: they stay for ever."
-                    + (flags.leases ? " How long those leases lasted was not known any more" : " --leases grants it again"))
+                    + (flags.keys.leases ? " How long those leases lasted was not known any more" : " --leases grants it again"))
         }
         if tally.detached > 0 { say("  \(Format.plural(Int64(tally.detached), "key")) there had a lease, and lose it") }
     }
