@@ -225,7 +225,7 @@ let console = [
         [
             "Base", "CProcesses", "Client", "Connections", "Crypto", "GRPC", "GatewayJSON", "HTTP", "Ledger", "Model",
             "Platform", "Processes", "Raft", "Replica", "Serve", "Server", "System", "TLS", "Wire", "YAML",
-            "DequeModule", "Logging",
+            "BoltFile", "LMDBBackend", "Store", "DequeModule", "Logging",
             "NIOConcurrencyHelpers", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix",
         ]),
     module(
@@ -263,7 +263,7 @@ let console = [
         [
             "Apply", "Backup", "Base", "COpenSSL", "CProcesses", "Client", "Connections", "Ctl", "Exporter", "HTTP",
             "Incidents", "Ledger", "Model", "Platform", "Playground", "Processes", "Procfile", "ProgramTest", "Replica",
-            "ScreenKit",
+            "KeyScreens", "ScreenKit",
             "Serve", "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "Tunnels", "UI", "Widgets",
             "YAML", "ArgumentParser", "CAllocator",
         ], linker: allocator),

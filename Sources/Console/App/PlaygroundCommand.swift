@@ -67,21 +67,26 @@ struct PlaygroundCommand: ParsableCommand {
     }
 
     private func start(_ environment: [String: String]) throws {
-        var options = playground.options
-        options.network = container.network
-        let faultPort = try container.faultPort(environment, network: options.network, isReadOnly: console.isReadOnly)
+        let network = container.network
+        let faultPort = try container.faultPort(environment, network: network, isReadOnly: console.isReadOnly)
         let program = command.isEmpty ? [] : try ForegroundCommand.resolve(command)
         let foreground = try program.isEmpty ? nil : ForegroundCommand(program, sharesOutput: console.plain)
         let hasTerminal = isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1
         let printsJSON = program.isEmpty && !hasTerminal && !console.plain
-        let setup = try playground.setup()
+        let variables = PlaygroundVariables.effective(environment, typed: CommandLine.arguments)
+        let setup = try playground.setup(variables: variables)
+        var options = setup.options
+        options.network = network
+        if printsJSON || !program.isEmpty, let reason = options.directory?.kept?.missingQuorum {
+            throw CommandFailure(description: reason)
+        }
         // Before anything starts a thread.
         let signals = SignalInbox.install()
         if program.isEmpty, !printsJSON { ConsoleSession.prepareFirstFrame() }
         let readyFile = ReadyFile(container.readyFile.map(Paths.expanded))
         let mailbox = Mailbox()
         // The console alone needs no leader.
-        let needsSetup = setup.seed != nil || playground.auth || printsJSON || !program.isEmpty || readyFile != nil
+        let needsSetup = setup.seed != nil || options.usesAuth || printsJSON || !program.isEmpty || readyFile != nil
         var companions: [any PlaygroundCompanion] = needsSetup || sample.isOn ? [setup] : []
         // `reset data` returns to the shop's configuration, without the leases of its services.
         if sample.isOn { companions.append(SampleShop.Configuration()) }
@@ -106,6 +111,12 @@ struct PlaygroundCommand: ParsableCommand {
         let opened = try OpenedCluster(
             playground: options, isReadOnly: console.isReadOnly, start: start, mailbox: mailbox)
         let session = try Self.session(opened, console, signals)
+        let hasScreen = program.isEmpty && hasTerminal && !console.plain
+        if !hasScreen {
+            setup.notes.forEach(Quarterdeck.complain)
+        } else if !setup.notes.isEmpty {
+            mailbox.post(.notice(setup.notes.joined(separator: "; "), isBad: false))
+        }
         guard printsJSON || !program.isEmpty else { return try session.run() }
         let ready = try session.startAndWait(for: start)
         if let foreground { return try foreground.run(on: ready, in: session) }

@@ -7,15 +7,18 @@ import QuarterdeckSystem
 /// The cluster that `playground` and `test` start.
 struct PlaygroundFlags: ParsableArguments {
     @Option(
-        help:
-            "The engine: embedded (in this process), process (quarterdeck serve, one each), or etcd (the one in PATH)."
-    )
-    var engine = PlaygroundOptions.Engine.embedded
-    @Option(help: "How many nodes: 1, 3, 5 or 7.")
-    var nodes = 3
+        name: .customLong("engine"),
+        help: ArgumentHelp(
+            "The engine: embedded (in this process), process (quarterdeck serve, one each), or etcd (the one in PATH). "
+                + "(default: embedded)", valueName: "engine"))
+    var givenEngine: PlaygroundOptions.Engine?
+    @Option(name: .customLong("nodes"), help: "How many nodes: 1, 3, 5 or 7. (default: 3)")
+    var givenNodes: Int?
     @Option(
         name: .customLong("data-dir"),
-        help: ArgumentHelp("Keep the data here. (default: a temporary directory, removed at exit)", valueName: "dir"),
+        help: ArgumentHelp(
+            "Keep the data here. The directory remembers size, engine, ports, TLS and login. "
+                + "(default: a temporary directory, removed at exit)", valueName: "dir"),
         completion: .directory)
     var dataDirectory: String?
     @Option(
@@ -36,18 +39,26 @@ struct PlaygroundFlags: ParsableArguments {
     @Flag(help: "Do not hide a failover from clients: have etcd's delays and errors. Use it for test suites.")
     var failLikeEtcd = false
     @Option(
+        name: .customLong("max-request-bytes"),
+        help: ArgumentHelp("The largest request that the nodes take. (default: 1572864)", valueName: "n"))
+    var maxRequestBytes: Int?
+    @Option(
         help: ArgumentHelp(
-            "Begin with the keys of a file that `load` reads, of a file with lines KEY: VALUE, of a snapshot, or of "
-                + "a cluster (its name or endpoints).", valueName: "source"), completion: .file())
+            "Begin with the keys of a file that `load` reads, of a snapshot, or of a cluster (its name or endpoints). "
+                + "A --data-dir that has data keeps them.", valueName: "source"), completion: .file())
     var from: String?
-    @Option(name: .customLong("from-format"), help: "The --format of `load`, for the file of --from.")
-    var fromFormat: ReadFormat?
-    @OptionGroup var source: SourceFlags
+    @OptionGroup var seed: SeedFlags
+
+    var engine: PlaygroundOptions.Engine { givenEngine ?? .embedded }
+    var nodes: Int { givenNodes ?? 3 }
 
     func validate() throws {
         guard [1, 3, 5, 7].contains(nodes) else { throw ValidationError("--nodes \(nodes): give 1, 3, 5 or 7") }
         if let basePort, !(1...65_535).contains(basePort) || basePort + (nodes - 1) * 10 + 1 > 65_535 {
             throw ValidationError("--base-port \(basePort): the ports of \(nodes) nodes must lie between 1 and 65535")
+        }
+        if let maxRequestBytes, !(1_024...512 << 20).contains(maxRequestBytes) {
+            throw ValidationError("--max-request-bytes \(maxRequestBytes): give 1024 to \(512 << 20)")
         }
     }
 
@@ -56,14 +67,42 @@ struct PlaygroundFlags: ParsableArguments {
         options.dataDirectory = dataDirectory.map(Paths.expanded)
         (options.usesTLS, options.usesAuth) = (tls, auth)
         options.failsLikeEtcd = failLikeEtcd
+        (options.maxRequestBytes, options.skipsHashCheck) = (maxRequestBytes, seed.skipsHashCheck)
         return options
     }
 
-    /// Reads or reaches the source of `--from`. It may ask for a password, so call it before signals are taken.
-    func setup() throws -> PlaygroundSetup {
-        guard let from else { return PlaygroundSetup(seed: nil) }
-        try refuseKeptData(to: "--from would overwrite")
-        return PlaygroundSetup(seed: try PlaygroundSeed(from, format: fromFormat?.format, flags: source))
+    /// Opens the data directory, and reads or reaches the source of `--from` if the directory is empty. It may ask for
+    /// a password, so call it before signals are taken.
+    /// - Parameter variables: those that stand for flags which were not typed.
+    func setup(variables: [String: String] = [:]) throws -> PlaygroundSetup {
+        if from == nil { try self.seed.refuseWithoutSource() }
+        var options = options
+        let directory: PlaygroundDirectory
+        do {
+            directory = try PlaygroundDirectory(options.dataDirectory, basePort: basePort)
+        } catch {
+            throw CommandFailure(description: "\(error)")
+        }
+        options.directory = directory
+        let name = Paths.abbreviated(directory.path ?? "")
+        if let kept = directory.kept {
+            try refuseContradictions(to: kept, in: name, variables: variables)
+            options.adopt(kept, engine: givenEngine)
+            let unread = from == nil ? [] : ["\(name) has data, so the playground opens them and does not read --from"]
+            return PlaygroundSetup(options: options, seed: nil, notes: kept.notes + unread)
+        }
+        guard let from else {
+            guard directory.isUnfinished else { return PlaygroundSetup(options: options, seed: nil) }
+            throw CommandFailure(
+                description: "\(name) has only a part of its keys, because --from failed or was interrupted. "
+                    + "Give --from again, or choose another --data-dir")
+        }
+        let seed = try PlaygroundSeed(from, self.seed)
+        directory.expectSeed(snapshot: seed.snapshot)
+        let again =
+            "the last --from did not finish, so it begins again. "
+            + "The earlier data move to \(name.joined(path: PlaygroundDirectory.unfinishedFolder))"
+        return PlaygroundSetup(options: options, seed: seed, notes: directory.isUnfinished ? [again] : [])
     }
 
     /// - Parameter action: begins the message.

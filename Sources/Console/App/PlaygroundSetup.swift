@@ -6,9 +6,16 @@ import QuarterdeckSystem
 
 /// Waits for a playground's first leader, and adds its users and then its keys.
 struct PlaygroundSetup: PlaygroundCompanion {
+    /// Those of the flags, with the settings that the data directory remembers.
+    let options: PlaygroundOptions
+    /// nil also if the data directory has data.
     let seed: PlaygroundSeed?
+    /// Facts about the data directory that the user should know.
+    var notes: [String] = []
 
     func begin(on playground: RunningPlayground) async throws {
+        // The nodes have started from it.
+        if seed?.snapshot != nil { try options.directory?.finishSeeding() }
         if let password = playground.access.credentials.password {
             let result = await Result.awaiting { try await enableLogins(password: password, playground) }
             playground.host.logins?.noteEndOfSetup(hasEnabledLogins: (try? result.get()) != nil)
@@ -18,16 +25,22 @@ struct PlaygroundSetup: PlaygroundCompanion {
         }
         guard let seed, seed.snapshot == nil else { return }
         try await seed.fill(playground.client)
+        try options.directory?.finishSeeding()
         try await awaitApplied(playground)
     }
 
     private func enableLogins(password: String, _ playground: RunningPlayground) async throws {
         try await playground.survey.awaitAllFollowing()
-        do { try await addUsers(password: password, playground.client) } catch let error as EtcdError {
-            let remedy = error.isService(.authFailed) ? ". The data have users of their own: leave --auth out" : ""
-            throw CommandFailure(description: "--auth: \(error)\(remedy)")
+        do {
+            try await addUsers(password: password, playground.client)
+            try await awaitApplied(playground)
+        } catch let error as EtcdError where error.isService(.authFailed) {
+            // Only a cluster that demands a login refuses a password.
+            playground.host.logins?.noteOwnUsers()
+            Quarterdeck.complain("the data have their own password for root: log in with that")
+        } catch let error as EtcdError {
+            throw CommandFailure(description: "--auth: \(error)")
         }
-        try await awaitApplied(playground)
     }
 
     /// A program may ask any member first.

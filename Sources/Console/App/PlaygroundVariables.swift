@@ -8,11 +8,21 @@ enum PlaygroundVariables {
     ]
     private static let switches = ["tls", "auth", "fail-like-etcd"]
 
+    /// - Parameter flag: without its dashes.
+    static func name(of flag: String) -> String { "QUARTERDECK_" + flag.uppercased().replacing("-", with: "_") }
+
+    /// The variables that are in effect, because the command line does not have their flags.
+    static func effective(_ environment: [String: String], typed: [String]) -> [String: String] {
+        let flags = typed.prefix { $0 != "--" }.map { $0.prefix { $0 != "=" } }
+        let names = (options + switches).filter { !flags.contains("--\($0)") }.map(name(of:))
+        return environment.filter { names.contains($0.key) && !$0.value.isEmpty }
+    }
+
     /// The flags that the environment sets. Put them before those of the command line, which then take precedence.
     /// - Throws: `CommandFailure` that names a variable with a wrong value.
     static func arguments(_ environment: [String: String]) throws -> [String] {
         try (options + switches).compactMap { flag in
-            let name = "QUARTERDECK_" + flag.uppercased().replacing("-", with: "_")
+            let name = name(of: flag)
             guard let value = environment[name], !value.isEmpty else { return nil }
             do {
                 return try argument(flag, value)

@@ -138,7 +138,7 @@ struct TestCommand: ParsableCommand {
         let tester = Tester(plan, program: name, mailbox: mailbox, printer: screen ? nil : printer)
         let services = try playground.services(extra: [TraceRecorder.exemptionVariable: "1"], mailbox) { _, _, _ in }
         let start = PlaygroundStart(companions: [setup] + services + [tester], snapshot: setup.seed?.snapshot)
-        var options = playground.options
+        var options = setup.options
         options.failsLikeEtcd = true
         var console = console
         let folder = try console.record == nil ? temporaryPlace() : nil

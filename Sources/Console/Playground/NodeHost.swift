@@ -15,6 +15,8 @@ package protocol NodeHost: AnyObject, Sendable {
     /// The directory of the data, for showing. `shutDown` removes it if it is temporary.
     var dataDirectory: String { get }
     var isTemporary: Bool { get }
+    /// nil: the data belong to another process.
+    var directory: PlaygroundDirectory? { get }
     /// The engine of the nodes, unless they run in this process: `processes`, `etcd 3.5.16`.
     var engine: String? { get }
 
@@ -61,6 +63,7 @@ package protocol NodeHost: AnyObject, Sendable {
 }
 
 extension NodeHost {
+    package var directory: PlaygroundDirectory? { nil }
     package var engine: String? { nil }
     package var clients: ClientMonitor? { nil }
     package var credentials: PlaygroundCredentials { PlaygroundCredentials() }
@@ -94,7 +97,7 @@ package struct NodeHostError: Error, CustomStringConvertible, Sendable {
 /// The options of `quarterdeck playground`.
 package struct PlaygroundOptions: Hashable, Sendable {
     /// The kind of the nodes.
-    package enum Engine: String, CaseIterable, Hashable, Sendable {
+    package enum Engine: String, CaseIterable, Codable, Hashable, Sendable {
         /// Inside the console's process.
         case embedded
         /// `quarterdeck serve` processes.
@@ -108,6 +111,8 @@ package struct PlaygroundOptions: Hashable, Sendable {
     package var nodeCount = 3
     /// nil: a temporary directory, removed at exit.
     package var dataDirectory: String?
+    /// The same directory, opened. nil: the launcher opens it.
+    package var directory: PlaygroundDirectory?
     /// nil: the ports of etcd's local clusters (clients 2379, 22379, 32379, ...; peers one higher), or the next free ones. Otherwise clients use N, N+10, N+20,
     /// ... and peers one higher.
     package var basePort: Int?
@@ -119,6 +124,9 @@ package struct PlaygroundOptions: Hashable, Sendable {
     /// Log entries kept behind a snapshot for slow followers.
     package var catchUpEntries: Int?
     package var quotaBytes: Int64?
+    package var maxRequestBytes: Int?
+    /// The snapshot of `--from` may be a database without a checksum.
+    package var skipsHashCheck = false
     /// Clients need TLS and a certificate.
     package var usesTLS = false
     /// Clients must log in.
@@ -147,6 +155,7 @@ package struct PlaygroundOptions: Hashable, Sendable {
         (snapshotCount.map { ["--snapshot-count", "\($0)"] } ?? []) + (quotaBytes.map { ["--quota-backend-bytes", "\($0)"] } ?? [])
             + (engine == .etcd ? [] : catchUpEntries.map { ["--experimental-snapshot-catchup-entries", "\($0)"] } ?? [])
             + retentionArguments + (usesAuth ? ["--bcrypt-cost", "\(Self.bcryptCost)"] : []) + failureArguments
+            + (maxRequestBytes.map { ["--max-request-bytes", "\($0)"] } ?? [])
     }
 
     private var failureArguments: [String] {

@@ -10,31 +10,30 @@ import Server
 /// Creates the host of a playground's nodes. This is quick: it claims ports and directories, but does not start anything (`NodeHost.start` does).
 package enum PlaygroundLauncher {
     /// Client ports of etcd's local clusters.
-    private static let customaryPorts = [2379, 22379, 32379, 42379, 52379, 62379, 12379]
+    static let customaryPorts = [2379, 22379, 32379, 42379, 52379, 62379, 12379]
 
     /// Distinguishes playgrounds from other clusters. All engines use the same token and member IDs.
     package static let token = "quarterdeck-playground"
 
     /// - Parameter tap: sees all calls of clients.
-    /// - Throws: `NodeHostError` with one line (port in use, directory not writable, data of another engine, no etcd).
+    /// - Throws: `NodeHostError` with one line (port in use, directory not writable, no etcd).
     package static func make(
         _ options: PlaygroundOptions, logs funnel: LogFunnel = LogFunnel(deliver: { _ in }), tap: (any CallTap)? = nil
     ) throws -> any NodeHost {
         let etcd = options.engine == .etcd ? try EtcdBinary.find(ProcessInfo.processInfo.environment) : nil
         let claims = PortClaims()
-        let ports = try ports(options, claims)
-        let nodes = ports.enumerated().map { index, port in
-            let peer = "127.0.0.1:\(port.peer)"
-            return HostedNode(id: Identifiers.member(peerURLs: ["http://" + peer], token: token), name: "n\(index + 1)",
-                              clientEndpoint: "127.0.0.1:\(port.client)", peerEndpoint: peer)
-        }
+        let keeper = try options.directory ?? PlaygroundDirectory(options.dataDirectory, basePort: options.basePort)
+        let places = try keeper.kept.map { try claim($0.nodes, in: keeper, claims) } ?? newNodes(options, claims)
+        let nodes = places.map(\.hosted)
         if let directory = options.dataDirectory { try check(directory, for: nodes) }
+        try keeper.begin(options, nodes: places)
         let directory = try options.dataDirectory ?? TemporaryDirectory.make()
         let isTemporary = options.dataDirectory == nil
         let credentials = try PlaygroundCredentials(options, dataDirectory: directory)
         var site = PlaygroundSite(
             nodes: nodes, dataDirectory: directory, isTemporary: isTemporary, credentials: credentials, claims: claims)
         site.network = options.network
+        (site.keeper, site.skipsHashCheck) = (keeper, options.skipsHashCheck)
         try site.addProxies(for: options, tap: tap)
         let program: any NodeProgram
         switch options.engine {
@@ -55,10 +54,16 @@ package enum PlaygroundLauncher {
         if let count = options.catchUpEntries { replica.raft.keptEntries = count }
         if options.catchUpEntries != nil { replica.raft.maxStoredBytes = 0 }
         if let bytes = options.quotaBytes { replica.quotaBytes = bytes }
+        if let bytes = options.maxRequestBytes { replica.maxRequestBytes = bytes }
         let names = Dictionary(uniqueKeysWithValues: site.nodes.map { ($0.id, $0.name) })
         let logger = Logger(label: "quarterdeck") { _ in FunnelLogHandler(funnel, names: names) }
+        // The cluster names its nodes by their position. A node that does not start keeps its place, with any port.
+        var ports = PlaygroundLayout.numbers.map { number in
+            site.nodes.first { $0.name == "n\(number)" }.map { (client: $0.clientPort, peer: $0.peerPort) }
+        }
+        while ports.last! == nil { ports.removeLast() }
         let cluster = EmbeddedCluster(
-            ports: site.nodes.map { (client: $0.clientPort, peer: $0.peerPort) },
+            ports: ports.map { $0 ?? (client: 0, peer: 0) },
             dataDirectory: site.dataDirectory, token: token, options: replica, logger: logger)
         for node in site.nodes {
             cluster.configure(node.id) { configuration in
@@ -94,8 +99,23 @@ package enum PlaygroundLauncher {
         if failures.count == nodes.count, let first = failures.first { throw NodeHostError("--data-dir: \(first)") }
     }
 
-    private static func ports(_ options: PlaygroundOptions, _ claims: PortClaims) throws -> [(client: Int, peer: Int)] {
-        var ports: [(client: Int, peer: Int)] = []
+    /// The members know each other by their ports, so a kept cluster cannot move.
+    private static func claim(_ nodes: [PlaygroundLayout.Node], in directory: PlaygroundDirectory, _ claims: PortClaims)
+        throws -> [PlaygroundLayout.Node]
+    {
+        let taken = nodes.flatMap { [$0.port, $0.port + 1] }.filter { !claims.claimFree([$0]) }
+        guard let first = taken.first else { return nodes }
+        if let number = LoopbackPort.refusal(of: first), number != EADDRINUSE {
+            throw NodeHostError("127.0.0.1:\(first): \(String(cString: strerror(number)).lowercased())")
+        }
+        let ports = (taken.count == 1 ? "port " : "ports ") + Format.list(taken.map(String.init))
+        throw NodeHostError(
+            "the playground in \(Paths.abbreviated(directory.path ?? "")) needs \(ports), which another program uses. "
+                + "Its nodes know each other by their ports, so end that program first")
+    }
+
+    private static func newNodes(_ options: PlaygroundOptions, _ claims: PortClaims) throws -> [PlaygroundLayout.Node] {
+        var ports: [Int] = []
         for node in 0..<options.nodeCount {
             if let base = options.basePort {
                 let client = base + 10 * node
@@ -103,7 +123,7 @@ package enum PlaygroundLauncher {
                     if let number = LoopbackPort.refusal(of: port) { throw refusal(of: port, number) }
                     claims.claim(port)
                 }
-                ports.append((client, client + 1))
+                ports.append(client)
                 continue
             }
             var client = customaryPorts[node]
@@ -111,8 +131,8 @@ package enum PlaygroundLauncher {
                 client += 2
                 guard client < 65_535 else { throw NodeHostError("no free port found above \(customaryPorts[node]): give --base-port") }
             }
-            ports.append((client, client + 1))
+            ports.append(client)
         }
-        return ports
+        return ports.enumerated().map { PlaygroundLayout.Node(number: $0 + 1, port: $1) }
     }
 }

@@ -52,20 +52,15 @@ extension Integration.FirstUseTests {
         }
     }
 
-    /// A second console on the same data: its nodes are down, with the reason.
-    @Test func nodesThatDoNotStartAreDown() async throws {
-        let scratch = try Scratch(), base = try TestPorts.base(2)
-        func start(_ port: Int) throws -> ChildProcess {
-            try ChildProcess([quarterdeck, "playground", "--nodes", "1", "--plain", "--data-dir", scratch.file("data"), "--base-port", "\(port)"], in: scratch)
-        }
-        let first = try start(base)
+    @Test func aSecondPlaygroundOnTheSameDataIsRefused() async throws {
+        let scratch = try Scratch()
+        let flags = ["playground", "--nodes", "1", "--plain", "--data-dir", "data"]
+        let first = try ChildProcess(
+            [quarterdeck] + flags + ["--base-port", "\(try TestPorts.base(1))"], directory: scratch.path, in: scratch)
         try await eventually("a leader\n\(first.output)\(first.errors)") { first.output.contains("leader n1") }
-        let second = try start(base + 10)
-        try await eventually("the reason\n\(second.output)\(second.errors)") { second.output.contains("n1 127.0.0.1:\(base + 10) down") }
-        for process in [first, second] {
-            process.signal(SIGINT)
-            #expect(try await process.exit() == 130)
-        }
+        try await expectRefusal(flags, "another playground runs on data", in: scratch)
+        first.signal(SIGINT)
+        #expect(try await first.exit() == 130)
     }
 
     /// From a clone, `quarterdeck` is not there to type.

@@ -111,9 +111,6 @@ extension Integration.ScriptedPlaygroundTests {
         for flags in [["map"], ["json"], ["snapshot"], ["snapshot", "--engine", "etcd"]] {
             #expect(try await output(of: read, ["--from"] + flags, in: scratch) == keys, "\(flags)")
         }
-        _ = try await output(of: "etcdctl put /a kept", ["--data-dir", "kept"], in: scratch)
-        let (status, refused) = try await scratch.runQuarterdeck(playground(["--data-dir", "kept", "--from", "plain"]))
-        #expect(status == 1 && refused.errors.contains("--from would overwrite the data in kept"))
     }
 
     @Test func aScriptFindsThePlaygroundAndBreaksIt() async throws {

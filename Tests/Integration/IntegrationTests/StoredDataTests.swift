@@ -75,10 +75,10 @@ extension Integration.StoredDataTests {
             """
         let member = "\"Revision\" : 6\n\"Count\" : 43\n\"Hash\" : 2171092371\n"
         // The second round opens what this version has written.
-        for _ in 0..<2 {
+        for flags in [[], ["--base-port", "21700"]] {
             try await eventually("the members' ports are free") { (21_700...21_722).allSatisfy(LoopbackPort.isFree) }
             let (status, process) = try await scratch.runQuarterdeck(
-                ["playground", "--base-port", "21700", "--data-dir", directory, "--", "sh", "-ec", script])
+                ["playground"] + flags + ["--data-dir", directory, "--", "sh", "-ec", script])
             #expect(status == 0 && process.output == member + member + member, "\(process.output)\(process.errors)")
         }
         for name in ["n1", "n2", "n3"] { try await run(quarterdeck, "check", directory + "/" + name, in: scratch) }

@@ -15,6 +15,7 @@ package final class LoginGate: Sendable {
     private let tasks = TaskTree.started()
     private let setupIsOver = Latch()
     private let hasEnabledLogins = Mutex(false)
+    private let isPasswordRefused = Mutex(false)
     /// Counts how often the gate of each node has closed. An answer from before the last time opens nothing.
     private let closings = Mutex<[MemberID: Int]>([:])
 
@@ -26,6 +27,10 @@ package final class LoginGate: Sendable {
         self.hasEnabledLogins.withLock { $0 = hasEnabledLogins }
         setupIsOver.open()
     }
+
+    /// Whether the data have their own password for root, so that the playground's is of no use.
+    package var hasOwnUsers: Bool { isPasswordRefused.withLock(\.self) }
+    package func noteOwnUsers() { isPasswordRefused.withLock { $0 = true } }
 
     /// Holds back all clients while `work` turns logins off and on again. After an error they stay held back.
     package func whileClosed(_ work: () async throws -> Void) async throws {

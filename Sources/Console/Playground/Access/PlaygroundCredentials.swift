@@ -37,6 +37,8 @@ package struct PlaygroundCredentials: Hashable, Codable, Sendable {
         }
     }
 
+    package mutating func forgetPassword() { password = nil }
+
     package var authorityFile: String? { folder.map { $0 + "/ca.crt" } }
     package var certificateFile: String? { folder.map { $0 + "/client.crt" } }
     package var keyFile: String? { folder.map { $0 + "/client.key" } }

@@ -34,7 +34,8 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
 
     var nodes: [HostedNode] { site.nodes }
     var dataDirectory: String { site.dataDirectory }
-    var isTemporary: Bool { site.isTemporary }
+    var isTemporary: Bool { site.discardsData }
+    var directory: PlaygroundDirectory? { site.keeper }
     var credentials: PlaygroundCredentials { site.credentials }
     var logins: LoginGate? { site.logins }
 
@@ -43,10 +44,14 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
     func start() async throws {
         do {
             for node in nodes { await logins?.close(node.id) }
-            try await cluster.start()
+            // The cluster also has places for nodes that were removed.
+            try await withThrowingDiscardingTaskGroup { group in
+                for node in nodes { group.addTask { try await self.cluster.start(node.id) } }
+            }
             for node in nodes { try await site.openPorts(of: node) }
         } catch {
             // If one node cannot start, all of them end.
+            for node in nodes { await cluster.kill(node.id) }
             for node in nodes { set(node.id, .dead(reason: "\(error)")) }
             throw NodeHostError("\(error)")
         }

@@ -23,12 +23,6 @@ struct EtcdProgram: NodeProgram {
     /// - Throws: `NodeHostError` with one line.
     init(_ etcd: EtcdBinary, wrapper: String, options: PlaygroundOptions, site: PlaygroundSite) throws {
         let (nodes, dataDirectory) = (site.nodes, site.dataDirectory)
-        for node in nodes {
-            let member = dataDirectory + "/" + node.name + "/member"
-            guard !["/log", "/store"].contains(where: { FileManager.default.fileExists(atPath: member + $0) }) else {
-                throw NodeHostError("\(dataDirectory) holds data of quarterdeck's own nodes, which etcd does not read: choose another --data-dir")
-            }
-        }
         engine = "etcd \(etcd.version)"
         // The members may have another working directory.
         binary = URL(fileURLWithPath: etcd.path).path

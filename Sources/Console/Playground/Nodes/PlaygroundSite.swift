@@ -21,6 +21,11 @@ struct PlaygroundSite: Sendable {
     var relay: PeerRelay?
     var logins: LoginGate?
     let reservations = PortReservations()
+    var keeper: PlaygroundDirectory?
+    /// A restore accepts a database without a checksum.
+    var skipsHashCheck = false
+
+    var discardsData: Bool { isTemporary && keeper?.isWanted != true }
 
     func directory(of node: HostedNode) -> String { dataDirectory + "/" + node.name }
 
@@ -111,7 +116,7 @@ struct PlaygroundSite: Sendable {
             for node in nodes {
                 try? FileManager.default.removeItem(atPath: directory(of: node))
                 let command = program + ["snapshot", "restore", snapshot] + membershipArguments(of: node)
-                group.addTask { try await Self.run(command) }
+                group.addTask { try await Self.run(command + (skipsHashCheck ? ["--skip-hash-check"] : [])) }
             }
         }
     }
@@ -129,7 +134,8 @@ struct PlaygroundSite: Sendable {
     func vacate() {
         reservations.release()
         claims.release()
-        if isTemporary { try? FileManager.default.removeItem(atPath: dataDirectory) }
+        keeper?.release()
+        if discardsData { try? FileManager.default.removeItem(atPath: dataDirectory) }
     }
 }
 
@@ -137,5 +143,7 @@ private final class LastLine: Sendable {
     private let line = Mutex<String?>(nil)
 
     var text: String? { line.withLock(\.self) }
-    @Sendable func take(_ text: String) { line.withLock { $0 = String(text.trimmingPrefix("quarterdeck: ")) } }
+    @Sendable func take(_ text: String) {
+        if !text.trimmedOfBlanks.isEmpty { line.withLock { $0 = String(text.trimmingPrefix("quarterdeck: ")) } }
+    }
 }

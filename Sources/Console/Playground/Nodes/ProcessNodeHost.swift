@@ -67,7 +67,8 @@ final class ProcessNodeHost: NodeHost {
 
     var nodes: [HostedNode] { site.nodes }
     var dataDirectory: String { site.dataDirectory }
-    var isTemporary: Bool { site.isTemporary }
+    var isTemporary: Bool { site.discardsData }
+    var directory: PlaygroundDirectory? { site.keeper }
     var credentials: PlaygroundCredentials { site.credentials }
     var logins: LoginGate? { site.logins }
     var engine: String? { program.engine }

@@ -53,7 +53,10 @@ package final class PlaygroundStart: Sendable {
                 access: host.access)
             playground.access.control = try await openInterface(of: playground, in: tasks)
             register(playground)
-            for companion in companions { try await companion.begin(on: playground) }
+            for companion in companions {
+                try await companion.begin(on: playground)
+                dropRefusedPassword(of: &playground)
+            }
             if let failure { throw failure }
             state.withLock { $0.outcome = .success(playground) }
         } catch {
@@ -61,6 +64,14 @@ package final class PlaygroundStart: Sendable {
             state.withLock { $0.outcome = .failure(first) }
             throw first
         }
+    }
+
+    /// etcdctl refuses `--user` while its variables have a login, so they must not have a wrong one.
+    private func dropRefusedPassword(of playground: inout RunningPlayground) {
+        guard playground.host.logins?.hasOwnUsers == true, playground.access.credentials.password != nil else { return }
+        playground.access.credentials.forgetPassword()
+        unregister()
+        register(playground)
     }
 
     private func openInterface(of playground: RunningPlayground, in tasks: TaskTree) async throws

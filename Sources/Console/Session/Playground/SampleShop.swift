@@ -20,8 +20,6 @@ package final class SampleShop: PlaygroundCompanion {
                 throw CommandFailure(description: "--sample: the shop's configuration was not written: \(error)")
             }
         }
-
-        package func end() async {}
     }
 
     private struct State {

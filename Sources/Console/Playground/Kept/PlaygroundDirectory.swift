@@ -1,0 +1,181 @@
+import Base
+import QuarterdeckPlatform
+import QuarterdeckSystem
+import Synchronization
+
+/// The data directory of one start of a playground. It has the directory's lock, and keeps its layout's file current.
+/// Nothing is written before `begin`, so a refused start changes nothing.
+package final class PlaygroundDirectory: Sendable {
+    private struct State {
+        /// The directory itself, with an exclusive `flock`.
+        var lock: Int32?
+        var layout: PlaygroundLayout?
+        var isSeeded = false
+        var snapshot: String?
+        var isWanted = false
+    }
+
+    /// The data of a seeding that did not finish are moved to this folder, since a client may have written to them.
+    package static let unfinishedFolder = "unfinished"
+
+    /// nil: the data are temporary.
+    package let path: String?
+    /// nil: the playground is new.
+    package let kept: KeptCluster?
+    /// The nodes have data from a seeding that failed or was interrupted.
+    package let isUnfinished: Bool
+    private let state: Mutex<State>
+
+    /// - Throws: `NodeHostError` with one line.
+    package init(_ path: String?, basePort: Int?) throws {
+        self.path = path
+        guard let path, access(path, F_OK) == 0 || errno == EACCES else {
+            (kept, isUnfinished) = (nil, false)
+            state = Mutex(State())
+            return
+        }
+        let lock = try Self.lock(path)
+        do {
+            let numbers = Self.numbersWithData(in: path)
+            let recorded = numbers.isEmpty ? nil : try PlaygroundLayout.read(in: path)
+            isUnfinished = recorded?.seeding == true
+            kept =
+                numbers.isEmpty || isUnfinished
+                ? nil : try KeptCluster(in: path, numbers: numbers, recorded: recorded, basePort: basePort)
+        } catch {
+            close(lock)
+            throw error
+        }
+        state = Mutex(State(lock: lock))
+    }
+
+    deinit { release() }
+
+    private static func numbersWithData(in path: String) -> [Int] {
+        PlaygroundLayout.numbers.filter { access("\(path)/n\($0)/member", F_OK) == 0 || errno == EACCES }
+    }
+
+    private static func lock(_ path: String) throws -> Int32 {
+        let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard descriptor >= 0 else { throw NodeHostError("--data-dir: \(FileFailure(path: path, number: errno))") }
+        // On a file system without such locks, each node still locks its own folder.
+        guard flock(descriptor, LOCK_EX | LOCK_NB) != 0, errno == EWOULDBLOCK else { return descriptor }
+        close(descriptor)
+        throw inUse(path)
+    }
+
+    private static func inUse(_ path: String) -> NodeHostError {
+        NodeHostError("another playground runs on \(Paths.abbreviated(path)): end it, or choose another --data-dir")
+    }
+
+    func release() {
+        guard let lock = state.withLock({ $0.lock.take() }) else { return }
+        // A child process may still have a copy of the descriptor.
+        flock(lock, LOCK_UN)
+        close(lock)
+    }
+
+    // MARK: The start
+
+    /// The playground begins with the keys of `--from`. Its data count only after `finishSeeding`.
+    package func expectSeed(snapshot: String?) { state.withLock { ($0.isSeeded, $0.snapshot) = (true, snapshot) } }
+
+    /// Records the layout, before the first node starts. The directory exists.
+    /// - Throws: `NodeHostError` with one line.
+    func begin(_ options: PlaygroundOptions, nodes: [PlaygroundLayout.Node]) throws {
+        var layout =
+            kept?.layout
+            ?? PlaygroundLayout(engine: options.engine, size: nodes.count, nodes: nodes, tls: false, auth: false)
+        (layout.engine, layout.tls, layout.auth) = (options.engine, options.usesTLS, options.usesAuth)
+        let (isSeeded, snapshot, isLocked) = state.withLock { ($0.isSeeded, $0.snapshot, $0.lock != nil) }
+        layout.seeding = isSeeded
+        // The restore reports a snapshot that cannot be read.
+        if options.engine == .etcd, let snapshot, let former = try? StoredMembers(database: snapshot) {
+            layout.formerMembers = former.members.keys.sorted().map(\.description)
+        }
+        state.withLock { $0.layout = layout }
+        guard let path else { return }
+        if !isLocked {
+            let lock = try Self.lock(path)
+            state.withLock { $0.lock = lock }
+            guard Self.numbersWithData(in: path).isEmpty else { throw Self.inUse(path) }
+        }
+        if isUnfinished { try setAsideUnfinished(in: path) }
+        if layout != (try? PlaygroundLayout.read(in: path)) { try layout.write(in: path) }
+    }
+
+    private func setAsideUnfinished(in path: String) throws {
+        let folder = path.joined(path: Self.unfinishedFolder)
+        do { try Paths.makePrivateDirectory(folder) } catch { throw NodeHostError("--data-dir: \(error)") }
+        for name in PlaygroundLayout.numbers.map({ "/n\($0)" }) {
+            try? FileManager.default.removeItem(atPath: folder + name)
+            guard rename(path + name, folder + name) == 0 || errno == ENOENT else {
+                throw NodeHostError("--data-dir: \(FileFailure(path: path + name, number: errno))")
+            }
+        }
+    }
+
+    /// - Throws: `NodeHostError` with one line.
+    package func finishSeeding() throws {
+        let layout = state.withLock { state in
+            state.layout?.seeding = false
+            return state.layout
+        }
+        if let path { try layout?.write(in: path) }
+    }
+
+    // MARK: Keeping temporary data
+
+    /// Whether the user wants to keep temporary data. The nodes then stop cleanly, and their files stay for `keep`.
+    package var isWanted: Bool {
+        get { state.withLock(\.isWanted) }
+        set { state.withLock { $0.isWanted = newValue } }
+    }
+
+    /// Moves the data of stopped nodes out of their temporary directory.
+    /// - Returns: their new directory, and the reason if that is still among the temporary files.
+    /// - Throws: `NodeHostError` with one line.
+    package func keep(_ temporary: String) throws -> (path: String, obstacle: String?) {
+        // The old name is removed when this process ends.
+        let rescued = temporary + "-kept"
+        guard rename(temporary, rescued) == 0 else {
+            throw NodeHostError("\(FileFailure(path: temporary, number: errno))")
+        }
+        let lasting = PlaygroundLayout.numbers.map { "n\($0)" } + ["credentials"]
+        for name in try FileManager.default.contentsOfDirectory(atPath: rescued) where !lasting.contains(name) {
+            unlink(rescued.joined(path: name))
+        }
+        // Without the file, the next start infers the layout.
+        try? state.withLock(\.layout)?.write(in: rescued)
+        do { return (try Self.moveToState(rescued), nil) } catch { return (rescued, "\(error)") }
+    }
+
+    private static func moveToState(_ source: String) throws -> String {
+        try Paths.makePrivateDirectory(Paths.state())
+        var number = 1
+        var target: String { Paths.state().joined(path: "playground-\(number)") }
+        while mkdir(target, 0o700) != 0 {
+            guard errno == EEXIST else { throw FileFailure(path: target, number: errno) }
+            number += 1
+        }
+        if rename(source, target) == 0 { return target }
+        // The source is on another file system.
+        do {
+            for name in try FileManager.default.contentsOfDirectory(atPath: source) {
+                try FileManager.default.copyItem(atPath: source.joined(path: name), toPath: target.joined(path: name))
+            }
+        } catch {
+            try? FileManager.default.removeItem(atPath: target)
+            throw NodeHostError("they could not be copied to \(Paths.abbreviated(target))")
+        }
+        // The copy must be on the disk before the original goes.
+        sync()
+        try? FileManager.default.removeItem(atPath: source)
+        return target
+    }
+}
+
+extension PlaygroundDirectory: Hashable {
+    package static func == (left: PlaygroundDirectory, right: PlaygroundDirectory) -> Bool { left === right }
+    package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
+}

@@ -1,0 +1,110 @@
+import Base
+import QuarterdeckPlatform
+import QuarterdeckSystem
+import Replica
+import Server
+
+/// The settings that a data directory remembers, in its file `layout.json`.
+package struct PlaygroundLayout: Codable, Equatable, Sendable {
+    package struct Node: Codable, Equatable, Sendable {
+        /// From 1.
+        package var number: Int
+        /// For clients. The peer port is one higher, and the member's ID derives from it.
+        package var port: Int
+
+        package var name: String { "n\(number)" }
+
+        var hosted: HostedNode {
+            let peer = "127.0.0.1:\(port + 1)"
+            return HostedNode(
+                id: Identifiers.member(peerURLs: ["http://" + peer], token: PlaygroundLauncher.token), name: name,
+                clientEndpoint: "127.0.0.1:\(port)", peerEndpoint: peer)
+        }
+    }
+
+    static let fileName = "layout.json"
+    static let numbers = 1...7
+
+    var format = 1
+    package var engine: PlaygroundOptions.Engine
+    /// The number of nodes that founded the cluster.
+    package var size: Int
+    /// The founders that are still members.
+    package var nodes: [Node]
+    package var tls: Bool
+    package var auth: Bool
+    /// The keys of `--from` are not all there yet.
+    var seeding = false
+    /// The members of the snapshot's cluster, in hexadecimal. A restore by etcd 3.4 leaves them in the database.
+    var formerMembers: [String] = []
+
+    /// Whether `--base-port` with this value means these ports.
+    package func hasBasePort(_ base: Int) -> Bool { nodes.allSatisfy { $0.port == base + 10 * ($0.number - 1) } }
+}
+
+extension PlaygroundLayout {
+    /// nil: the directory does not have the file.
+    /// - Throws: `NodeHostError` with one line.
+    static func read(in directory: String) throws -> PlaygroundLayout? {
+        let path = directory.joined(path: fileName)
+        let text: String?
+        do { text = try TextFile.read(path) } catch { throw NodeHostError("--data-dir: \(error)") }
+        guard let text else { return nil }
+        guard let layout = try? JSONDecoder().decode(Self.self, from: Data(text.utf8)), layout.isValid else {
+            throw NodeHostError(
+                "\(Paths.abbreviated(path)) is damaged, or a newer quarterdeck wrote it. "
+                    + "If you remove it, the playground reads its size and ports from the nodes' data")
+        }
+        return layout
+    }
+
+    private var isValid: Bool {
+        format == 1 && !nodes.isEmpty && Set(nodes.map(\.number)).count == nodes.count
+            && Set(nodes.map(\.port)).count == nodes.count
+            && nodes.allSatisfy { Self.numbers.contains($0.number) && (1..<65_535).contains($0.port) }
+    }
+
+    /// - Throws: `NodeHostError` with one line.
+    func write(in directory: String) throws {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.prettyPrinted, .sortedKeys]
+        do {
+            try AtomicFile.write(encoder.encode(self) + [10], to: directory.joined(path: Self.fileName))
+        } catch {
+            throw NodeHostError("--data-dir: \(error)")
+        }
+    }
+
+    /// The layout of a directory that an earlier version wrote, without the file. nil: it has no playground's nodes.
+    /// - Parameters:
+    ///   - stored: the members that its first node lists.
+    ///   - basePort: decides between members of the same name, of which one is a former member.
+    init?(inferredFrom stored: StoredMembers, in directory: String, isEtcd: Bool, basePort: Int?) {
+        let founders = stored.members.values.compactMap(Node.init).sorted { $0.port < $1.port }
+        let nodes = Self.numbers.compactMap { number in
+            let named = founders.filter { $0.number == number }
+            let expected = basePort.map { $0 + 10 * (number - 1) } ?? PlaygroundLauncher.customaryPorts[number - 1]
+            return named.first { $0.port == expected } ?? named.first
+        }
+        guard let last = nodes.last else { return nil }
+        func has(_ name: String) -> Bool { access(directory + "/credentials/" + name, F_OK) == 0 }
+        // Sizes are odd.
+        let size = max(last.number, min(nodes.count + stored.removed.count, Self.numbers.upperBound)) | 1
+        self.init(
+            engine: isEtcd ? .etcd : .embedded, size: size, nodes: nodes, tls: has("ca.crt"),
+            auth: has("password") && stored.isAuthEnabled)
+        guard isEtcd else { return }
+        formerMembers = Set(stored.members.keys).subtracting(nodes.map(\.hosted.id)).sorted().map(\.description)
+    }
+}
+
+extension PlaygroundLayout.Node {
+    /// nil: the member is not the founder of a playground.
+    fileprivate init?(_ member: Member) {
+        guard member.name.hasPrefix("n"), let number = Int(member.name.dropFirst()),
+            let peer = member.peerURLs.first?.split(separator: ":").last.flatMap({ Int($0) }), peer > 1
+        else { return nil }
+        self.init(number: number, port: peer - 1)
+        guard hosted.id == member.id else { return nil }
+    }
+}
