@@ -1,8 +1,10 @@
 import ArgumentParser
 import CQuarterdeckProcesses
 import QuarterdeckConnections
+import QuarterdeckKeyScreens
 import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckPlayground
 import QuarterdeckScreenKit
 import QuarterdeckSession
 import QuarterdeckSystem
@@ -64,7 +66,21 @@ struct ConsoleSession {
         let end = loop.run()
         terminal.close()
         defer { StandardError.release() }
+        let host = loop.keepsData ? (loop.runner as? ClusterSession)?.host : nil
+        host?.directory?.isWanted = true
         try finish(end, loop.runner, loop.ending)
+        if let host { try keepData(of: host) }
+    }
+
+    private func keepData(of host: any NodeHost) throws {
+        do {
+            guard let (path, obstacle) = try host.directory?.keep(host.dataDirectory) else { return }
+            if let obstacle { Say.out("The data are still among the temporary files (\(obstacle)): move them soon.") }
+            Say.out("The data are kept. To open them again:")
+            Say.out("  " + Quit.lineThatOpens(Paths.abbreviated(path), program: OwnExecutable.calledAs))
+        } catch {
+            throw CommandFailure(description: "the data could not be kept: \(error)")
+        }
     }
 
     // MARK: Without a screen

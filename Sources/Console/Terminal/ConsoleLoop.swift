@@ -42,6 +42,8 @@ package final class ConsoleLoop {
     private var answersInput = false
     private var isFocused = true
     private var end: ConsoleEnd?
+    /// The person has asked to keep the temporary data of the playground.
+    package var keepsData: Bool { model.keepsData }
 
     /// - Parameter clusters: has the clusters that the console can go to.
     package init(terminal: Terminal, signals: SignalInbox, mailbox: Mailbox, runner: any CommandRunner, themes: ThemeLibrary, clusters: NamedClusterMonitor? = nil, model: Model) {

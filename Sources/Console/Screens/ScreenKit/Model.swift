@@ -16,6 +16,8 @@ public struct Model: Sendable {
     package var replayTarget: Moment?
     /// The person has asked to leave.
     public package(set) var isQuitting = false
+    /// The person has asked to keep the temporary data of the playground.
+    package var keepsData = false
 
     package let frame: any Frame
 

@@ -14,7 +14,7 @@ import Synchronization
 package final class ClusterSession: CommandRunner {
     let client: EtcdClient
     let mailbox: Mailbox
-    let host: (any NodeHost)?
+    package let host: (any NodeHost)?
     let monitor: ClusterMonitor
     /// The faults of nodes that this console started.
     let faults: FaultBoard?

@@ -59,7 +59,7 @@ extension Model {
     /// Asks first where something would end with the cluster that is left.
     package mutating func leave(for request: OpenCluster) {
         // The first line says whether the cluster continues to run. Only nodes of a playground end with their console.
-        let lines = Quit().text(self).lines
+        let lines = Quit(offersKeeping: false).text(self).lines
         let hasNodes = cluster.kind == .playground && cluster.isGuest != true && replay == nil
         let losses = hasNodes ? lines : Array(lines.dropFirst())
         if losses.isEmpty { send(request) } else { overlay = Confirmation(LeaveCluster(request: request, losses: losses)) }

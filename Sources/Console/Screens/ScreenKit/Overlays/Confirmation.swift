@@ -9,11 +9,26 @@ package protocol Question: Sendable {
     func isYes(_ code: KeyPress.Code) -> Bool
     /// Why it cannot be answered yet; nil: it can.
     var waitsFor: String? { get }
+    /// A third answer beside yes and no. Only for a question without a word to type.
+    func alternative(_ model: Model) -> Alternative?
+}
+
+package struct Alternative: Sendable {
+    let key: Character
+    let label: String
+    let act: @Sendable (inout Model) -> Void
+
+    package init(_ key: Character, _ label: String, act: @escaping @Sendable (inout Model) -> Void) {
+        self.key = key
+        self.label = label
+        self.act = act
+    }
 }
 
 extension Question {
     package func isYes(_ code: KeyPress.Code) -> Bool { false }
     package var waitsFor: String? { nil }
+    package func alternative(_ model: Model) -> Alternative? { nil }
 }
 
 package struct QuestionText: Sendable {
@@ -48,6 +63,10 @@ package struct Confirmation: FormSequel {
         if key.code == .escape { return refuse(&model) }
         guard let proof else {
             if [.character("n"), .character("N"), .character("q")].contains(key.code) { return refuse(&model) }
+            if let other = question.alternative(model), key.code == .character(other.key), key.modifiers.isEmpty {
+                other.act(&model)
+                return false
+            }
             guard [.character("y"), .character("Y")].contains(key.code) || question.isYes(key.code) else { return true }
             accept(&model)
             return false
@@ -95,7 +114,11 @@ package struct Confirmation: FormSequel {
         for (index, line) in lines.prefix(max(0, room)).enumerated() { canvas.put(line, inside.column + 2, top + index, width: width) }
         if lines.count > room { canvas.moreMark("▼ \(lines.count - room) more ", endingAt: inside.endColumn - 1, proof == nil ? foot : foot + 1, Style.ink(.warn).on(.overlay)) }
         guard let proof else {
-            return canvas.put([Span("y", .key, .bold), Span(" yes", .text), Span("    n", .key, .bold), Span(" no", .text)], inside.column + 2, foot, width: inside.columns - 4)
+            var keys = [Span("y", .key, .bold), Span(" yes", .text), Span("    n", .key, .bold), Span(" no", .text)]
+            if let other = question.alternative(model) {
+                keys += [Span("    \(other.key)", .key, .bold), Span(" " + other.label, .text)]
+            }
+            return canvas.put(keys, inside.column + 2, foot, width: inside.columns - 4)
         }
         let lead = [Span("type ", .text), Span(proof, .warn, .bold), Span(" and ↵: ", .text)]
         canvas.put(lead, inside.column + 2, foot, width: inside.columns - 4)

@@ -1,0 +1,179 @@
+import Foundation
+import QuarterdeckProcesses
+import QuarterdeckTestSupport
+import Testing
+
+@testable import QuarterdeckTestProgram
+
+extension Integration {
+    /// A playground on data that it did not make itself, or made on another day.
+    @Suite(.serialized, .enabled(if: EtcdTools.isWanted, EtcdTools.advice)) struct KeptPlaygroundTests {}
+}
+
+extension Integration.KeptPlaygroundTests {
+    private static let enableLogins =
+        "etcdctl user add root:pw; etcdctl user grant-role root root; etcdctl auth enable"
+
+    private func run(_ flags: [String], _ script: String = "true", in scratch: Scratch) async throws
+        -> (status: Int32, output: String, errors: String)
+    {
+        let patient = "export ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s\n"
+        let (status, process) = try await scratch.runQuarterdeck(
+            ["playground"] + flags + ["--", "sh", "-ec", patient + script])
+        return (status, process.output, process.errors)
+    }
+
+    @discardableResult
+    private func output(_ flags: [String], _ script: String, in scratch: Scratch) async throws -> String {
+        let result = try await run(flags, script, in: scratch)
+        try #require(result.status == 0, "\(flags): \(result.output)\(result.errors)")
+        return result.output
+    }
+
+    private func new(_ nodes: Int) throws -> [String] {
+        ["--nodes", "\(nodes)", "--base-port", "\(try TestPorts.base(nodes))"]
+    }
+
+    private func write(_ text: String, to name: String, in scratch: Scratch) throws {
+        try Data(text.utf8).write(to: URL(fileURLWithPath: scratch.file(name)))
+    }
+
+    // MARK: Directories
+
+    @Test(arguments: ["embedded", "etcd"])
+    func aDirectoryWithoutALayoutOpensWithoutFlags(engine: String) async throws {
+        let scratch = try Scratch()
+        let script = "echo $ETCDCTL_ENDPOINTS $ETCDCTL_USER; etcdctl get a"
+        let flags = try new(3) + ["--engine", engine, "--tls", "--auth", "--data-dir", "d"]
+        let first = try await output(flags, "etcdctl put a b >&2; " + script, in: scratch)
+        try FileManager.default.removeItem(atPath: scratch.file("d/layout.json"))
+        let refused = try await run(["--data-dir", "d", "--nodes", "5"], in: scratch)
+        #expect(refused.status == 64 && refused.errors.contains("--nodes 5 contradicts"), "\(refused.errors)")
+        #expect(try await output(["--data-dir", "d"], script, in: scratch) == first)
+    }
+
+    @Test func theNodesCountMoreThanTheLayoutOfAnotherPlayground() async throws {
+        let scratch = try Scratch()
+        for name in ["d", "other"] {
+            try await output(new(1) + ["--data-dir", name], "etcdctl put a \(name)", in: scratch)
+        }
+        try #require(rename(scratch.file("other/layout.json"), scratch.file("d/layout.json")) == 0)
+        #expect(try await output(["--data-dir", "d"], "etcdctl get a", in: scratch) == "a\nd\n")
+    }
+
+    @Test func aNodeThatLostItsDataDoesNotBeginAgain() async throws {
+        let scratch = try Scratch()
+        let listed = "until [ $(etcdctl member list | grep -c 'http.*http') = 3 ]; do sleep 0.1; done; etcdctl put a b"
+        try await output(new(3) + ["--data-dir", "d"], listed, in: scratch)
+        try FileManager.default.removeItem(atPath: scratch.file("d/n1"))
+        let second = try await run(["--data-dir", "d"], "etcdctl get a", in: scratch)
+        #expect(second.output == "a\nb\n" && second.errors.contains("the data of n1 are missing"), "\(second.errors)")
+        #expect(!FileManager.default.fileExists(atPath: scratch.file("d/n1")))
+    }
+
+    @Test func aVoterThatTheQuorumNeedsIsNamed() async throws {
+        let scratch = try Scratch()
+        let port = try TestPorts.base(2)
+        let peer = "http://127.0.0.1:\(port + 11)"
+        try await output(
+            ["--nodes", "1", "--base-port", "\(port)", "--data-dir", "d"], "etcdctl member add x --peer-urls \(peer)",
+            in: scratch)
+        let second = try await run(["--data-dir", "d"], in: scratch)
+        #expect(second.status == 1 && second.errors.contains("no quorum") && second.errors.contains(peer))
+    }
+
+    @Test func theQuestionAtQuittingKeepsTheData() async throws {
+        let console = try PlaygroundConsole(nodes: 3, more: ["--auth"], environment: ["XDG_STATE_HOME": ""])
+        let scratch = console.scratch
+        try console.terminal.wait("a leader", seconds: 120) { $0.leaderRow != nil }
+        let temporary = try #require(console.dataDirectories.first)
+        let password = try String(
+            contentsOfFile: "\(console.temporary)/\(temporary)/credentials/password", encoding: .utf8)
+        let login = "root:" + password.prefix { $0 != "\n" }
+        _ = try await Etcdctl(console.endpoints, scratch)(
+            "--dial-timeout", "60s", "--command-timeout", "60s", "--user", login, "put", "a", "b")
+        console.terminal.send("q")
+        try console.terminal.wait(for: "k keep data")
+        console.terminal.send("k")
+        #expect(try console.terminal.waitForExit(seconds: 120) == 0 && console.dataDirectories.isEmpty)
+        let line = try #require(console.terminal.screen.line(with: "playground --data-dir"))
+        let again = try ChildProcess(
+            ["sh", "-c", line + " -- etcdctl --dial-timeout 60s --command-timeout 60s get a"],
+            environment: scratch.scriptEnvironment(), in: scratch)
+        #expect(try await again.exit(seconds: 240) == 0 && again.output == "a\nb\n", "\(line): \(again.errors)")
+    }
+
+    // MARK: Users
+
+    @Test(arguments: ["embedded", "process", "etcd"])
+    func theLeaderIsKnownWithoutALogin(engine: String) async throws {
+        let scratch = try Scratch()
+        let checks = """
+            etcdctl --user root:pw get a
+            etcdctl get a 2>&1 | grep -o 'user name is empty' | tail -1
+            port=$(etcdctl --user root:pw endpoint status | grep 'true, false' | cut -d, -f1)
+            name=$(etcdctl --user root:pw member list | grep $port | cut -d' ' -f3 | tr -d ,)
+            test "$(quarterdeck fault kill leader)" = "$name killed"
+            """
+        let save = "ETCDCTL_ENDPOINTS=${ETCDCTL_ENDPOINTS%%,*} etcdctl --user root:pw snapshot save snapshot"
+        let first = "(etcdctl put a b; \(Self.enableLogins); \(save)) >&2\n" + checks
+        for (flags, script) in [
+            ([], first), (["--from", "snapshot"], checks), (["--from", "snapshot", "--auth"], checks),
+        ] {
+            let printed = try await output(new(3) + ["--engine", engine] + flags, script, in: scratch)
+            #expect(printed == "a\nb\nuser name is empty\n", "\(flags)")
+        }
+    }
+
+    @Test func theConsoleNamesTheLeaderWithoutALogin() async throws {
+        let scratch = try Scratch()
+        let port = try TestPorts.base(3)
+        try await output(["--base-port", "\(port)", "--data-dir", "d"], Self.enableLogins, in: scratch)
+        let terminal = try PseudoTerminal(
+            [quarterdeck, "playground", "--data-dir", scratch.file("d")],
+            environment: scratch.scriptEnvironment().compactMapValues(\.self))
+        try terminal.wait("the headline", seconds: 120) { $0.leaderRow != nil && $0.text.contains("Healthy.") }
+        terminal.signal(SIGTERM)
+        _ = try terminal.waitForExit(seconds: 120)
+    }
+
+    // MARK: --from
+
+    /// Each source is refused with advice, and the advised flag makes it work.
+    @Test func theAdviceOfFromCanBeFollowed() async throws {
+        let scratch = try Scratch()
+        try FileManager.default.createDirectory(atPath: scratch.file("tree"), withIntermediateDirectories: false)
+        try write("hello", to: "tree/a", in: scratch)
+        try write("/a: aGVsbG8=\n", to: "encoded", in: scratch)
+        try write("/a\nhello\n", to: "pairs", in: scratch)
+        try write("/a: hello\n/large: \(String(repeating: "-x", count: 800_000))\n", to: "large", in: scratch)
+        try await output(
+            new(1), "etcdctl put /a hello; etcdctl snapshot save whole; head -c -32 whole >db", in: scratch)
+        let cases = [
+            ["tree", "--below", "/"], ["encoded", "--encoding", "base64-values"], ["pairs", "--format", "pairs"],
+            ["large", "--max-request-bytes", "2000000"], ["db", "--skip-hash-check"],
+        ]
+        for words in cases {
+            let flags = try new(1) + ["--data-dir", "of-\(words[0])", "--from"]
+            let refused = try await run(flags + [words[0]], in: scratch)
+            #expect(refused.status == 1 && refused.errors.contains(words[1]), "\(words): \(refused.errors)")
+            #expect(try await output(flags + words, "etcdctl get /a", in: scratch) == "/a\nhello\n", "\(words)")
+        }
+    }
+
+    @Test func aUserOfOnePrefixCanNameIt() async throws {
+        let scratch = try Scratch()
+        let port = try TestPorts.base(2)
+        let inner =
+            "quarterdeck playground --nodes 1 --base-port \(port + 10) --from-user ann:pw --from 127.0.0.1:\(port)"
+        let script = """
+            (etcdctl put /app/a 1; etcdctl put /other 2; etcdctl user add ann:pw; etcdctl role add r
+            etcdctl role grant-permission r read /app/ --prefix; etcdctl user grant-role ann r
+            \(Self.enableLogins)) >&2
+            \(inner) -- true 2>&1 | grep -o -e '--keys /app/'
+            \(inner) --keys /app/ --map /app/=/test/ -- etcdctl get / --prefix
+            """
+        let printed = try await output(["--nodes", "1", "--base-port", "\(port)"], script, in: scratch)
+        #expect(printed == "--keys /app/\n/test/a\n1\n")
+    }
+}
