@@ -84,7 +84,9 @@ extension WatchScreen {
         case .live, .resuming: break
         }
         if !session.selection.filter.terms.isEmpty { return [[Span("no event matches the filter", .faint)]] }
-        guard session.selection.folds, !session.busy.panel.rows.isEmpty else { return [[Span("no event yet", .faint)]] }
+        guard session.selection.folds, !session.busy.panel.rows.isEmpty else {
+            return [[Span("no event yet", .faint)], shopOffer].compactMap(\.self)
+        }
         return [
             [
                 Span("Only busy keys have changed. ", .faint), Span("v", .key, .bold),
