@@ -113,6 +113,10 @@ public struct ObservedState: Sendable, Hashable {
     public var stages: [StageLatency]
     /// nil: the node's version has no memory budget.
     public var memory: Memory?
+    /// The slowest writes and reads since the state before.
+    package var ways: [ObservedWay] = []
+    /// From the confirmation of a read until its answer. Its `stage` has no meaning.
+    package var reading: StageLatency?
 
     /// The memory budget of a node's queues and buffers.
     public struct Memory: Hashable, Sendable {
@@ -305,6 +309,8 @@ extension ObservedState {
         pendingRequests = Int(clamping: state.pendingRequests)
         peers = state.peers.map(Peer.init)
         stages = state.stages.compactMap(StageLatency.init)
+        ways = state.ways.map(ObservedWay.init)
+        reading = state.hasReading ? StageLatency(state.reading) : nil
         guard state.hasMemory else { return }
         memory = Memory(budgetBytes: Int(clamping: state.memory.budgetBytes),
                         usedBytes: Int(clamping: state.memory.usedBytes), fullUses: state.memory.fullUses)

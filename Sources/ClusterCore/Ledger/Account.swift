@@ -42,6 +42,7 @@ final class Account {
     var keepsValuesUntil: Int64 = 0
     var openWatches: [OpenWatch] = []
     var endedWatches: [WatchReport] = []
+    var timer = CallTimer()
 
     private var calls = Deque<CallRecord>()
     private var failedCalls = Deque<CallRecord>()
@@ -263,6 +264,7 @@ final class Account {
         result.members = members.sorted()
         result.connections = connections.count
         result.latency = latencies.buckets(at: now)
+        if case let times = timer.times(after: sequence), !times.isEmpty { result.times = times }
         result.seconds = (seconds + [current]).filter { $0.sequence > sequence }
         result.stalls = stalls.filter { $0.sequence > sequence }
         result.calls = calls.filter { $0.sequence > sequence }

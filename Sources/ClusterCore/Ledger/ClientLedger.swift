@@ -11,6 +11,8 @@ public final class ClientLedger {
     private static let valuesMicroseconds: Int64 = 5_000_000
     /// The key comparisons of one report, for the lag of watches. They take about 2 ms.
     private static let lagSteps = 200_000
+    /// The `CallTimes` in a reader's first report, which has the past. With many programs that past is shorter.
+    private static let firstTimesLimit = 2_048
 
     private let life: String
     private let machine: String
@@ -158,10 +160,13 @@ public final class ClientLedger {
             if query.life == life, query.valuesOf.contains(account.report.number) {
                 account.keepsValuesUntil = now + Self.valuesMicroseconds
             }
+            if account.timer.close(sequence, at: now) { account.changed = sequence }
             report.numbers.append(account.report.number)
             guard !isIdle || account.changed > after else { continue }
             for watch in account.openWatches { watch.measureLag(writes, newest: revision, steps: &steps, at: now) }
-            report.programs.append(account.report(after: after, at: now))
+            var program = account.report(after: after, at: now)
+            if after == 0 { program.times = program.times?.suffix(Self.firstTimesLimit / accounts.count) }
+            report.programs.append(program)
         }
         report.authors = writes.authors(of: query.revisions.prefix(512).map(\.wrappedValue))
         return report

@@ -131,11 +131,30 @@ public final class LedgerConnection {
         if ledger.logsWrites, hasWritten || call.method.changesKeysUnseen {
             log(call, revision: hasWritten ? revision : .zero, failure: nil, user: user, account)
         }
+        func whole() -> CallRecord {
+            var record = record(of: call, failure: isBroken ? Failure.answerLost : nil, at: now)
+            record.bytes += bytes
+            if hasWritten { record.revision = revision }
+            return record
+        }
+        time(call, sentBytes: bytes, hasFailed: isBroken, account, at: now, record: whole)
         guard count(call, sentBytes: bytes, hasFailed: isBroken, account, at: now) || isBroken else { return }
-        var record = record(of: call, failure: isBroken ? Failure.answerLost : nil, at: now)
-        record.bytes += bytes
-        if hasWritten { record.revision = revision }
-        account.list(record, at: now)
+        account.list(whole(), at: now)
+    }
+
+    @inline(__always)
+    private func time(
+        _ call: OpenCall, sentBytes: Int, hasFailed: Bool, _ account: Account, at now: Int64, record: () -> CallRecord
+    ) {
+        guard !call.blocks else { return }
+        account.timer.add(
+            call.method, at: member, took: max(0, now - call.began), bytes: call.bytes + sentBytes,
+            hasFailed: hasFailed, ledger.sequence, at: now
+        ) {
+            var slowest = record()
+            (slowest.value, slowest.doubt) = (nil, nil)
+            return slowest
+        }
     }
 
     /// Returns whether to list the call even if it has succeeded.
@@ -205,6 +224,7 @@ public final class LedgerConnection {
         if ledger.logsWrites, failure != nil, isInDoubt, record.doubt != nil || call.method.changesKeysUnseen {
             log(call, revision: .zero, failure: failure, user: user, account)
         }
+        time(call, sentBytes: 0, hasFailed: record.failure != nil, account, at: now) { record }
         count(call, sentBytes: 0, hasFailed: record.failure != nil, account, at: now)
         account.list(record, at: now)
     }

@@ -92,6 +92,8 @@ public struct ProgramReport: Hashable, Codable, Sendable {
     public var seconds: [SecondCount] = []
     /// The unary calls of the last 30 to 60 seconds.
     public var latency: [LatencyBucket] = []
+    /// The unary calls of the complete seconds, oldest first. nil: none, or the ledger is of an earlier version.
+    public var times: [CallTimes]?
     /// The start of its oldest call without an answer, if that was 100 ms ago or more.
     @Coded public var waitingSince: Int64 = 0
     /// The time at which a node or a fault closed its last connection, if it has not connected since.

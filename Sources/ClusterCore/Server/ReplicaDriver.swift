@@ -47,6 +47,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     // For observers.
     private var publisher: ObserverPublisher
     private var meter = StageMeter()
+    private var ways = WayMeter()
     /// What the transport saw while the node stood still.
     private var pausedNotes: [ReplicaNote] = []
 
@@ -246,7 +247,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         // The events' payloads are released here, off the other threads; the array is used again.
         spareEvents = events
         spareEvents.removeAll(keepingCapacity: true)
-        if let start { meter.sends(effects.messages, at: start) }
+        if let start { meterOutputs(arrivals, at: start) } else { ways.forget() }
         carryOut(at: now, wall: wall)
         memory.count(replica)
         if let start { meter.handled(replica.progress, from: start, to: SystemClock().now(), into: metrics.stages) }
@@ -366,9 +367,17 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     private func meterArrivals(_ arrivals: [RequestArrival], _ events: [ReplicaEvent], at start: Instant) {
         for arrival in arrivals { metrics.stages.record(.queue, start - arrival.since, count: arrival.requests) }
         for event in events {
+            ways.take(event, at: start)
             guard case .peer(let message) = event, case .raft(let raft) = message.body, case .appendAccepted(let match) = raft.body else { continue }
             meter.accepted(match, from: message.from, at: start, into: metrics.stages)
         }
+    }
+
+    private func meterOutputs(_ arrivals: [RequestArrival], at start: Instant) {
+        meter.sends(effects.messages, at: start)
+        ways.handled(
+            replica.progress, revision: replica.revision, writes: effects.persist, arrival: arrivals.first?.since,
+            during: start...max(start, SystemClock().now()), into: metrics.stages)
     }
 
     /// One hop for each client loop with observers, when there is something to tell.

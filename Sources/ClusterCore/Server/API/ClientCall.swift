@@ -18,6 +18,8 @@ struct ClientCall {
     var credential = Credential.none
     /// For `/metrics`.
     var began = NIODeadline.uptimeNanoseconds(0)
+    /// When the member allowed its read. Set only while a client observes the node.
+    var granted = NIODeadline.distantPast
     /// When the client stops waiting; `.distantFuture`: never.
     var deadline: NIODeadline = .distantFuture
     /// When a read that waits for room for its answer is refused; `.distantFuture`: it does not.

@@ -51,6 +51,7 @@ extension ClientLoop {
             }
             switch calls[place].work {
             case .range(let request):
+                if port.metrics.stages.isOn { calls[place].granted = time }
                 read(.range(request)) { () throws(ServiceError) in
                     try grant.auth.requirePermission(for: request, by: caller)
                 }

@@ -318,7 +318,13 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         close(place)
     }
 
-    func countEnd(_ place: Int, _ code: StatusCode) { counters.handle(calls[place].method, code, after: (time - calls[place].began).nanoseconds) }
+    func countEnd(_ place: Int, _ code: StatusCode) {
+        counters.handle(calls[place].method, code, after: (time - calls[place].began).nanoseconds)
+        guard case let granted = calls[place].granted, granted != .distantPast, code == .ok else { return }
+        port.metrics.stages.recordRead(
+            consensusMicroseconds: max(0, (granted - calls[place].began).nanoseconds / 1_000),
+            workMicroseconds: max(0, (NIODeadline.now() - granted).nanoseconds / 1_000))
+    }
 
     func respond(_ place: Int, _ write: (inout ByteWriter) -> Void) {
         var writer = ByteWriter(capacity: 128)

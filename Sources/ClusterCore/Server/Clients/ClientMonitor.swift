@@ -17,6 +17,9 @@ package final class ClientMonitor: @unchecked Sendable {
     private var met: [ClientFault: Set<Int>] = [:]
     private var struck: (@Sendable (ClientFault) -> Void)?
 
+    /// Used only within `withLedger`.
+    var socketWait = SocketWait()
+
     let isPlayground: Bool
     let sparesConsoles: Bool
     private let logWrite: (@Sendable (LoggedWrite) -> Void)?
@@ -48,6 +51,8 @@ package final class ClientMonitor: @unchecked Sendable {
         let connection = ObservedConnection(self, member: member, address: channel.remoteAddress)
         let gate = ClientGate(connection, finder: finder, on: channel.eventLoop, isProxy: isProxy)
         connection.gate = gate
+        // In a playground the gate delays calls on purpose.
+        if !isPlayground { connection.channel = channel }
         try channel.pipeline.syncOperations.addHandler(gate)
         return connection
     }

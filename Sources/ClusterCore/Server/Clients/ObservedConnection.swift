@@ -8,6 +8,8 @@ import QuarterdeckWire
 package final class ObservedConnection: GRPCCallObserver {
     let monitor: ClientMonitor
     weak var gate: ClientGate?
+    /// nil: calls count from the moment at which they are read.
+    weak var channel: (any Channel)?
     /// The common name of the client's certificate.
     package var certificate: [UInt8] = []
     /// 0: not known.
@@ -85,7 +87,10 @@ package final class ObservedConnection: GRPCCallObserver {
 
     package func began(_ stream: StreamID, _ head: RequestHead, request: UnsafeRawBufferPointer?) {
         guard let counted, let method = MethodID(rawValue: head.method) else { return }
-        monitor.withLedger { counted.began(Int(stream), method, token: head.bareToken, request: request, at: $1) }
+        monitor.withLedger { _, now in
+            let waited = monitor.socketWait.isPossible(at: now) ? SocketWait.microseconds(of: channel) : 0
+            counted.began(Int(stream), method, token: head.bareToken, request: request, at: now - waited)
+        }
     }
 
     package func received(_ message: UnsafeRawBufferPointer, on stream: StreamID) {

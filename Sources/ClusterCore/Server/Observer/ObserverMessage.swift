@@ -121,6 +121,8 @@ package enum ObserverMessage {
         state.pendingRequests = UInt64(status.pendingRequests)
         state.peers = raft.peers.map(peer)
         state.stages = Stage.allCases.compactMap { stage($0, picture.stages[$0]) }
+        state.ways = picture.stages.slowest.all
+        if let reading = stage(.queue, picture.stages.reading) { state.reading = reading }
         if let memory = picture.memory {
             state.memory.budgetBytes = UInt64(memory.totalBytes)
             state.memory.usedBytes = UInt64(memory.usedBytes)

@@ -1,5 +1,7 @@
 import Algorithms
 import Base
+import QuarterdeckLedger
+import QuarterdeckWire
 import Synchronization
 
 /// The stages of a request's way through a member. Raw values are those of the Observer service.
@@ -21,13 +23,7 @@ public enum Stage: Int, CaseIterable, Sendable {
 /// Counts by latency, in buckets four to a doubling.
 public struct StageHistogram: Hashable, Sendable {
     /// Upper bounds in microseconds; one bucket more than bounds. Part of the Observer service's contract.
-    public static let bounds: [Int] = {
-        let steps: [Double] = [1.0, 1.189207, 1.414214, 1.681793]
-        return (0..<76).map { (index: Int) -> Int in
-            let doubled = Double(1 << (index / 4))
-            return Int(62.5 * doubled * steps[index % 4])
-        }
-    }()
+    public static let bounds: [Int] = CallTimes.bounds
 
     /// Empty until the first record.
     public private(set) var counts: [UInt64] = []
@@ -54,6 +50,9 @@ public struct StageHistogram: Hashable, Sendable {
 /// A histogram for each stage.
 public struct StageFigures: Hashable, Sendable {
     public private(set) var histograms = [StageHistogram](repeating: StageHistogram(), count: Stage.allCases.count)
+    /// From the confirmation of a read until its answer.
+    var reading = StageHistogram()
+    var slowest = SlowestWays()
     public init() {}
     public subscript(_ stage: Stage) -> StageHistogram { histograms[stage.rawValue] }
 
@@ -62,6 +61,8 @@ public struct StageFigures: Hashable, Sendable {
     }
     public mutating func add(_ other: StageFigures) {
         for at in histograms.indices { histograms[at].add(other.histograms[at]) }
+        reading.add(other.reading)
+        for way in other.slowest.all { slowest.offer(isRead: way.isRead, microseconds: way.microseconds) { way } }
     }
 }
 
@@ -87,6 +88,24 @@ public final class StageTimes: Sendable {
     func record(_ stage: Stage, _ span: TimeSpan, count: Int = 1) { figures.withLock { $0.record(stage, span, count: count) } }
     func record(_ stage: Stage, since start: Instant?) {
         if let start { record(stage, SystemClock().now() - start) }
+    }
+
+    /// - Parameter way: called only if it is among the slowest.
+    func offerWrite(microseconds: Int64, _ way: () -> PBObservedWay) {
+        figures.withLock { $0.slowest.offer(isRead: false, microseconds: microseconds, way) }
+    }
+
+    /// Records a read that ends now.
+    func recordRead(consensusMicroseconds consensus: Int64, workMicroseconds work: Int64) {
+        figures.withLock { figures in
+            figures.reading.record(microseconds: work, count: 1)
+            figures.slowest.offer(isRead: true, microseconds: consensus + work) {
+                var way = PBObservedWay()
+                way.wallMicroseconds = SystemClock().wallMicroseconds() - consensus - work
+                (way.isRead, way.consensus, way.work) = (true, consensus, work)
+                return way
+            }
+        }
     }
 
     /// Everything since the last call.

@@ -555,11 +555,78 @@ public nonisolated struct PBObservedState: @unchecked Sendable {
   /// Clears the value of `memory`. Subsequent reads from it will return its default value.
   public mutating func clearMemory() {_uniqueStorage()._memory = nil}
 
+  /// The slowest writes and reads since the state before this one, a few of each.
+  public var ways: [PBObservedWay] {
+    get {_storage._ways}
+    set {_uniqueStorage()._ways = newValue}
+  }
+
+  /// From the confirmation of a read until its answer, since the state before this one. Its `stage` is not set.
+  public var reading: PBObservedStage {
+    get {_storage._reading ?? PBObservedStage()}
+    set {_uniqueStorage()._reading = newValue}
+  }
+  /// Returns true if `reading` has been explicitly set.
+  public var hasReading: Bool {_storage._reading != nil}
+  /// Clears the value of `reading`. Subsequent reads from it will return its default value.
+  public mutating func clearReading() {_uniqueStorage()._reading = nil}
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
 
   fileprivate var _storage = _StorageClass.defaultInstance
+}
+
+/// The way of one read, or of the writes that a leader proposed together. Durations are in microseconds.
+public nonisolated struct PBObservedWay: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// Its arrival, by the clock of the member's machine.
+  public var wallMicroseconds: Int64 = 0
+
+  public var isRead: Bool = false
+
+  /// The writes have revisions within these. 0: they changed no key.
+  public var firstRevision: Int64 = 0
+
+  public var lastRevision: Int64 = 0
+
+  /// From its arrival until the proposal. 0 for a read.
+  public var queue: Int64 = 0
+
+  /// From the proposal until the member's own log had it. 0: not before it was applied.
+  public var logWrite: Int64 = 0
+
+  /// The followers that had it on their disks before it was applied.
+  public var answers: [PBObservedWay.Answer] = []
+
+  /// From the proposal until the commit. For a read: from its arrival until the leader was confirmed.
+  public var consensus: Int64 = 0
+
+  /// From then until it was applied, or read.
+  public var work: Int64 = 0
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public nonisolated struct Answer: Sendable {
+    // SwiftProtobuf.Message conformance is added in an extension below. See the
+    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+    // methods supported on all messages.
+
+    public var member: UInt64 = 0
+
+    /// From the proposal.
+    public var after: Int64 = 0
+
+    public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+    public init() {}
+  }
+
+  public init() {}
 }
 
 /// The memory budget of a node's queues and buffers.
@@ -1274,7 +1341,7 @@ nonisolated extension PBObservedEvent.Snapshot.Phase: SwiftProtobuf._ProtoNamePr
 
 nonisolated extension PBObservedState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ObservedState"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}monotonic_nanoseconds\0\u{3}wall_microseconds\0\u{1}role\0\u{1}term\0\u{1}vote\0\u{1}leader\0\u{1}commit\0\u{1}applied\0\u{1}last\0\u{1}durable\0\u{3}timer_left_microseconds\0\u{3}timer_length_microseconds\0\u{3}uncommitted_bytes\0\u{3}unapplied_entries\0\u{3}disk_queue\0\u{3}pending_requests\0\u{1}peers\0\u{1}stages\0\u{1}memory\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}monotonic_nanoseconds\0\u{3}wall_microseconds\0\u{1}role\0\u{1}term\0\u{1}vote\0\u{1}leader\0\u{1}commit\0\u{1}applied\0\u{1}last\0\u{1}durable\0\u{3}timer_left_microseconds\0\u{3}timer_length_microseconds\0\u{3}uncommitted_bytes\0\u{3}unapplied_entries\0\u{3}disk_queue\0\u{3}pending_requests\0\u{1}peers\0\u{1}stages\0\u{1}memory\0\u{1}ways\0\u{1}reading\0")
 
   fileprivate class _StorageClass {
     var _monotonicNanoseconds: Int64 = 0
@@ -1296,6 +1363,8 @@ nonisolated extension PBObservedState: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _peers: [PBObservedPeer] = []
     var _stages: [PBObservedStage] = []
     var _memory: PBObservedMemory? = nil
+    var _ways: [PBObservedWay] = []
+    var _reading: PBObservedStage? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1325,6 +1394,8 @@ nonisolated extension PBObservedState: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _peers = source._peers
       _stages = source._stages
       _memory = source._memory
+      _ways = source._ways
+      _reading = source._reading
     }
   }
 
@@ -1362,6 +1433,8 @@ nonisolated extension PBObservedState: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 17: try { try decoder.decodeRepeatedMessageField(value: &_storage._peers) }()
         case 18: try { try decoder.decodeRepeatedMessageField(value: &_storage._stages) }()
         case 19: try { try decoder.decodeSingularMessageField(value: &_storage._memory) }()
+        case 20: try { try decoder.decodeRepeatedMessageField(value: &_storage._ways) }()
+        case 21: try { try decoder.decodeSingularMessageField(value: &_storage._reading) }()
         default: break
         }
       }
@@ -1431,6 +1504,12 @@ nonisolated extension PBObservedState: SwiftProtobuf.Message, SwiftProtobuf._Mes
       try { if let v = _storage._memory {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
       } }()
+      if !_storage._ways.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._ways, fieldNumber: 20)
+      }
+      try { if let v = _storage._reading {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 21)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1459,10 +1538,117 @@ nonisolated extension PBObservedState: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._peers != rhs_storage._peers {return false}
         if _storage._stages != rhs_storage._stages {return false}
         if _storage._memory != rhs_storage._memory {return false}
+        if _storage._ways != rhs_storage._ways {return false}
+        if _storage._reading != rhs_storage._reading {return false}
         return true
       }
       if !storagesAreEqual {return false}
     }
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension PBObservedWay: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ObservedWay"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}wall_microseconds\0\u{3}is_read\0\u{3}first_revision\0\u{3}last_revision\0\u{1}queue\0\u{3}log_write\0\u{1}answers\0\u{1}consensus\0\u{1}work\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularInt64Field(value: &self.wallMicroseconds) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.isRead) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self.firstRevision) }()
+      case 4: try { try decoder.decodeSingularInt64Field(value: &self.lastRevision) }()
+      case 5: try { try decoder.decodeSingularInt64Field(value: &self.queue) }()
+      case 6: try { try decoder.decodeSingularInt64Field(value: &self.logWrite) }()
+      case 7: try { try decoder.decodeRepeatedMessageField(value: &self.answers) }()
+      case 8: try { try decoder.decodeSingularInt64Field(value: &self.consensus) }()
+      case 9: try { try decoder.decodeSingularInt64Field(value: &self.work) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.wallMicroseconds != 0 {
+      try visitor.visitSingularInt64Field(value: self.wallMicroseconds, fieldNumber: 1)
+    }
+    if self.isRead != false {
+      try visitor.visitSingularBoolField(value: self.isRead, fieldNumber: 2)
+    }
+    if self.firstRevision != 0 {
+      try visitor.visitSingularInt64Field(value: self.firstRevision, fieldNumber: 3)
+    }
+    if self.lastRevision != 0 {
+      try visitor.visitSingularInt64Field(value: self.lastRevision, fieldNumber: 4)
+    }
+    if self.queue != 0 {
+      try visitor.visitSingularInt64Field(value: self.queue, fieldNumber: 5)
+    }
+    if self.logWrite != 0 {
+      try visitor.visitSingularInt64Field(value: self.logWrite, fieldNumber: 6)
+    }
+    if !self.answers.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.answers, fieldNumber: 7)
+    }
+    if self.consensus != 0 {
+      try visitor.visitSingularInt64Field(value: self.consensus, fieldNumber: 8)
+    }
+    if self.work != 0 {
+      try visitor.visitSingularInt64Field(value: self.work, fieldNumber: 9)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: PBObservedWay, rhs: PBObservedWay) -> Bool {
+    if lhs.wallMicroseconds != rhs.wallMicroseconds {return false}
+    if lhs.isRead != rhs.isRead {return false}
+    if lhs.firstRevision != rhs.firstRevision {return false}
+    if lhs.lastRevision != rhs.lastRevision {return false}
+    if lhs.queue != rhs.queue {return false}
+    if lhs.logWrite != rhs.logWrite {return false}
+    if lhs.answers != rhs.answers {return false}
+    if lhs.consensus != rhs.consensus {return false}
+    if lhs.work != rhs.work {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension PBObservedWay.Answer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = PBObservedWay.protoMessageName + ".Answer"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}member\0\u{1}after\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.member) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.after) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.member != 0 {
+      try visitor.visitSingularUInt64Field(value: self.member, fieldNumber: 1)
+    }
+    if self.after != 0 {
+      try visitor.visitSingularInt64Field(value: self.after, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: PBObservedWay.Answer, rhs: PBObservedWay.Answer) -> Bool {
+    if lhs.member != rhs.member {return false}
+    if lhs.after != rhs.after {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
