@@ -1,4 +1,5 @@
 import Base
+import Client
 
 // Nodes, metrics pages and recordings may contain any number. Sums, differences and products in the console must not overflow, so `bounded` limits each figure
 // as it arrives.
@@ -35,7 +36,7 @@ extension LatencyHistogram {
     /// A histogram whose bounds do not ascend is invalid and becomes empty.
     public var bounded: LatencyHistogram {
         guard !boundsMicroseconds.isEmpty, zip(boundsMicroseconds, boundsMicroseconds.dropFirst()).allSatisfy({ $0 < $1 }), boundsMicroseconds[0] >= 0,
-              boundsMicroseconds.last! <= Int(Bounds.spanMicroseconds.upperBound), counts.count == boundsMicroseconds.count + 1 else { return LatencyHistogram() }
+              boundsMicroseconds.last! <= Int(Bounds.spanMicroseconds.upperBound) else { return LatencyHistogram() }
         var result = self
         result.counts = counts.map { $0.clamped(to: Bounds.count) }
         result.sumMicroseconds = sumMicroseconds.clamped(to: 0...Bounds.spanMicroseconds.upperBound)
@@ -87,6 +88,8 @@ extension NodeSample {
                    usedBytes: $0.usedBytes.clamped(to: Bounds.bytes), fullUses: Array($0.fullUses.prefix(16)))
         }
         result.stages = stages.map { StageLatency(stage: $0.stage, histogram: $0.histogram.bounded) }
+        result.ways = ways?.prefix(ObservedWay.limit).map(\.bounded)
+        result.reading = reading?.bounded
         return result
     }
 }
@@ -101,6 +104,8 @@ extension MetricsSample {
             quotaBytes: quotaBytes?.clamped(to: 0...Int64(Bounds.bytes.upperBound)))
         (result.failedCalls, result.lateHeartbeats) = (failedCalls.map(count), lateHeartbeats.map(count))
         result.activity = activity
+        result.calls = calls?.mapValues(\.bounded)
+        result.storeWork = storeWork?.mapValues(\.bounded)
         result.series = series
         return result
     }
@@ -119,6 +124,7 @@ extension LogLine {
         var result = self
         result.at = at.bounded
         result.request = nil
+        result.trace = trace?.bounded
         return result
     }
 }
@@ -220,6 +226,7 @@ extension WorkloadSample {
         result.putBuckets = putBuckets.prefix(WorkloadSample.bucketBoundsMicroseconds.count + 1).map(count)
         result.putHistogram = putHistogram?.bounded
         result.readHistogram = readHistogram?.bounded
+        (result.queue, result.unsent) = (queue?.bounded, unsent.map(count))
         result.slow = slow.map { SlowRequest(at: $0.at.bounded, tookMicroseconds: count($0.tookMicroseconds), operation: $0.operation, key: $0.key, error: $0.error) }
         result.settings.putsPerSecond = settings.putsPerSecond.clamped(to: WorkloadSettings.rateRange)
         result.settings.readsPerSecond = settings.readsPerSecond.clamped(to: WorkloadSettings.rateRange)
@@ -277,6 +284,7 @@ extension DataEvent {
         case .raft(let events): .raft(events.map(\.bounded))
         case .samples(let samples): .samples(samples.map(\.bounded))
         case .metrics(let samples): .metrics(samples.map(\.bounded))
+        case .timings(let reads): .timings(reads.map(\.bounded))
         case .canary(let writes): .canary(writes.map(\.bounded))
         case .canaryCheck(let check): .canaryCheck(check.bounded)
         case .faults(let faults): .faults(faults.map(\.bounded))

@@ -130,6 +130,8 @@ public enum DataEvent: Sendable {
     case samples([NodeSample])
     /// Figures of nodes that do not push, one sample a scrape.
     case metrics([MetricsSample])
+    /// The observer's own calls to the members.
+    case timings([MemberTiming])
     /// In the order in which they were due.
     case canary([CanaryWrite])
     case isCanaryOn(Bool)

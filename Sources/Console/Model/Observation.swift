@@ -1,5 +1,5 @@
-import Algorithms
 import Base
+import Client
 import QuarterdeckLedger
 
 /// A consensus event of a node, with the time at which it happened. Our own nodes report it (`quarterdeck.v1.Observer`). The console never guesses one.
@@ -82,6 +82,10 @@ public struct NodeSample: Hashable, Codable, Sendable {
     public var stages: [StageLatency]
     /// nil: not reported, or not recorded.
     public var memory: Memory?
+    /// The slowest writes and reads since the sample before. nil: none, or not recorded.
+    package var ways: [ObservedWay]?
+    /// From the confirmation of each read until its answer, since the sample before.
+    package var reading: LatencyHistogram?
 
     /// The memory budget of a node's queues and buffers.
     public struct Memory: Hashable, Codable, Sendable {
@@ -155,59 +159,6 @@ public struct StageLatency: Hashable, Codable, Sendable {
     }
 }
 
-/// Counts by latency in fixed buckets. Histograms can be added, subtracted and drawn as a column of a heat map without losing accuracy.
-public struct LatencyHistogram: Hashable, Codable, Sendable {
-    /// Upper bounds, ascending, in microseconds. `counts` has one element more, for records above the last bound.
-    public var boundsMicroseconds: [Int]
-    public var counts: [Int]
-    public var sumMicroseconds: Int64
-
-    /// Bounds for our own measurements: four for each doubling from 62 µs to 17 s. The error of a percentile is at most 19 %.
-    public static let fineBounds: [Int] = {
-        var bounds: [Int] = []
-        var base = 62.5
-        while base < 17_000_000 {
-            for step in 0..<4 { bounds.append(Int(base * [1.0, 1.189207, 1.414214, 1.681793][step])) }
-            base *= 2
-        }
-        return bounds
-    }()
-
-    public init(boundsMicroseconds: [Int] = LatencyHistogram.fineBounds) {
-        self.boundsMicroseconds = boundsMicroseconds
-        counts = [Int](repeating: 0, count: boundsMicroseconds.count + 1)
-        sumMicroseconds = 0
-    }
-
-    public var total: Int { counts.reduce(0, +) }
-
-    public mutating func record(microseconds: Int) {
-        let low = boundsMicroseconds.partitioningIndex { microseconds <= $0 }
-        counts[low] += 1
-        sumMicroseconds += Int64(microseconds)
-    }
-
-    /// Does nothing if the bounds differ.
-    public mutating func add(_ other: LatencyHistogram) {
-        guard other.boundsMicroseconds == boundsMicroseconds else { return }
-        for index in counts.indices { counts[index] += other.counts[index] }
-        sumMicroseconds += other.sumMicroseconds
-    }
-
-    /// The upper bound of the bucket that holds this share of all records; beyond the last bound, that bound. nil when empty.
-    public func quantile(_ share: Double) -> Int? {
-        let total = total
-        guard total > 0 else { return nil }
-        let wanted = max(1, Int((share * Double(total)).rounded(.up)))
-        var seen = 0
-        for (index, count) in counts.enumerated() {
-            seen += count
-            if seen >= wanted { return boundsMicroseconds[min(index, boundsMicroseconds.count - 1)] }
-        }
-        return boundsMicroseconds.last
-    }
-}
-
 /// One write of the canary, which makes a small put many times a second to measure the latency and outages that clients experience.
 public struct CanaryWrite: Hashable, Codable, Sendable {
     public enum Outcome: String, Hashable, Codable, Sendable {
@@ -272,12 +223,17 @@ public struct MetricsSample: Hashable, Codable, Sendable {
     public var lateHeartbeats: Int?
     /// nil: not recorded.
     public var activity: MemberActivity?
+    /// The whole calls that ended, by `CallKind`. nil: the member does not time them.
+    package var calls: [String: LatencyHistogram]?
+    /// The store's part of the calls that ended, by `CallKind`. nil: the member does not time it.
+    package var storeWork: [String: LatencyHistogram]?
     /// Recordings do not have it. A recorder keeps the series that moved, as `Facts`.
     package var series: SeriesSample?
 
     private enum CodingKeys: CodingKey {
         case node, at, spanMilliseconds, walFsync, backendCommit, peerRoundTrip, proposalsCommitted, proposalsPending
         case proposalsFailed, slowApplies, leaderChanges, quotaBytes, failedCalls, lateHeartbeats, activity
+        case calls, storeWork
     }
 
     public init(node: MemberID, at: Moment, spanMilliseconds: Int64, walFsync: LatencyHistogram? = nil, backendCommit: LatencyHistogram? = nil, peerRoundTrip: LatencyHistogram? = nil,
@@ -315,6 +271,8 @@ public struct LogLine: Hashable, Codable, Sendable {
     public var source: String?
     /// Set if the line is etcd's warning about a slow request.
     public var request: LoggedRequest?
+    /// Set if the line is etcd's trace of a slow request.
+    package var trace: LoggedTrace?
 
     public init(at: Moment, node: MemberID, level: Level, part: String, text: String, source: String? = nil) {
         self.at = at

@@ -44,7 +44,7 @@ public struct RecordedEvent: Sendable {
 
     private enum Kind: String, CodingKey {
         case t, cluster, events, workload, raft, samples, metrics, canary, canaryOn, canaryCheck, faults, faultSupport, logs, scenario, alerts, writes, stalledReads
-        case clients, measured
+        case clients, measured, timings
     }
 
     private static func kind(of event: DataEvent) -> Kind? {
@@ -66,6 +66,7 @@ public struct RecordedEvent: Sendable {
         case .writes: .writes
         case .stalledReads: .stalledReads
         case .measured: .measured
+        case .timings: .timings
         case .clients(let news): news.recorded == nil ? nil : .clients
         default: nil
         }
@@ -76,7 +77,7 @@ extension RecordedEvent: Codable {
     public init(from decoder: any Decoder) throws {
         let line = try decoder.container(keyedBy: Kind.self)
         at = Moment(milliseconds: try line.decode(Int64.self, forKey: .t)).bounded
-        guard let kind = line.allKeys.first(where: { $0 != .t }) else {
+        guard let kind = line.contains(.timings) ? .timings : line.allKeys.first(where: { $0 != .t }) else {
             event = .cluster(ClusterState(name: "", kind: .attached))
             throw DecodingError.dataCorrupted(.init(codingPath: [], debugDescription: "no known kind"))
         }
@@ -99,6 +100,7 @@ extension RecordedEvent: Codable {
         case .stalledReads: .stalledReads(try line.decode([StalledRead].self, forKey: kind))
         case .measured: .measured(try line.decode(Measurements.self, forKey: kind))
         case .clients: .clients(try line.decode(ClientNews.self, forKey: kind))
+        case .timings: .timings(try line.decode([MemberTiming].self, forKey: kind))
         case .t: preconditionFailure("not a kind")
         }
         // The file may come from anywhere.
@@ -128,6 +130,10 @@ extension RecordedEvent: Codable {
         case .stalledReads(let reads): try line.encode(reads, forKey: kind)
         case .measured(let measurements): try line.encode(measurements, forKey: kind)
         case .clients(let news): try line.encode(news.recorded, forKey: kind)
+        case .timings(let reads):
+            try line.encode(reads, forKey: kind)
+            // Earlier versions refuse a line without a kind that they know.
+            try line.encode([ClusterEvent](), forKey: .events)
         default: break
         }
     }
@@ -206,7 +212,7 @@ extension LatencyHistogram {
         self.init(boundsMicroseconds: try values.decodeIfPresent([Int].self, forKey: .bounds) ?? LatencyHistogram.fineBounds)
         sumMicroseconds = try values.decode(Int64.self, forKey: .sum)
         let pairs = try values.decode([Int].self, forKey: .counts)
-        for index in stride(from: 0, to: pairs.count - 1, by: 2) where counts.indices.contains(pairs[index]) { counts[pairs[index]] = pairs[index + 1] }
+        add(pairs: pairs)
     }
 
     public func encode(to encoder: any Encoder) throws {

@@ -4,7 +4,7 @@ public struct WorkloadSettings: Hashable, Codable, Sendable {
     public enum Consistency: String, CaseIterable, Hashable, Codable, Sendable { case linearizable, serializable }
     public enum Target: String, CaseIterable, Hashable, Codable, Sendable { case all, leader }
     public enum Pace: String, CaseIterable, Hashable, Codable, Sendable {
-        /// Operations start at the set rate, whatever the cluster does. A stall shows in all operations that it delayed.
+        /// Operations start at the set rate, whatever the cluster does. They queue while all clients are busy.
         case open
         /// Each client starts its next operation after the last answer, at most at the set rate.
         case closed
@@ -103,6 +103,11 @@ public struct WorkloadSample: Hashable, Codable, Sendable {
     /// Latencies of the same puts and reads in fine buckets, for the heat map.
     public var putHistogram: LatencyHistogram?
     public var readHistogram: LatencyHistogram?
+    /// The time from when operations were due until a client was free for them. The latencies above do not have it.
+    /// nil: an earlier version recorded this, and the latencies have it.
+    package var queue: LatencyHistogram?
+    /// The part of `failed` that was never sent, because all clients were busy.
+    package var unsent: Int?
     /// Slower than 100 ms, at most 20 a second.
     public var slow: [SlowRequest]
     public var settings: WorkloadSettings
@@ -124,6 +129,13 @@ public struct WorkloadSample: Hashable, Codable, Sendable {
         self.verdict = verdict
         self.isFinal = isFinal
     }
+}
+
+extension WorkloadSample {
+    package static let keyPrefix = "/quarterdeck/workload/"
+
+    /// The operations that the cluster has refused or not answered.
+    package var failedCalls: Int { max(0, failed - (unsent ?? 0)) }
 }
 
 extension WorkloadSettings {

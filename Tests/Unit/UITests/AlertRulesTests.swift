@@ -191,6 +191,7 @@ import Testing
         session.press(KeyPress("5"), KeyPress(">"))
         #expect(session.screen.contains("WAL fsync") && !session.screen.contains("waiting for figures"))
         let screen = session.model.latencyScreen
-        #expect(screen.shownHistogram?.total ?? 0 >= 300)
+        let shown = screen.latency.sum(screen.state.diagnosis?.keys ?? [], screen.axis.seconds)
+        #expect(shown?.histogram.total ?? 0 >= 300)
     }
 }

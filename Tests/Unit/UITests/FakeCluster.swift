@@ -324,8 +324,11 @@ enum Sample {
             }
             session.tell(.cluster(state))
             let jitter = (second * 53) % 17
-            session.tell(.workload(WorkloadSample(at: session.model.now, put: isGap ? nil : .init(count: 50, p50Microseconds: 1_500 + jitter * 60, p99Microseconds: 3_100 + jitter * 220, maxMicroseconds: second == 41 ? 1_083_000 : 5_200),
-                read: .init(count: 50, p50Microseconds: 380 + jitter * 9, p99Microseconds: 900 + jitter * 40, maxMicroseconds: 1_900), failed: isGap ? 3 : 0, putBuckets: isGap ? [0, 0, 0, 0, 0, 0, 0, 0, 0] : [0, 4, 28, 14, 3, 1, 0, second == 41 ? 1 : 0, 0])))
+            var puts = (0..<49).map { 900 + jitter * 60 + $0 * 24 } + [3_100 + jitter * 220]
+            if second == 41 { puts[0] = 1_083_000 }
+            let gets = (0..<49).map { 280 + jitter * 9 + $0 * 4 } + [900 + jitter * 40]
+            let sample = workload(at: session.model.now, puts: isGap ? [] : puts, gets: gets, failed: isGap ? 3 : 0)
+            session.tell(.workload(sample))
             if second == 40 {
                 session.tell(.events([ClusterEvent(id: 10, at: session.model.now.advanced(byMilliseconds: 31), kind: .memberDown(member: "n1", reason: "killed", byYou: true, wasLeader: true))]))
             }

@@ -48,8 +48,9 @@ import Testing
         check(
             ["heartbeats", "canary", "term", "1 column", "no writes", "canary waited", "lost writes", "votes"]
                 + Election.Phase.allCases.map(\.title), on: .elections)
-        check(StageLatency.Stage.allCases.map(\.title) + LatencySource.allCases.map { $0.title.lowercased() }.filter { !$0.hasSuffix("latency") }, on: .latency)
-        check(["p50", "p99.9", "baseline", "proposals", "pending", "slow applies", "leader changes", "retried", "failed", "n"], on: .latency)
+        check(LatencySuspect.Kind.allCases.map(\.rawValue), on: .latency)
+        check(LatencySource.allCases.map { $0.title.lowercased() }, on: .latency)
+        check(["p50", "baseline", "own reads", "queue", "failed"], on: .latency)
         check(["rev", "v3", "lease", "created", "◷ 27s", "Δ12s", "compacted"], on: .keys)
         check(["canary", "workload", "linearizable", "serializable", "learner", "heartbeat", "alarm", "quota", "endpoint", "defragment"], on: .chaos)
         check(LogLine.Level.allCases.map(\.label), on: .log)

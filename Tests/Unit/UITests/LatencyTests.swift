@@ -1,3 +1,4 @@
+import Base
 import Testing
 @testable import QuarterdeckFailoverScreens
 @testable import QuarterdeckModel
@@ -5,9 +6,9 @@ import Testing
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets
 
-/// Made-up minutes of the Latency view: a workload, a slow disk, a leader that dies.
+/// Made-up minutes of the Latency view: a program, a workload, a slow disk, slow links, a leader that dies.
 enum LatencyScene: String, CaseIterable {
-    case empty, live, putsBySecond, fsync, attached, slow, violation, form, formProblem, ended
+    case empty, live, cursor, fsync, attached, slow, violation, form, formProblem, ended
 
     static func play(_ scene: LatencyScene, _ size: Size, glyphs: GlyphSet = .unicode) -> Session {
         var s = Session(size, kind: scene == .attached ? .attached : .playground, mode: .readWrite, glyphs: glyphs)
@@ -16,19 +17,16 @@ enum LatencyScene: String, CaseIterable {
         switch scene {
         case .empty: s.wait(1_000)
         case .live: live(&s)
-        case .putsBySecond:
+        case .cursor:
             live(&s)
-            for _ in 0..<28 { s.press(.left) }
-            s.press(KeyPress(")"))
+            for _ in 0..<12 { s.press(.left) }
         case .fsync:
             live(&s)
             s.press(KeyPress("m"), KeyPress("m"))
-        case .attached:
-            metrics(&s, seconds: 90)
+        case .attached: timed(&s, .etcdBasic, seconds: 40) { _, _ in }
         case .slow:
             live(&s)
-            for _ in 0..<4 { s.press(.tab) }
-            s.press(KeyPress("j"))
+            s.press(KeyPress(.tab), KeyPress(.tab), KeyPress("j"))
         case .violation:
             live(&s, seconds: 20, violations: ["/quarterdeck/workload/ab12cd/7: a read at 12.345 s saw revision 118, though revision 131 was acknowledged before it started, at 12.290 s"])
         case .form:
@@ -52,78 +50,56 @@ enum LatencyScene: String, CaseIterable {
         return s
     }
 
-    /// Counts around a middle: the middle, one and two fine buckets away, and a tail.
-    static func histogram(around microseconds: Int, _ count: Int, tail: Int = 0, tailAt: Int = 0) -> LatencyHistogram {
-        var histogram = LatencyHistogram()
-        for index in 0..<count {
-            let spread = [100, 84, 119, 71, 141, 100, 92, 170, 108, 240][index % 10]
-            histogram.record(microseconds: microseconds * spread / 100)
-        }
-        for _ in 0..<tail { histogram.record(microseconds: tailAt) }
-        return histogram
-    }
-
-    static func live(_ s: inout Session, seconds: Int = 100, violations: [String] = []) {
-        var acknowledged = 0
-        let members = s.model.cluster.members
-        let reads = histogram(around: 450, 900), queue = histogram(around: 40, 400), replicate = histogram(around: 700, 800), apply = histogram(around: 110, 400)
-        var writes: [Int: LatencyHistogram] = [:]
+    /// The links of the leader are slow in the last third.
+    private static func timed(
+        _ s: inout Session, _ engine: TimedCluster.Engine, seconds: Int, each: (inout Session, Int) -> Void
+    ) {
+        var cluster = TimedCluster(engine, s.model.cluster, seed: 1, at: s.model.now)
         for second in 0..<seconds {
-            let isGap = second == 70, isSlowDisk = (40..<55).contains(second)
-            if second == 40 { s.tell(.faults([ActiveFault(id: 1, fault: .disk(members[1].id, .slow(milliseconds: 20)), since: s.model.now)])) }
-            if second == 55 { s.tell(.faults([])) }
-            if second == 70 { s.tell(.events([ClusterEvent(id: 900, at: s.model.now.advanced(byMilliseconds: 31), kind: .memberDown(member: "n1", reason: "killed", byYou: true, wasLeader: true))])) }
-            if second == 71 { s.tell(.events([ClusterEvent(id: 901, at: s.model.now.advanced(byMilliseconds: 114), kind: .elected(leader: "n3", previous: "n1", fromTerm: 11, term: 12, unavailableMilliseconds: 1_083, toleranceMilliseconds: nil))])) }
-            let at = s.model.now
-            let middle = 1_800 + (second * 53) % 17 * 40 + (isSlowDisk ? 9_000 : 0)
-            var puts = isGap ? LatencyHistogram() : writes[middle] ?? histogram(around: middle, 400)
-            if !isGap { writes[middle] = puts }
-            if second == 71 { for _ in 0..<30 { puts.record(microseconds: 1_050_000) } }
-            let gets = isGap ? LatencyHistogram() : reads
-            acknowledged += puts.total
-            func latency(_ histogram: LatencyHistogram, most: Int) -> WorkloadSample.Latency? {
-                histogram.total == 0 ? nil : .init(count: histogram.total, p50Microseconds: histogram.quantile(0.5)!, p99Microseconds: histogram.quantile(0.99)!, maxMicroseconds: most)
-            }
-            var slow: [SlowRequest] = []
-            if second == 71 {
-                for index in 0..<4 { slow.append(SlowRequest(at: at.advanced(byMilliseconds: -1_000 + Int64(index) * 20), tookMicroseconds: 1_083_000 - index * 20_000, operation: index == 2 ? "get" : "put", key: "/quarterdeck/workload/ab12cd/\(index * 7)", error: index == 3 ? "time limit passed" : nil)) }
-            }
-            if second == 50 { slow.append(SlowRequest(at: at, tookMicroseconds: 148_000, operation: "put", key: "/quarterdeck/workload/ab12cd/21")) }
-            if second == 20 { slow.append(SlowRequest(at: at, tookMicroseconds: 112_000, operation: "get", key: "/quarterdeck/workload/ab12cd/3")) }
-            s.tell(.workload(WorkloadSample(at: at, put: latency(puts, most: second == 71 ? 1_083_000 : middle * 3), read: latency(gets, most: 1_900), failed: second == 71 ? 3 : 0, retried: second == 71 ? 5 : 0,
-                                            putBuckets: [0, 0, puts.total, 0, 0, 0, 0, 0, 0], putHistogram: puts, readHistogram: gets, slow: slow,
-                                            settings: WorkloadSettings(putsPerSecond: 400, readsPerSecond: 900, clients: 32),
-                                            verdict: ConsistencyVerdict(acknowledgedWrites: acknowledged, confirmedWrites: max(0, acknowledged - 37), checkedReads: second * 900, unknownWrites: second > 71 ? 3 : 0, violations: violations))))
-            s.tell(.samples(members.enumerated().map { index, member in
-                let fsync = 800 + index * 130 + (isSlowDisk && index == 1 ? 20_000 : 0)
-                return NodeSample(node: member.id, atMicroseconds: at.milliseconds * 1_000, role: index == 2 ? .leader : .follower, term: 12, stages: [
-                    StageLatency(stage: .queue, histogram: queue), StageLatency(stage: .logWrite, histogram: histogram(around: fsync, 60)),
-                    StageLatency(stage: .replicate, histogram: replicate), StageLatency(stage: .quorumWait, histogram: histogram(around: middle - 600, 400)),
-                    StageLatency(stage: .apply, histogram: apply), StageLatency(stage: .backendCommit, histogram: histogram(around: 2_400, 10)),
-                ])
-            }))
-            var state = s.model.cluster
-            state.revision = (state.revision ?? 0) + Int64(puts.total)
-            s.tell(.cluster(state))
+            if second == seconds / 4 { cluster.delays[cluster.followers[1]]?.disk += 20_000 }
+            if second == seconds / 2 { cluster.delays[cluster.followers[1]]?.disk -= 20_000 }
+            if second == seconds * 2 / 3 { for member in cluster.followers { cluster.delays[member]?.link += 80_000 } }
+            let events = cluster.play(second: s.model.now.second)
             s.wait(1_000)
+            for event in events { s.tell(event) }
+            each(&s, second)
         }
     }
 
-    /// As a real etcd tells it: its own edges, no stages.
-    static func metrics(_ s: inout Session, seconds: Int) {
-        let bounds = (0..<14).map { 1_000 << $0 }
-        for second in 0..<seconds {
-            s.tell(.metrics(s.model.cluster.members.enumerated().map { index, member in
-                func histogram(_ around: Int, _ count: Int) -> LatencyHistogram {
-                    var histogram = LatencyHistogram(boundsMicroseconds: bounds)
-                    for step in 0..<count { histogram.record(microseconds: around * (60 + (step * 37 + second * 11) % 130) / 100) }
-                    return histogram
-                }
-                return MetricsSample(node: member.id, at: s.model.now, spanMilliseconds: 1_000, walFsync: histogram(index == 1 && (30..<40).contains(second) ? 14_000 : 1_400, 80), backendCommit: histogram(5_000, 10),
-                                     peerRoundTrip: histogram(900, 4), proposalsCommitted: 410 + second % 40, proposalsPending: second % 3, slowApplies: second == 33 ? 2 : 0)
-            }))
-            s.wait(1_000)
+    static func live(_ s: inout Session, seconds: Int = 48, violations: [String] = []) {
+        let members = s.model.cluster.members.map(\.id)
+        timed(&s, .ours, seconds: seconds) { s, second in
+            let now = s.model.now
+            if second == seconds / 4 - 1 {
+                s.tell(.faults([ActiveFault(id: 1, fault: .disk(members[1], .slow(milliseconds: 20)), since: now)]))
+            }
+            if second == seconds / 2 - 1 { s.tell(.faults([])) }
+            let isSlow = second >= seconds * 2 / 3
+            let (puts, gets) = (isSlow ? [78_000, 84_000, 95_000] : [1_400, 1_600, 2_100], [isSlow ? 81_000 : 500])
+            var sample = Sample.workload(at: now, puts: puts, gets: gets, failed: second == 20 ? 3 : 0)
+            sample.verdict = ConsistencyVerdict(
+                acknowledgedWrites: second * 400, confirmedWrites: max(0, second * 400 - 37),
+                unknownWrites: second >= 20 ? 3 : 0, violations: violations)
+            sample.queue = TimedCluster.histogram([isSlow ? 4_200_000 : 90])
+            if isSlow { (sample.failed, sample.unsent) = (12, 12) }
+            s.tell(.workload(sample))
         }
+    }
+}
+
+extension Sample {
+    /// One second of the workload, from the times of its calls.
+    static func workload(at now: Moment, puts: [Int], gets: [Int], failed: Int = 0) -> WorkloadSample {
+        func figures(_ times: [Int]) -> WorkloadSample.Latency? {
+            times.max().map {
+                .init(
+                    count: times.count, p50Microseconds: times.sorted()[times.count / 2], p99Microseconds: $0,
+                    maxMicroseconds: $0)
+            }
+        }
+        return WorkloadSample(
+            at: now, put: figures(puts), read: figures(gets), failed: failed, putBuckets: [],
+            putHistogram: TimedCluster.histogram(puts), readHistogram: TimedCluster.histogram(gets))
     }
 }
 
@@ -157,27 +133,31 @@ enum LatencyScene: String, CaseIterable {
         expectGolden(lines.joined(separator: "\n"), "latency-live-80x24-mono")
     }
 
-    @Test func panelsTileTheBody() {
+    @Test func panelsDoNotOverlapAndTheFocusIsInSight() {
         for columns in stride(from: 80, through: 260, by: 9) {
             for rows in stride(from: 24, through: 90, by: 5) {
                 let body = ScreenLayout(Size(columns: columns, rows: rows)).body
-                for members in [0, 1, 3, 5, 7] {
-                    for focus in [Panel.heat, .stages, .fsync, .rates, .slow] {
-                        for isEnlarged in [false, true] {
-                            let layout = LatencyLayout(body: body, members: members, focus: focus, hasSlow: members % 2 == 0, isEnlarged: isEnlarged)
-                            let panels = [layout.heat, layout.companion, layout.stages, layout.fsync, layout.rates, layout.slow].filter { !$0.isEmpty }
-                            #expect(panels.reduce(layout.verdict.columns) { $0 + $1.columns * $1.rows } == body.columns * body.rows, "\(columns)x\(rows) \(members) \(focus)")
-                            for (index, panel) in panels.enumerated() {
-                                #expect(panel.rows >= 6 && panel.columns >= 20 && panel.intersection(body) == panel, "\(columns)x\(rows) \(members) \(focus): \(panel)")
-                                for other in panels[(index + 1)...] { #expect(panel.intersection(other).isEmpty) }
-                            }
-                            // What has the keyboard is on the screen.
-                            let own = switch focus { case .stages: layout.stages; case .fsync: layout.fsync; case .rates: layout.rates; case .slow: layout.slow; default: layout.heat }
-                            #expect(!own.isEmpty)
-                        }
+                for (focus, isEnlarged) in LatencyScreen.panels.flatMap({ [($0, false), ($0, true)] }) {
+                    let layout = LatencyLayout(body: body, focus: focus, isEnlarged: isEnlarged, hasWorkload: true)
+                    let panels = [layout.chart, layout.callers, layout.slow, layout.way, layout.members]
+                    for (index, panel) in panels.enumerated() where !panel.isEmpty {
+                        #expect(panel.rows >= 4 && panel.intersection(body) == panel, "\(columns)x\(rows) \(focus)")
+                        for other in panels[(index + 1)...] { #expect(panel.intersection(other).isEmpty) }
                     }
+                    #expect(!panels[LatencyScreen.panels.firstIndex(of: focus)!].isEmpty)
                 }
             }
+        }
+    }
+
+    @Test(arguments: GoldenTests.sizes)
+    func theSentenceAndTheSuspectsStayInEveryPanel(size: Size) {
+        var session = LatencyScene.play(.live, size)
+        for _ in LatencyScreen.panels {
+            let screen = session.screen
+            #expect(screen.contains("times slower since") && screen.contains("\n! network"), "\(screen)")
+            #expect(LatencySuspect.Kind.allCases.dropFirst().allSatisfy { screen.contains("\n  \($0) ") }, "\(screen)")
+            session.press(.tab)
         }
     }
 
@@ -204,64 +184,61 @@ enum LatencyScene: String, CaseIterable {
         #expect(session.commands.count { if case .scrapeMetrics = $0 { true } else { false } } == 2)
     }
 
-    @Test func aBaselineShowsTheDifference() {
+    @Test func aBaselineReplacesTheTimeBefore() {
         var session = LatencyScene.play(.live, Size(columns: 120, rows: 36))
         session.press(KeyPress("b"))
-        #expect(session.screen.contains("baseline marked"))
-        #expect(session.screen.contains("p50 ±0"))
-        session.tell(.workload(WorkloadSample(at: session.model.now, put: .init(count: 90_000, p50Microseconds: 64_000, p99Microseconds: 64_000, maxMicroseconds: 64_000), read: nil, failed: 0, putBuckets: [],
-                                              putHistogram: LatencyScene.histogram(around: 64_000, 90_000))))
-        #expect(session.screen.contains("p50 +"))
-        session.press(KeyPress("m"))
-        #expect(session.screen.contains("b marks this as the baseline"))
-        session.press(KeyPress("c"), KeyPress("m"), KeyPress("m"), KeyPress("m"), KeyPress("m"))
-        #expect(session.model.latencyScreen.state.baseline == nil && session.model.latencyScreen.state.source == .put)
+        #expect(session.screen.contains("baseline marked") && session.screen.contains("BASELINE"))
+        #expect(!session.screen.contains("times slower"))
+        session.press(KeyPress("c"))
+        #expect(session.screen.contains("times slower since"))
     }
 
-    @Test func slowRequestsSayWhy() {
-        let session = LatencyScene.play(.slow, Size(columns: 120, rows: 36))
-        let model = session.model
-        func why(_ second: Int, _ took: Int, error: String? = nil, value: Int = 128) -> String {
-            let start = model.now.milliseconds - Int64(100 - second) * 1_000
-            return model.latencyScreen.slowReason(LatencyHistory.Slow(request: SlowRequest(at: Moment(milliseconds: start), tookMicroseconds: took, operation: "put", key: "k", error: error), valueBytes: value))
-        }
-        #expect(why(70, 1_000_000) == "no leader (n3 elected, term 12)")
-        #expect(why(45, 150_000).hasPrefix("n2 disk: fsync +20 ms"))
-        #expect(why(20, 150_000) == "unknown")
-        #expect(why(20, 150_000, value: 1_000_000) == "large value (1.0 MB)")
-        #expect(why(20, 150_000, error: "not sent: it was due 5 s ago") == "all clients were busy")
+    @Test func theWorkloadsQueueIsNotTheClustersTime() {
+        let screen = LatencyScene.play(.live, Size(columns: 120, rows: 36)).screen
+        #expect(screen.contains("workload's own queue: 4,200 ms, 12/s not sent"))
+        #expect(screen.ranges(of: "4,200").count == 1 && !screen.contains("failed\n"))
     }
 
-    /// A follower that died half a minute ago slows nobody down.
-    @Test func theDeadExplainOnlyTheMomentOfTheirDeath() {
+    @Test func enterShowsTheCallsOfOneProgram() {
         var session = LatencyScene.play(.live, Size(columns: 120, rows: 36))
-        let now = session.model.now, id = session.model.cluster.members[0].id
-        session.tell(.faults([ActiveFault(id: 9, fault: .kill(id), since: now)]))
-        func why(_ milliseconds: Int64) -> String {
-            let request = SlowRequest(at: now.advanced(byMilliseconds: milliseconds), tookMicroseconds: 150_000, operation: "put", key: "k")
-            return session.model.latencyScreen.slowReason(LatencyHistory.Slow(request: request, valueBytes: 128))
+        session.press(KeyPress(.tab), KeyPress("j"), KeyPress(.enter))
+        #expect(session.screen.contains("Gets of orders-api have been"))
+        session.press(.escape)
+        #expect(!session.screen.contains("of orders-api"))
+    }
+
+    @Test func aCallThatWaitedForAnElectionSaysSo() {
+        var session = Session()
+        let now = session.model.now
+        let elected = ClusterEvent.Kind.elected(
+            leader: "n3", previous: "n1", fromTerm: 11, term: 12, unavailableMilliseconds: 1_083,
+            toleranceMilliseconds: nil)
+        session.tell(.events([ClusterEvent(id: 901, at: now, kind: elected)]))
+        func reason(secondsAgo: Int64) -> String {
+            let start = now.microseconds - secondsAgo * 1_000_000
+            let call = SlowCall(at: start, microseconds: 900_000, kind: .put, operation: "put", key: Key("k"))
+            return session.model.latencyScreen.reason(of: call)
         }
-        session.wait(40_000)
-        #expect(why(-50) == "n1 killed")
-        #expect(why(30_000) == "unknown")
-        // Nor has it a disk.
-        var state = session.model.cluster
-        state.members[0].health = .down(since: now, reason: "killed")
-        session.tell(.cluster(state))
-        #expect(!session.screen.contains("slowest disk: n1"))
+        #expect(reason(secondsAgo: 1) == "no leader until n3 was elected" && reason(secondsAgo: 5).isEmpty)
+    }
+
+    @Test func overviewCountsTheCallsOfPrograms() {
+        var session = Session(Size(columns: 200, rows: 60))
+        session.tell(.cluster(session.model.cluster))
+        var cluster = TimedCluster(.ours, session.model.cluster, seed: 1, at: session.model.now)
+        for _ in 0..<5 {
+            let events = cluster.play(second: session.model.now.second)
+            session.wait(1_000)
+            for event in events { session.tell(event) }
+        }
+        #expect(session.screen.contains("30 puts in 60 s"))
     }
 
     /// What is drawn above "now" is of now.
-    @Test func graphsOfAStoppedWorkloadMoveOn() {
+    @Test func oldFiguresAreNotCurrent() {
         var session = LatencyScene.play(.live, Size(columns: 120, rows: 36))
-        session.press(KeyPress("1"))
-        let seconds = { (session: Session) in session.model.workload.recent(60, until: session.model.now) }
-        #expect(seconds(session).allSatisfy { $0 != nil })
         session.wait(20_000)
-        #expect(seconds(session).suffix(18).allSatisfy { $0 == nil } && seconds(session)[0] != nil)
-        session.wait(180_000)
-        #expect(seconds(session).allSatisfy { $0 == nil })
-        #expect(session.model.workload.buckets(last: 60, until: session.model.now).reduce(0, +) == 0)
+        #expect(session.screen.contains("Nothing was timed in the last 10 s.") && !session.screen.contains("! network"))
     }
 
     @Test func theFormRefusesWhatCannotBe() {
@@ -302,7 +279,7 @@ enum LatencyScene: String, CaseIterable {
         let lines = String(decoding: content, as: UTF8.self).split(separator: "\n")
         #expect(lines[0] == "time_ms,what,node,seconds,count,p50_us,p90_us,p99_us,p999_us,max_us,mean_us")
         #expect(lines.allSatisfy { line in line.utf8.count { $0 == UInt8(ascii: ",") } == 10 })
-        #expect(lines.contains { $0.contains(",put,,5,2000,") })
+        #expect(lines.contains { $0.contains(",put,,5,15,") })
         #expect(lines.contains { $0.contains(",logWrite,n2,5,") })
     }
 
@@ -322,28 +299,5 @@ enum LatencyScene: String, CaseIterable {
         let session = LatencyScene.play(.ended, Size(columns: 80, rows: 24))
         #expect(!session.model.workload.isOn)
         #expect(session.screen.contains("4,810 acknowledged writes readable"))
-    }
-
-    @Test func seriesAreBounded() {
-        var series = LatencySeries()
-        for second in 0..<10_000 { series.add(CompactHistogram(LatencyScene.histogram(around: 900, 3)), at: Moment(milliseconds: Int64(second) * 1_000)) }
-        #expect(series.fine.count <= 601 && series.coarse.count <= 901)
-        #expect(series.slots(9_990, 10_000, isFine: true).count == 10)
-        #expect(series.slots(9_990, 10_000, isFine: false).map(\.histogram.total) == [15, 15])
-    }
-
-    @Test func compactHistogramsAddAsFullOnes() {
-        var random = Seeded(5)
-        var full = LatencyHistogram(), compact = CompactHistogram(LatencyHistogram())
-        for _ in 0..<50 {
-            var part = LatencyHistogram()
-            for _ in 0..<Int.random(in: 0..<20, using: &random) { part.record(microseconds: Int.random(in: 1...30_000_000, using: &random) >> Int.random(in: 0..<20, using: &random)) }
-            full.add(part)
-            compact.add(CompactHistogram(part))
-        }
-        var back = LatencyHistogram()
-        compact.add(to: &back)
-        #expect(back == full && compact.total == full.total)
-        for share in [0.01, 0.5, 0.9, 0.99, 1] { #expect(compact.quantile(share) == full.quantile(share)) }
     }
 }

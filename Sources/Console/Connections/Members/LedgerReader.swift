@@ -90,6 +90,12 @@ extension LedgerReport {
             each(&program.listings) { move(&$0, \.since, \.lastAt) }
             each(&program.calls) { move(&$0, \.at) }
             each(&program.failedCalls) { move(&$0, \.at) }
+            program.times = program.times?.map { times in
+                var times = times
+                times.second = Int(form: times.second + seconds)
+                move(&times.slowest, \.at)
+                return times
+            }
         }
     }
 }

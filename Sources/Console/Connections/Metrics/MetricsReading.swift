@@ -17,7 +17,7 @@ package struct MetricsReading: Sendable {
             bounds.firstIndex { $0 >= seconds }.map { counts[counts.count - 1] - counts[$0] } ?? 0
         }
 
-        fileprivate mutating func add(upTo bound: Double, _ count: Double) {
+        mutating func add(upTo bound: Double, _ count: Double) {
             // Adds several series of one histogram, such as one for each peer.
             if let index = bounds.firstIndex(of: bound) { counts[index] += count; return }
             guard bounds.count < Cumulative.maxBounds else { return }
@@ -39,6 +39,7 @@ package struct MetricsReading: Sendable {
     var failedCalls = 0.0
     var quota = 0.0
     private var activity = ActivityReading()
+    private var calls = CallReading()
     private var allSeries = SeriesReading()
     /// The page is one of Quarterdeck's engine.
     var isOwnEngine = false
@@ -127,7 +128,9 @@ package struct MetricsReading: Sendable {
         // Keep-alive messages come from member 0.
         case "etcd_network_peer_received_bytes_total": if let peer = MetricsReading.member("From", series), peer != 0 { receivedBytes[peer, default: 0] += value }
         case "etcd_debugging_mvcc_compact_revision": compactRevision = Revision(value < 0 ? -1 : Int64(Bounds.count(value)))
-        default: activity.read(name, value)
+        default:
+            activity.read(name, value)
+            calls.read(name, series, value)
         }
     }
 
@@ -142,6 +145,8 @@ package struct MetricsReading: Sendable {
         switch line.first {
         case UInt8(ascii: "e"), UInt8(ascii: "p"): prefixes.contains { line.starts(with: $0) }
         case UInt8(ascii: "q"): line.starts(with: "quarterdeck_build_info".utf8)
+        // etcd has these buckets for each of its methods, and most are not calls on keys or leases.
+        case UInt8(ascii: "g") where line.starts(with: CallReading.handling.utf8): CallReading.isAboutKeys(line)
         case UInt8(ascii: "g"): !line.suffix(2).elementsEqual(" 0".utf8) && line.starts(with: "grpc_server_handled_total".utf8)
         default: false
         }
@@ -158,12 +163,12 @@ package struct MetricsReading: Sendable {
     private static func member(_ name: String, _ series: Substring) -> MemberID? { label(name, series).flatMap { UInt64($0, radix: 16) }.map { MemberID($0) } }
 
     /// The `le` label.
-    private static func bound(_ series: Substring) -> Double {
+    static func bound(_ series: Substring) -> Double {
         // (NaN cannot be sorted.)
         label("le", series).flatMap { Double($0) }.flatMap { $0.isNaN ? nil : $0 } ?? .infinity
     }
 
-    private static func label(_ name: String, _ series: Substring) -> Substring? {
+    static func label(_ name: String, _ series: Substring) -> Substring? {
         series.firstRange(of: name + "=\"").map { label in series[label.upperBound...].prefix { $0 != "\"" } }
     }
 
@@ -185,6 +190,7 @@ package struct MetricsReading: Sendable {
         let failed = grown(failedCalls, before.failedCalls), late = grown(lateHeartbeats, before.lateHeartbeats)
         (sample.failedCalls, sample.lateHeartbeats) = (failed > 0 ? failed : nil, late > 0 ? late : nil)
         sample.activity = activity.since(isRestarted ? nil : before.activity)
+        calls.add(to: &sample, since: isRestarted ? nil : before.calls)
         sample.series = allSeries.since(isRestarted ? nil : before.allSeries)
         sample.activity?[.allSlowFsyncs] = Bounds.count(walFsync.count(above: 0.5))
         sample.activity?[.allFailedCalls] = Bounds.count(failedCalls)

@@ -44,6 +44,7 @@ struct ClusterCalls: Sendable {
         case .others(let known): .others(await client.others(behind: known, timeout: limit))
         case .read(let endpoint): .read(await call(endpoint, connectsAnew: true, reader.run))
         case .reread(let endpoint): .read(await call(endpoint, reader.run))
+        case .timing(let endpoint, let withRead): await timing(at: endpoint, withRead: withRead)
         case .commit(let endpoint): .commit(await call(endpoint) { try await client.alarms(options: $0) })
         case .hash(let endpoint, let revision, let isLarge):
             .hash(
@@ -89,6 +90,19 @@ struct ClusterCalls: Sendable {
         else { return outcome }
         refusal.consensus = report
         return .refused(refusal)
+    }
+
+    private func timing(at endpoint: Endpoint, withRead: Bool) async -> Answer {
+        @Sendable func time(_ body: (CallOptions) async throws -> Void) async -> Int? {
+            let start = Clock.monotonicNanoseconds()
+            let outcome = await call(endpoint, body)
+            return outcome.value == nil ? nil : Clock.microseconds(since: start)
+        }
+        async let pending = withRead ? time { _ = try await reader.run($0) } : nil
+        // etcd's Status would wait for a slow disk.
+        let local = await time { _ = try await client.members(isLinearizable: false, options: $0) }
+        let read = await pending
+        return .timing(local: local, read: read)
     }
 
     /// A member checks a token only after it has applied that login. So one that is stuck answers only without a token.

@@ -46,6 +46,7 @@ package struct Observer: Sendable {
         package var deadline: Moment?
         package var events: [ClusterEvent] = []
         package var samples: [MetricsSample] = []
+        package var reads: [MemberTiming] = []
         /// nil: it has not changed, or waits for the other answers of the same beat.
         package var state: ClusterState?
         /// Members that have begun to refuse connections.
@@ -76,6 +77,7 @@ package struct Observer: Sendable {
     private var count: (revision: Revision?, pauseMilliseconds: Int64) = (nil, 0)
     private var published: ClusterState?
     private var samples: [MetricsSample] = []
+    private var reads: [MemberTiming] = []
     private var gatheringSince: Moment?
 
     /// - Parameter cluster: the state before the first answer.
@@ -106,7 +108,7 @@ package struct Observer: Sendable {
         askWhatIsDue()
         // Only the answers of a beat can wait for each other.
         switch input {
-        case .time, .answer(.status, _), .answer(.page, _), .answer(.processes, _):
+        case .time, .answer(.status, _), .answer(.page, _), .answer(.processes, _), .answer(.timing, _):
             publish(isUrgent: tracker.hasEvents || demands.count < waiting)
         default: publish(isUrgent: true)
         }
@@ -198,6 +200,9 @@ package struct Observer: Sendable {
             // A second read counts only if it began after all first ones had ended.
             rounds.current?.rereadMark = nil
         case (.reread(let endpoint), .read(let outcome)): directory.change([endpoint]) { $0.reread = outcome }
+        case (.timing(let endpoint, _), .timing(let local, let read)):
+            guard let local, let member = directory[endpoint]?.member else { return }
+            reads.append(MemberTiming(node: member, at: now, localMicroseconds: local, readMicroseconds: read))
         case (.commit(let endpoint), .commit(let outcome)):
             evidence.commits.take(outcome, from: endpoint)
             if let alarms = outcome.value, directory.telling.allSatisfy({ $0.status == nil }) {
@@ -315,6 +320,7 @@ package struct Observer: Sendable {
                 schedule.ask(.page(endpoint), every: isNew ? Pace.pageMilliseconds.quick : period)
             }
         }
+        askTimings(leader: leader)
         if let leader {
             let isJoining = directory.members.contains { !$0.hasStarted }
             schedule.ask(.members(leader), every: isJoining ? Pace.listMilliseconds.quick : Pace.listMilliseconds.quiet)
@@ -328,11 +334,26 @@ package struct Observer: Sendable {
         }
     }
 
+    /// Only the leader gets reads: on a follower they would wait for its disk, and count among its clients' calls.
+    private mutating func askTimings(leader: Endpoint?) {
+        // Our nodes in a playground report all that these would show.
+        guard options.pace == .console, options.nodes.isEmpty || !tracker.state.isPushed else { return }
+        let period = isMetricsWatched ? Pace.timingMilliseconds.quick : Pace.timingMilliseconds.quiet
+        // Half a period later than the beat, whose pages keep members and console busy.
+        for endpoint in beatEndpoints where directory[endpoint]?.status != nil {
+            guard isMetricsWatched || endpoint == leader else { continue }
+            let isReadable = directory[endpoint]?.read?.value != nil
+            let question = Question.timing(endpoint, withRead: endpoint == leader && isReadable)
+            schedule.ask(question, every: period, delay: period / 2)
+        }
+    }
+
     // MARK: Publishing
 
     private mutating func publish(isUrgent: Bool) {
         output.events = tracker.takeEvents()
         guard options.pace.isLasting else { return }
+        if let first = reads.first, first.at.second != now.second { output.reads = exchange(&reads, with: []) }
         let cluster = cluster
         guard cluster != published || !samples.isEmpty else { return gatheringSince = nil }
         gatheringSince = gatheringSince ?? now

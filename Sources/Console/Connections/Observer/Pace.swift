@@ -34,6 +34,8 @@ extension Observer {
         package static let beatMilliseconds: (quick: Int64, quiet: Int64) = (250, 1_000)
         /// The period of `/metrics` while a screen shows each second or a member is in doubt, and at other times.
         static let pageMilliseconds: (quick: Int64, quiet: Int64) = (1_000, 5_000)
+        /// The period of timed calls while a screen shows each second, and at other times.
+        static let timingMilliseconds: (quick: Int64, quiet: Int64) = (230, 1_000)
         /// The period of the list of members while one has yet to start, and at other times.
         static let listMilliseconds: (quick: Int64, quiet: Int64) = (2_000, 10_000)
         /// The pause after a round: when something has changed, while a check is open, and while one fails.

@@ -14,6 +14,8 @@ package enum Question: Hashable, Sendable {
     case read(Endpoint)
     /// The same on the lasting connection.
     case reread(Endpoint)
+    /// A call that the member answers alone, with a stopwatch, and at the same moment a linearizable read.
+    case timing(Endpoint, withRead: Bool)
     /// The list of alarms. A member proposes that request, so its answer proves a commit.
     case commit(Endpoint)
     /// Revision 0 is the newest.
@@ -39,6 +41,8 @@ package enum Answer: Sendable {
     case others([EndpointIdentity])
     /// The header is nil if the user may not read keys.
     case read(Outcome<ResponseHeader?>)
+    /// Microseconds. nil: that call was not made, or has failed.
+    case timing(local: Int?, read: Int?)
     case commit(Outcome<[Alarm]>)
     case hash(Outcome<KeyValueHash>)
     case keyCount(Outcome<Int64>)
@@ -57,7 +61,7 @@ package enum Answer: Sendable {
         case .commit(let outcome): outcome.refusal
         case .hash(let outcome): outcome.refusal
         case .keyCount(let outcome): outcome.refusal
-        case .login, .others, .page, .certificates, .ownCertificates, .backup, .processes: nil
+        case .login, .timing, .others, .page, .certificates, .ownCertificates, .backup, .processes: nil
         }
     }
 }

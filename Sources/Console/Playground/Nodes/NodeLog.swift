@@ -91,6 +91,7 @@ package struct NodeLogReader: Sendable {
         if LoggedRequest.isSubject(of: message) {
             line.request = LoggedRequest(rest.map { "\($0.key)=\($0.value)" }.joined(separator: " "))
         }
+        line.trace = LoggedTrace(message: message, fields: rest)
         return line
     }
 

@@ -4,6 +4,7 @@ import QuarterdeckScreenKit
 
 extension Model {
     mutating func receive(_ event: DataEvent) {
+        defer { world.latency.hear(event, cluster: cluster, at: now) }
         switch event {
         case .cluster(let state):
             let hadLeader = hasLeader
@@ -15,14 +16,12 @@ extension Model {
         case .workload(let sample):
             world.workload.append(sample)
             world.workload.isOn = !sample.isFinal
-            world.latency.heard(sample)
             world.elections.heard(sample)
         case .raft(let fresh): world.elections.heard(fresh, cluster: cluster)
         case .samples(let fresh):
             for sample in fresh { world.samples[sample.node] = sample }
             world.elections.heard(fresh)
-            world.latency.heard(fresh, cluster: cluster)
-        case .metrics(let fresh): world.latency.heard(fresh)
+        case .metrics, .timings: break
         case .clients(let news): world.clients.hear(news)
         case .canary(let writes): world.elections.heard(writes)
         case .isCanaryOn(let isOn): world.isCanaryOn = isOn
@@ -32,7 +31,6 @@ extension Model {
             world.elections.heard(check, at: now)
         case .faults(let active):
             world.elections.heard(active, before: faults, at: now)
-            world.latency.heard(active, at: now)
             world.faults = active
         case .faultSupport(let support): world.faultSupport = support
         case .scenarios(let list): world.scenarios = list

@@ -12,6 +12,8 @@ import Synchronization
 final class ClientFeed: Sendable {
     private struct State {
         var isWatched = false
+        /// A screen shows the latencies of each second.
+        var isHurried = false
         var values: [ProgramSource] = []
         var cluster: ClusterState?
         /// The ledger that each member returned last.
@@ -62,6 +64,11 @@ final class ClientFeed: Sendable {
         pauses.wakeAll()
     }
 
+    func hurry(_ isOn: Bool) {
+        state.withLock { $0.isHurried = isOn }
+        pauses.wakeAll()
+    }
+
     /// After another login the members may show their ledgers.
     func askAgain() {
         state.withLock { $0.absence = nil }
@@ -82,7 +89,8 @@ final class ClientFeed: Sendable {
                 await poll()
                 let (isWatched, absence) = state.withLock { ($0.isWatched, $0.absence) }
                 if isWatched, absence != nil { await watchFromOutside() }
-                await pauses.sleep(milliseconds: local != nil ? 500 : isWatched ? 1_000 : 3_000)
+                let isShown = isWatched || state.withLock { $0.isHurried }
+                await pauses.sleep(milliseconds: local != nil ? 500 : isShown ? 1_000 : 3_000)
             }
         }
     }
@@ -111,12 +119,13 @@ final class ClientFeed: Sendable {
     private func poll() async {
         if let local {
             let report = local.report(query(of: state.withLock { $0.cursors.keys.first }))
-            let isWanted = state.withLock { $0.isWatched } || report.programs.contains { !$0.isConsole }
+            let isWanted = state.withLock { $0.isWatched || $0.isHurried } || report.programs.contains { !$0.isConsole }
             return isWanted ? post([report]) : ()
         }
         // Members that do not push their state are not ours, and are asked only for the view.
         let isWanted = state.withLock { state in
-            state.absence == nil && (state.isWatched || state.cluster?.isPushed == true || !state.cursors.isEmpty)
+            let isShown = state.isWatched || state.isHurried
+            return state.absence == nil && (isShown || state.cluster?.isPushed == true || !state.cursors.isEmpty)
         }
         guard isWanted else { return }
         let answers = await ask { [self] member in query(of: state.withLock { $0.lives[member] }) }
@@ -193,7 +202,7 @@ final class ClientFeed: Sendable {
                     search.add(program.failedCalls.filter { $0.sequence > cursor.sequence })
                 }
                 (cursor.sequence, cursor.isLost) = (report.sequence, false)
-                let programs = report.programs.filter { state.isWatched || !$0.isConsole }
+                let programs = report.programs.filter { state.isWatched || state.isHurried || !$0.isConsole }
                 return exchange(&cursor.programs, with: programs) == programs ? nil : report
             }
         }

@@ -57,6 +57,8 @@ struct RecordingThinner {
         case .samples(let fresh):
             for var sample in fresh {
                 sample.stages = NodeSample.sum(samples[sample.node]?.stages ?? [], sample.stages)
+                // A recorder keeps no single calls.
+                (sample.ways, sample.reading) = (nil, nil)
                 samples[sample.node] = sample
             }
         case .raft(let events):
@@ -80,7 +82,9 @@ struct RecordingThinner {
         case .measured(let fresh) where waiting.count < RecordingThinner.waitingLimit: measurements.add(fresh)
         case .metrics(var samples):
             // The series that moved are kept as facts.
-            for index in samples.indices { samples[index].series = nil }
+            for index in samples.indices {
+                (samples[index].series, samples[index].calls, samples[index].storeWork) = (nil, nil, nil)
+            }
             keep(.metrics(samples), at: now)
         case .alerts(let news):
             alerts = news.active

@@ -99,6 +99,7 @@ final class ClusterMonitor: Sendable {
     private func post(_ output: Observer.Output) {
         if !output.events.isEmpty { mailbox.post(.events(output.events)) }
         if !output.samples.isEmpty { mailbox.post(.metrics(output.samples)) }
+        if !output.reads.isEmpty { mailbox.post(.timings(output.reads)) }
         guard let cluster = output.state else { return }
         let refusal: String? = if case .refused(_, let reason) = cluster.connection { reason } else { nil }
         let wasRefused = state.withLock { state in

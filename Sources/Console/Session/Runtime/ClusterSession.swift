@@ -237,7 +237,9 @@ package final class ClusterSession: CommandRunner {
         case .setCanary(let id, let isOn):
             canary.setWished(isOn)
             finish(id, .done(revision: nil, detail: nil), since: Clock.monotonicNanoseconds())
-        case .scrapeMetrics(let isOn): monitor.observer.send(.watchMetrics(isOn))
+        case .scrapeMetrics(let isOn):
+            monitor.observer.send(.watchMetrics(isOn))
+            clients.hurry(isOn)
         case .registry(.count(let prefix)): replace(.registry) { await self.keys.countRegistry(prefix) }
         case .registry(.stop): end(.registry)
         case .transfer(let command): perform(command)

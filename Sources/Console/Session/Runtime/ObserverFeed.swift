@@ -92,7 +92,7 @@ final class ObserverFeed: Sendable {
         let mustWait = pending.withLock { pending in
             if let place = pending.samples.firstIndex(where: { $0.node == sample.node }) {
                 var sample = sample
-                sample.stages = NodeSample.sum(pending.samples[place].stages, sample.stages)
+                sample.addLatencies(of: pending.samples[place])
                 pending.samples[place] = sample
             } else {
                 pending.samples.append(sample)
@@ -183,7 +183,16 @@ extension NodeSample {
         memory = state.memory.map {
             Memory(budgetBytes: $0.budgetBytes, usedBytes: $0.usedBytes, fullUses: $0.fullUses)
         }
+        ways = state.ways.isEmpty ? nil : state.ways
+        reading = state.reading.map { StageLatency($0).histogram }
         self = bounded
+    }
+
+    /// Adds the latencies of an earlier sample that this one replaces.
+    fileprivate mutating func addLatencies(of earlier: NodeSample) {
+        stages = Self.sum(earlier.stages, stages)
+        if let old = earlier.ways { ways = (old + (ways ?? [])).suffix(ObservedWay.limit) }
+        if let old = earlier.reading, reading?.add(old) == nil { reading = old }
     }
 
     /// Adds the histograms of the same stages.
@@ -221,10 +230,8 @@ extension StageLatency {
         }
         // The service uses the buckets of `fineBounds`.
         var histogram = LatencyHistogram()
-        for (bucket, count) in latency.buckets {
-            let place = min(max(0, bucket), histogram.counts.count - 1)
-            histogram.counts[place] = (histogram.counts[place] + count.clamped(to: Bounds.count)).clamped(to: Bounds.count)
-        }
+        let last = histogram.boundsMicroseconds.count
+        histogram.add(pairs: latency.buckets.flatMap { [$0.0.clamped(to: 0...last), $0.1] })
         histogram.sumMicroseconds = latency.sumMicroseconds
         self.init(stage: stage, histogram: histogram.bounded)
     }

@@ -9,12 +9,12 @@ import Synchronization
 /// The built-in workload. It shows the latency of puts and gets, and whether the cluster is consistent: every value has
 /// the number of its write, and `ConsistencyChecker` checks every answer.
 ///
-/// `clients` tasks take operations from one schedule, so that at most that many run at the same time. With an open
-/// pace, latencies count from the moment at which the operation was due, so that a stall shows in all operations that
-/// it delayed. An operation that waits longer than a request may take fails without being sent. With a closed pace,
-/// latencies count from the start of the call, and lost time is not made up for.
+/// `clients` tasks take operations from one schedule, so that at most that many run at the same time. Latencies count
+/// from the start of the call. With an open pace, operations queue while all clients are busy, and that wait is counted
+/// apart. One that waits longer than a request may take fails without being sent. With a closed pace, lost time is not
+/// made up for.
 final class Workload: Sendable {
-    static let prefix = "/quarterdeck/workload/"
+    static let prefix = WorkloadSample.keyPrefix
     private static let timeoutNanoseconds: Int64 = 5_000_000_000
     static let slowMicroseconds = 100_000
     private static let slowPerSecond = 20
@@ -31,6 +31,8 @@ final class Workload: Sendable {
         var puts = Series()
         var reads = Series()
         var failed = 0
+        var unsent = 0
+        var queue = LatencyHistogram()
         var retried = 0
         var buckets = [Int](repeating: 0, count: WorkloadSample.bucketBoundsMicroseconds.count + 1)
         var slow: [SlowRequest] = []
@@ -211,37 +213,36 @@ final class Workload: Sendable {
 
     private func perform(_ turn: Turn) async {
         let start = Clock.monotonicNanoseconds()
-        // With a closed pace, the time before the call does not count.
+        // With a closed pace nothing queues.
         let since = turn.settings.pace == .open ? turn.due : start
-        let left = Workload.timeoutNanoseconds - (start - since)
-        guard left > 0 else {
-            return finish(
-                turn, since, attempts: 0,
-                failure:
-                    "not sent: it was due \((start - since) / 1_000_000_000) s ago "
-                    + "and all \(turn.settings.clients) clients were waiting"
-            )
+        let isLate = start - since >= Workload.timeoutNanoseconds
+        state.withLock { state in
+            state.second.queue.record(microseconds: Int((start - since) / 1_000))
+            guard isLate else { return }
+            state.second.failed += 1
+            state.second.unsent += 1
         }
+        if isLate { return }
         if turn.isPut {
             outages.began(since)
             let (number, lease) = state.withLock { ($0.checker.beginWrite(key: turn.key, at: now()), $0.lease) }
             let command = PutCommand(
                 key(turn.key), WorkloadValue.make(number, size: turn.settings.valueBytes), lease: lease)
             do {
-                let (result, attempts) = try await attempt(turn, left) {
+                let (result, attempts) = try await attempt(turn) {
                     try await self.client.put(command, options: $0)
                 }
                 outages.ended(since, succeeded: true)
                 state.withLock {
                     $0.checker.endWrite(number, .acknowledged(revision: result.header.revision), at: now())
                 }
-                finish(turn, since, attempts: attempts, failure: nil)
+                finish(turn, start, attempts: attempts, failure: nil)
             } catch {
                 outages.ended(since, succeeded: false)
                 state.withLock {
                     $0.checker.endWrite(number, Workload.wasNeverSent(error) ? .refused : .unknown, at: now())
                 }
-                finish(turn, since, attempts: 1, failure: ClusterSession.text(of: error))
+                finish(turn, start, attempts: 1, failure: ClusterSession.text(of: error))
             }
         } else {
             let isLinearizable = turn.settings.consistency == .linearizable
@@ -250,14 +251,14 @@ final class Workload: Sendable {
             }
             let query = RangeQuery(.single(Key(key(turn.key))), isSerializable: !isLinearizable)
             do {
-                let (result, attempts) = try await attempt(turn, left) {
+                let (result, attempts) = try await attempt(turn) {
                     try await self.client.range(query, options: $0)
                 }
                 let found = result.kvs.first.map(WorkloadValue.found)
                 state.withLock { $0.checker.endRead(token, found, at: now()) }
-                finish(turn, since, attempts: attempts, failure: nil)
+                finish(turn, start, attempts: attempts, failure: nil)
             } catch {
-                finish(turn, since, attempts: 1, failure: ClusterSession.text(of: error))
+                finish(turn, start, attempts: 1, failure: ClusterSession.text(of: error))
             }
         }
     }
@@ -265,9 +266,9 @@ final class Workload: Sendable {
     /// Makes one call, to the leader if the settings say so. A call to a fixed endpoint has a single attempt. It is
     /// repeated with the next leader if the first one did not process it.
     private func attempt<Answer: Sendable>(
-        _ turn: Turn, _ left: Int64, _ call: @Sendable (CallOptions) async throws -> Answer
+        _ turn: Turn, _ call: @Sendable (CallOptions) async throws -> Answer
     ) async throws -> (Answer, attempts: Int) {
-        let deadline = Clock.monotonicNanoseconds() + left
+        let deadline = Clock.monotonicNanoseconds() + Workload.timeoutNanoseconds
         let attempts = Mutex(0)
         while true {
             let timeout = TimeSpan(nanoseconds: max(1_000_000, deadline - Clock.monotonicNanoseconds()))
@@ -360,11 +361,11 @@ final class Workload: Sendable {
             defer { state.second = Second() }
             return (state.second, state.settings, state.checker.verdict)
         }
-        post(
-            WorkloadSample(
-                at: Clock.now(), put: second.puts.latency, read: second.reads.latency, failed: second.failed,
-                retried: second.retried, putBuckets: second.buckets,
-                putHistogram: second.puts.fine, readHistogram: second.reads.fine, slow: second.slow, settings: settings,
-                verdict: verdict, isFinal: isFinal))
+        var sample = WorkloadSample(
+            at: Clock.now(), put: second.puts.latency, read: second.reads.latency, failed: second.failed,
+            retried: second.retried, putBuckets: second.buckets, putHistogram: second.puts.fine,
+            readHistogram: second.reads.fine, slow: second.slow, settings: settings, verdict: verdict, isFinal: isFinal)
+        (sample.queue, sample.unsent) = (second.queue, second.unsent)
+        post(sample)
     }
 }

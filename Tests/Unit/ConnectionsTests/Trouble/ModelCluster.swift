@@ -152,6 +152,9 @@ struct ModelCluster {
             return (.others(found.filter { ($0.memberID, $0.clusterID) != (known.memberID, known.clusterID) }), 1)
         case .read(let endpoint): return timed(call(endpoint, isNew: true) { $0.read($1) }, Answer.read)
         case .reread(let endpoint): return timed(call(endpoint) { $0.read($1) }, Answer.read)
+        case .timing(let endpoint, let withRead):
+            let took = reach(endpoint).value.map { _ in 400 }
+            return (.timing(local: took, read: withRead ? took : nil), took == nil ? 2_000 : 1)
         case .commit(let endpoint): return timed(call(endpoint) { $0.commit($1) }, Answer.commit)
         case .hash(let endpoint, let revision, _): return timed(call(endpoint) { $0.hash($1, revision) }, Answer.hash)
         case .page(let endpoint): return timed(call(endpoint, isNew: true) { $0.page($1) }, Answer.page)

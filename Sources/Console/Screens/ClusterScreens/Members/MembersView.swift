@@ -190,11 +190,8 @@ extension MembersScreen {
     private func diskText(_ member: MemberState) -> String? {
         var parts: [String] = []
         if let fsync = member.fsyncMicroseconds { parts.append("log fsync \(member.isFsyncBound == true ? "≤" : "")\(Format.milliseconds(fsync)) ms") }
-        let second = now.milliseconds / 1_000
-        if let commit = latency.sum(latency.keys(.backendCommit, nodes: [member.id], now: now), from: second - 300, to: second + 1, isFine: true)?.histogram,
-            let p99 = commit.quantile(0.99)
-        {
-            parts.append("backend commit \(commit.boundsMicroseconds == LatencyHistogram.fineBounds ? "" : "≤")\(Format.milliseconds(p99)) ms")
+        if let commit = latencySum(.backendCommit, of: member.id, seconds: 300), let p99 = commit.quantile(0.99) {
+            parts.append("backend commit \(commit.isRough ? "≤" : "")\(Format.milliseconds(p99)) ms")
         }
         return parts.isEmpty ? nil : parts.joined(separator: ", ") + ", p99"
     }

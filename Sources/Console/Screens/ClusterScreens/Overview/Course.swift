@@ -1,4 +1,3 @@
-import Algorithms
 import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
@@ -16,36 +15,49 @@ extension OverviewScreen {
 
     var curves: [Curve] {
         let writes = Curve(title: "writes/s", value: { rates.highest(from: Moment(microseconds: $0), to: Moment(microseconds: $1)) }, text: { Format.count($0) }, isLatency: false)
-        if cluster.kind == .attached, workload.samples.isEmpty, SizeClass(bodyRect) != .small {
-            return [writes, nodeCurve("log fsync ms", .walFsync), nodeCurve("commit ms", .backendCommit)].compactMap(\.self)
+        let calls = timedKinds.prefix(2).compactMap { kind in
+            curve("\(kind.rawValue) p99 ms", [latencyKeys(LatencyScope(.calls(kind)))], isLatency: true)
         }
-        guard !workload.samples.isEmpty else { return [writes] }
-        func latency(_ title: String, _ part: @escaping (WorkloadSample) -> WorkloadSample.Latency?) -> Curve {
-            Curve(
-                title: title, value: { workload.samples(from: Moment(microseconds: $0), to: Moment(microseconds: $1)).compactMap { part($0)?.p99Microseconds }.max() },
-                text: { Format.milliseconds($0) })
+        guard calls.isEmpty, cluster.kind == .attached, SizeClass(bodyRect) != .small else { return [writes] + calls }
+        let figures = [("log fsync ms", LatencySource.walFsync), ("commit ms", .backendCommit)]
+        let disks = figures.compactMap { title, figure in
+            curve(title, latencyKeys(LatencyScope(.members(figure))).map { [$0] }, isLatency: false)
         }
-        return [writes, latency("put p99 ms") { $0.put }, latency("get p99 ms") { $0.read }]
+        return [writes] + disks
     }
 
-    /// The 99th percentile of the slowest member, from its `/metrics`. A page has the figures since the one before.
-    private func nodeCurve(_ title: String, _ source: LatencySource) -> Curve? {
-        let now = now.milliseconds / 1_000, step = LatencySeries.coarseStep
+    /// The kinds of calls whose whole time is known, and that were made in the last ten minutes.
+    var timedKinds: [CallKind] {
+        guard latency.source(of: LatencyScope(.calls(.put)), at: now.second) != .store else { return [] }
+        return [CallKind.put, .get, .txn, .del].filter { kind in
+            latencyKeys(LatencyScope(.calls(kind))).contains {
+                latency.series[$0]?.fine.last?.second ?? 0 > now.second - 600
+            }
+        }
+    }
+
+    /// The 99th percentile of the slowest group of series.
+    private func curve(_ title: String, _ groups: [[LatencyKey]], isLatency: Bool) -> Curve? {
+        let range = now.second - Int64(courseSeconds) - 5..<now.second + 1
         var slowest: [Int64: Int] = [:]
-        for key in latency.keys(source, nodes: cluster.members.map(\.id), now: self.now) {
-            for slot in latency.series[key]?.slots(now - 660, now + 1, isFine: false) ?? [] {
-                if let value = slot.histogram.quantile(0.99) { slowest[slot.second] = max(value, slowest[slot.second] ?? 0) }
+        for slot in groups.flatMap({ latency.slots($0, range) }) {
+            guard let value = slot.percentile(0.99) else { continue }
+            // A page of metrics has the figures since the one before.
+            for second in slot.second - min(slot.span, Self.longestPageGap) + 1...slot.second {
+                slowest[second] = max(value, slowest[second] ?? 0)
             }
         }
         guard !slowest.isEmpty else { return nil }
-        let seconds = slowest.keys.sorted()
+        let (newest, present) = (slowest.keys.max() ?? 0, now.second)
+        // The figures of the last seconds are still on their way.
+        let patience = cluster.kind == .attached ? LatencySeries.coarseStep + 1 : 2
         return Curve(
             title: title,
-            value: { from, _ in
-                let second = from / 1_000_000, index = seconds.partitioningIndex { $0 + step > second }
-                guard let found = index < seconds.count ? seconds[index] : seconds.last, abs(found - second) <= Self.longestPageGap else { return nil }
-                return slowest[found]
-            }, text: { Format.milliseconds($0) }, isLatency: false)
+            value: { from, to in
+                let seconds = from / 1_000_000...max(from, to - 1) / 1_000_000
+                let isAwaited = seconds.lowerBound > newest && present - newest <= patience
+                return isAwaited ? slowest[newest] : seconds.compactMap { slowest[$0] }.max()
+            }, text: { Format.milliseconds($0) }, isLatency: isLatency)
     }
 
     /// In seconds. After that, nothing was measured.
@@ -136,7 +148,7 @@ extension OverviewScreen {
     private var courseFacts: [Span] {
         guard workload.isOn, let sample = workload.last else { return [] }
         let facts = [Span("\(sample.put?.count ?? 0) put/s  \(sample.read?.count ?? 0) get/s", .dim)]
-        return sample.failed > 0 ? [Span("\(Format.count(sample.failed)) failed  ", .bad)] + facts : facts
+        return sample.failedCalls > 0 ? [Span("\(Format.count(sample.failedCalls)) failed  ", .bad)] + facts : facts
     }
 
     private var workloadKeys: [Span] {

@@ -59,17 +59,18 @@ extension OverviewScreen {
     private func latencyLimit(_ title: String, _ source: LatencySource, _ limit: Int) -> Limit? {
         let second = now.milliseconds / 1_000
         let figures = cluster.members.compactMap { member -> (name: String, p99: Int, isRough: Bool)? in
-            guard let sum = latency.sum(latency.keys(source, nodes: [member.id], now: now), from: second - Self.minutes * 60, to: second + 1, isFine: true)?.histogram,
+            guard let sum = latencySum(source, of: member.id, seconds: Self.minutes * 60),
                 let p99 = sum.quantile(0.99)
             else { return nil }
-            return (member.name, p99, sum.boundsMicroseconds != LatencyHistogram.fineBounds)
+            return (member.name, p99, sum.isRough)
         }
         guard let worst = figures.max(by: { $0.p99 < $1.p99 }) else { return nil }
-        let keys = latency.keys(source, nodes: cluster.members.map(\.id), now: now), isLarge = SizeClass(bodyRect) == .large
+        let keys = latencyKeys(LatencyScope(.members(source))), isLarge = SizeClass(bodyRect) == .large
         let hour =
             isLarge
-            ? (0..<60).map { minute in
-                keys.compactMap { latency.sum([$0], from: second - Int64(60 - minute) * 60, to: second - Int64(59 - minute) * 60, isFine: false)?.histogram.quantile(0.99) }.max()
+            ? (0..<60).map { minute -> Int? in
+                let start = second - Int64(60 - minute) * 60
+                return keys.compactMap { latency.sum([$0], start..<start + 60)?.histogram.quantile(0.99) }.max()
             } : []
         return Limit(
             title: title, value: (worst.isRough ? "≤" : "") + Format.milliseconds(worst.p99), bound: "\(limit / 1_000) ms",
@@ -79,9 +80,10 @@ extension OverviewScreen {
 
     /// Events that should be rare, over the time for which they are known.
     private var counts: [Limit] {
-        guard let first = latency.rates.keys.min() else { return [] }
-        let known = min(LatencyHistory.rateSeconds, now.milliseconds / 1_000 - first), recent = latency.rates.filter { $0.key >= now.milliseconds / 1_000 - known }.values
-        func count(_ title: String, _ part: (LatencyRates) -> Int?) -> Limit? {
+        guard let first = latency.counts.keys.min() else { return [] }
+        let known = min(LatencyHistory.countSeconds, now.second - first)
+        let recent = latency.counts.filter { $0.key >= now.second - known }.values
+        func count(_ title: String, _ part: (LatencyHistory.Counts) -> Int?) -> Limit? {
             let figures = recent.compactMap(part), sum = figures.reduce(0, +)
             return figures.isEmpty ? nil : Limit(title: title, value: Format.count(sum), bound: "in \(Format.age(milliseconds: known * 1_000))", isHigh: sum > 0)
         }

@@ -79,8 +79,8 @@ struct OverviewScreen: Screen {
         content.curves = curves.count
         content.hasGuide = state.showsGuide
         content.hasRaft = !samples.isEmpty
-        content.hasPuts = !workload.samples.isEmpty
         content.hasWatch = others[WatchScreen.self].selected?.hasEvents == true
+        content.hasPuts = !timedKinds.isEmpty
         content.hasLog = others[LogScreen.self].lines.count > 0
         return OverviewLayout(body: body, content, enlarged: enlargedPanel)
     }

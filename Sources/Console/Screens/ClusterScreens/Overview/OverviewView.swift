@@ -148,26 +148,4 @@ extension OverviewScreen {
             return rest.isEmpty ? [] : Format.wrapped(rest, width).map { [Span($0, problem.slot)] }
         }
     }
-
-    // MARK: Puts by latency
-
-    private func drawHistogram(_ canvas: inout Canvas, _ rect: Rect) {
-        guard !rect.isEmpty else { return }
-        let buckets = workload.buckets(last: 60, until: now), total = buckets.reduce(0, +), top = buckets.max() ?? 1, bounds = WorkloadSample.bucketBoundsMicroseconds
-        let inside = canvas.panel(rect, title: [Span("Puts by latency", .title, .bold)], right: [Span("\(Format.plural(Int64(total), "put")) in 60 s", .dim)])
-        for (index, value) in buckets.enumerated() where index < inside.rows {
-            let label = index < bounds.count ? "≤" + Self.bucketBound(bounds[index]) : ">" + Self.bucketBound(bounds[bounds.count - 1]), isSlow = index > 0 && bounds[index - 1] >= 64_000
-            canvas.text(label, inside.column, inside.row + index, .ink(.dim))
-            canvas.bar(value, of: top, inside.column + 9, inside.row + index, width: inside.columns - 17, .ink(isSlow ? .warn : .series1))
-            if value > 0 { canvas.textRight(Format.count(value), endingAt: inside.endColumn, inside.row + index, .ink(.text)) }
-        }
-        guard let put = workload.recent(2, until: now).compactMap(\.self).last?.put, inside.rows > buckets.count + 1 else { return }
-        let figures = [("p50 ", put.p50Microseconds), ("  p99 ", put.p99Microseconds), ("  max ", put.maxMicroseconds)].flatMap { [Span($0, .dim), Span(Format.milliseconds($1), .text)] }
-        canvas.spans(figures + [Span(" ms in the last second", .dim)], inside.column, inside.row + buckets.count + 1, width: inside.columns)
-    }
-
-    private static func bucketBound(_ microseconds: Int) -> String {
-        if microseconds >= 1_000_000 { return "\(microseconds / 1_000_000) s" }
-        return microseconds >= 1_000 ? "\(microseconds / 1_000) ms" : "0.\(microseconds / 100) ms"
-    }
 }

@@ -1,79 +1,47 @@
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The Latency view's panels; an empty rectangle is a panel that found no place.
+/// The panels of the Latency screen. An empty rectangle has no place. The figures never change the layout.
 struct LatencyLayout: Hashable {
-    var heat = Rect.empty
-    /// A second heat map, of the same width: gets below puts.
-    var companion = Rect.empty
-    /// A third one, where no workload runs: its list of slow requests needs no room.
-    var third = Rect.empty
-    var stages = Rect.empty
-    var fsync = Rect.empty
-    var rates = Rect.empty
-    var slow = Rect.empty
-    /// The user's programs, above all others.
-    var programs = Rect.empty
-    /// One row without a border: the workload and the verdict about it. Always there.
-    var verdict: Rect
+    /// The chart without its heat map: title, events, six suspects, source, and the blank row.
+    static let chartRows = 10
 
-    /// - Parameters:
-    ///   - members: rows of the tables by node.
-    ///   - focus: the panel that has the keyboard; where there is room for few, it is one of them.
-    ///   - hasSlow: something is in the list of slow requests.
-    ///   - hasWorkload: requests are measured, so that some may be slow.
-    ///   - isEnlarged: the focused panel fills the body.
-    init(body: Rect, members: Int, focus: Panel, hasSlow: Bool, hasWorkload: Bool = true, isEnlarged: Bool = false) {
+    var chart = Rect.empty
+    var callers = Rect.empty
+    var slow = Rect.empty
+    /// The way of the selected call.
+    var way = Rect.empty
+    var members = Rect.empty
+    /// One row.
+    var workload = Rect.empty
+
+    /// - Parameter isEnlarged: the focused panel fills the body.
+    init(body: Rect, focus: Panel, isEnlarged: Bool, hasWorkload: Bool) {
         var rest = body
-        verdict = rest.takeBottom(1)
-        if isEnlarged {
-            switch focus {
-            case .stages: stages = rest
-            case .fsync: fsync = rest
-            case .rates: rates = rest
-            case .slow: slow = rest
-            default: heat = rest
+        // Above the row for the last action, which is also the blank row of the lowest panels.
+        if hasWorkload { workload = Rect(column: body.column, row: body.endRow - 2, columns: body.columns, rows: 1) }
+        rest.rows -= hasWorkload ? 1 : 0
+        let size = SizeClass(body)
+        if isEnlarged || size == .small {
+            if focus == .heat {
+                chart = rest.takeTop(isEnlarged ? rest.rows : max(Self.chartRows + 4, rest.rows - 8))
+            } else if !isEnlarged {
+                // The heat map gives way to the list that has the keyboard. The suspects stay.
+                chart = rest.takeTop(max(Self.chartRows - 1, rest.rows - 12))
             }
+            guard focus == .slow else {
+                callers = rest
+                return
+            }
+            if rest.columns >= 80 { way = rest.takeRight(rest.columns * 46 / 100) }
+            slow = rest
             return
         }
-        let rows = max(1, members), showsSlow = hasSlow || hasWorkload || focus == .slow
-        switch SizeClass(body) {
-        case .small:
-            // The lower part depends on the focus: two tables, or the list.
-            var lower = rest.takeBottom(min(7, rest.rows - 10))
-            heat = rest
-            switch focus {
-            case .slow: slow = lower
-            case .rates:
-                stages = lower.takeLeft(lower.columns / 2)
-                rates = lower
-            case .fsync, .stages:
-                stages = lower.takeLeft(lower.columns / 2)
-                fsync = lower
-            default:
-                if hasSlow { slow = lower } else {
-                    stages = lower.takeLeft(lower.columns / 2)
-                    fsync = lower
-                }
-            }
-        case .medium:
-            let room = rest.rows
-            if showsSlow { slow = rest.takeBottom(min(8, room / 4)) }
-            // All stages have room where there is no list of slow requests.
-            var middle = rest.takeBottom(showsSlow ? min(max(rows + 4, 9), room / 3) : min(max(rows + 4, 13), room / 2))
-            fsync = middle.takeLeft(middle.columns / 2)
-            rates = middle
-            stages = rest.takeRight(min(46, max(38, rest.columns / 3)))
-            heat = rest
-        case .large:
-            if showsSlow { slow = rest.takeBottom(min(14, rest.rows / 4)) }
-            var right = rest.takeRight(min(76, rest.columns * 38 / 100))
-            stages = right.takeTop(min(14, right.rows / 3))
-            rates = right.takeBottom(min(14, max(10, right.rows - rows - 5)))
-            fsync = right
-            heat = rest.takeTop(showsSlow ? (rest.rows + 1) / 2 : (rest.rows + 2) / 3)
-            if !showsSlow { third = rest.takeBottom(rest.rows / 2) }
-            companion = rest
-        }
+        chart = rest.takeTop(min(Self.chartRows + 17, rest.rows * 55 / 100))
+        var right = rest.takeRight(rest.columns * 42 / 100)
+        callers = rest.takeTop(min(12, rest.rows / 2))
+        slow = rest
+        way = right.takeTop(size == .large ? 14 : right.rows)
+        members = right
     }
 }

@@ -1,6 +1,8 @@
+import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckWidgets
 
-/// How long requests take and why: a heat map over time, the stages of a write, the disks, and each slow request.
+/// How long calls take and where their time goes: a heat map, the suspects on its time axis, and the slowest calls.
 struct LatencyScreen: Screen {
     var state: LatencyState
     let world: World
@@ -8,23 +10,94 @@ struct LatencyScreen: Screen {
     var console: Console
 
     static let id = ViewID.latency
-    static let panels: [Panel] = [.heat, .stages, .fsync, .rates, .slow]
-    static let mainPanel = Panel.fsync
+    static let panels: [Panel] = [.heat, .callers, .slow]
     static let contexts: [Context] = [.latency]
-    static let lists: [Panel: PanelList<LatencyScreen>] = [.slow: PanelList(\.state.slow.cursor, hasFilter: true, resting: .hidden)]
+    static let lists: [Panel: PanelList<LatencyScreen>] = [
+        .callers: PanelList(\.state.callers.cursor, resting: .hidden),
+        .slow: PanelList(\.state.slow.cursor, hasFilter: true),
+    ]
     static let initial = LatencyState()
 
     func obstacle(to verb: Verb) -> String? {
         guard case .own(let own) = verb else { return nodeObstacle(to: verb, selectedMember) }
         return (own.verb as? LatencyVerb).flatMap { obstacle(to: $0) }
     }
+
+    func layout(_ body: Rect) -> LatencyLayout {
+        // A small window has no row for the workload.
+        LatencyLayout(body: body, focus: panel, isEnlarged: enlargedPanel != nil, hasWorkload: hasWorkload && !isSmall)
+    }
+
+    func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
+        let layout = layout(body)
+        return [(.heat, layout.chart), (.callers, layout.callers), (.slow, layout.slow)]
+    }
+
+    func draw(_ canvas: inout Canvas, _ body: Rect) {
+        let layout = layout(body)
+        drawChart(&canvas, layout.chart)
+        drawCallers(&canvas, layout.callers)
+        drawSlow(&canvas, layout.slow)
+        drawWay(&canvas, layout.way)
+        drawMembers(&canvas, layout.members)
+        drawWorkload(&canvas, layout.workload.inset(columns: Rect.marginColumns, rows: 0))
+    }
+
+    /// A measurement, unless the cluster has lost data or cannot serve.
+    var sentence: Sentence {
+        if !violations.isEmpty {
+            let count = Format.plural(Int64(violations.count), "write or read")
+            return Sentence(
+                .bad, "The workload found \(count) that broke the guarantees.", "Writes were lost, or reads were wrong."
+            )
+        }
+        let trouble = clusterSentence
+        guard trouble.tone != .bad || state.cursor != nil, let diagnosis = state.diagnosis else { return trouble }
+        let text = LatencyText(diagnosis, latency, zone: timeZoneOffsetSeconds)
+        let texts = text.measurement(isPast: state.cursor != nil)
+        guard !texts.isEmpty else { return trouble.tone == .warning ? trouble : silence }
+        let failed = latency.sum(diagnosis.keys, diagnosis.now)?.failed ?? 0
+        let facts = failed > 0 ? [[Span("\(Format.count(failed)) failed", .bad)]] : []
+        guard diagnosis.isSlower else {
+            let next = trouble.tone == .warning ? trouble.line : slowDisk ?? lastSlowdown
+            return Sentence(line: Sentence.Line(tone: .neutral, texts: texts), facts: facts, next: next)
+        }
+        let width = size.columns - 2 * Rect.marginColumns
+        let next = Sentence.Line(tone: .neutral, texts: text.explanation(namesFirstCause: texts[0].cellWidth <= width))
+        return Sentence(line: Sentence.Line(tone: .warning, texts: texts), facts: facts, next: next)
+    }
+
+    private var silence: Sentence {
+        guard cluster.connection == .connected else { return clusterSentence }
+        let time = state.cursor.map { "at \(Format.clock($0, zone: timeZoneOffsetSeconds))" }
+        let text = "Nothing was timed \(time ?? "in the last \(LatencyDiagnosis.nowSeconds) s")."
+        return Sentence(.neutral, text, "Nothing was timed.", next: slowDisk ?? lastSlowdown)
+    }
+
+    /// A disk can be too slow without a slowdown: calls may not wait for it, or it may always have been so.
+    private var slowDisk: Sentence.Line? {
+        let limit = LatencyHistory.fsyncLimitMicroseconds
+        let disks = cluster.members.filter(\.isUp).compactMap { member in
+            latency.sum(latency.keys(.walFsync, nodes: [member.id]), judgedSeconds)?.histogram.mean
+                .map { (name: member.name, mean: $0) }
+        }
+        guard let worst = disks.max(by: { $0.mean < $1.mean }), worst.mean > limit else { return nil }
+        let fact = "A log write of \(worst.name) takes \(LatencyText.time(worst.mean))"
+        return Sentence.Line(
+            tone: .warning, texts: ["\(fact). It should take at most \(limit / 1_000) ms.", "\(fact)."])
+    }
+
+    private var lastSlowdown: Sentence.Line? {
+        state.earlier.map {
+            let texts = LatencyText($0, latency, zone: timeZoneOffsetSeconds).measurement(isPast: true)
+            return Sentence.Line(tone: .neutral, texts: texts.dropLast())
+        }
+    }
 }
 
 extension Panel {
     static let heat = Panel("heat")
-    static let stages = Panel("stages")
-    static let fsync = Panel("fsync")
-    package static let rates = Panel("rates")
+    static let callers = Panel("callers")
     static let slow = Panel("slow")
 }
 

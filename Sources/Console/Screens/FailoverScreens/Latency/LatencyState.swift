@@ -1,31 +1,43 @@
 import QuarterdeckModel
 import QuarterdeckScreenKit
 
-/// The person's choices on the Latency screen.
+/// The person's choices on the Latency screen, and the figures that follow from them.
 struct LatencyState: Hashable, Sendable {
     static let windows: [Int64] = [60, 300, 900, 3_600]
 
-    /// A figure kept to compare with.
-    struct Baseline: Hashable, Sendable {
-        var source: LatencySource
+    struct Choices: Hashable, Sendable {
+        /// nil: the calls that matter most.
+        var subject: LatencyScope.Subject?
+        /// nil: all.
+        var program: String?
         var node: MemberID?
-        var at: Moment
-        var histogram: LatencyHistogram
+        /// An index into `windows`.
+        var window = 0
+        /// The seconds to compare with.
+        var baseline: Range<Int64>?
     }
 
-    var source = LatencySource.put
-    /// The operator has chosen the source. Otherwise it follows the data that there are.
-    var hasChosenSource = false
-    /// Index into `windows`.
-    var window = 0
-    /// nil: the leader.
-    var node: MemberID?
-    var baseline: Baseline?
-    /// A column of the heat map that is looked at; nil: now.
+    /// The figures are computed again when one of these changes, and not for each frame.
+    struct Inputs: Hashable, Sendable {
+        var choices: Choices
+        var judged: Range<Int64>
+        var second: Int64
+        var version: Int
+        var filter: String
+    }
+
+    var choices = Choices()
+    /// The start of the column that is looked at. nil: now.
     var cursor: Moment?
-    var slow = ListPanel<LatencyScreen.SlowRow>()
-    /// Since when the runtime reads `/metrics`; nil: it does not.
+    var callers = ListPanel<LatencyScreen.Caller.ID>()
+    var slow = ListPanel<LatencyScreen.SlowRow.ID>()
+    /// Since when the runtime reads `/metrics` each second. nil: it does not.
     var scrapingSince: Moment?
 
-    var windowSeconds: Int64 { LatencyState.windows[window] }
+    var inputs: Inputs?
+    var diagnosis: LatencyDiagnosis?
+    /// The diagnosis of the last slowdown on the chart, if that is over.
+    var earlier: LatencyDiagnosis?
+    var callerRows: [LatencyScreen.Caller] = []
+    var slowRows: [LatencyScreen.SlowRow] = []
 }

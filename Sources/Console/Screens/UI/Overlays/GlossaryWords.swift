@@ -164,9 +164,9 @@ extension Glossary {
         "Pinned | @watch": "Fields over time: a chart for numbers, and bands for words. `p` pins and unpins them.",
         "STATE | @watch": "Whether changes arrive: live, or interrupted and resumed by itself. While a watch is held, they still arrive and are kept.",
         "TIME | @watch": "When the change arrived here. etcd keeps no times: a change from before the watch was opened has none.",
-        "TIME | @latency": "When the request was due or began. It took the time beside it from then on.",
-        "OP | @latency": "The request of the workload. A put writes a key, a get reads one.",
-        "KEY | @watch | @latency | @registry": "The key that it was about. Enter shows it in the Keys view.",
+        "TIME | @latency": "When the call began. It took the time beside it from then on.",
+        "CALL | /S | @latency": "The kind of call, and how many are made in a second. A put writes, a get reads.",
+        "KEY | @watch | @registry": "The key that it was about. Enter shows it in the Keys view.",
     ]
 
     private static let leasesAndRights: KeyValuePairs = [
@@ -194,24 +194,32 @@ extension Glossary {
         "heat map | heat":
             "Time runs to the right and slowness upwards; the brighter a cell, the more requests fell into it. Two bright bands mean that there are two kinds of requests, or two causes.",
         "baseline": "Figures that you keep with b, to compare later ones with them. Differences that are mere chance stay without colour.",
-        "n | @latency": "The number of requests that these figures are made of. With a few dozen, p99 is little more than the slowest one.",
         "failed | FAILED | errors": "Requests that ended with an error, or were not answered in time. Whether such a write has taken place is not known until the key is read.",
         "retried | RETRIED": "Requests that succeeded only when they were sent again, often to another member. The client saw a delay and no error.",
-        "STAGE | @latency": "The parts of a write's way through the leader, or through the node that is chosen. The longest bar shows where the time goes.",
-        "queue | @latency": "The time from a request's arrival until consensus took it up. It grows when the node has more to do than it can.",
-        "replicate | @latency": "The time from sending an entry to a follower until the follower has confirmed it. It includes the follower's disk.",
-        "quorum wait | @latency": "The time from proposing an entry until a majority had it on disk. It is most of what a client waits for.",
-        "apply | @latency": "The time that it takes to carry out committed entries in memory. Large transactions and many watches make it longer.",
+        "BEFORE | CURSOR | BASELINE | mean | @latency":
+            "The figure before the slowdown, or in the minute before. The column beside it has the last 10 s.",
+        "network | @latency":
+            "The round trip from the leader to the followers that a majority needs. Calls wait for it.",
+        "disk | @latency":
+            "The time of one log write, on the node whose disk decides. A majority needs only the quickest.",
+        "apply | APPLY | @latency":
+            "The time to carry out committed writes. Large transactions and many watches make it longer.",
+        "read | @latency":
+            "The time to collect the keys of a get, once the leader is confirmed. Large ranges make it longer.",
+        "process | @latency":
+            "The wait until a node takes up a call. It grows when the node lacks processor time.",
+        "load | @latency":
+            "Calls in a second. It is not a part of their time, but more calls can make any part slower.",
+        "own reads | @latency":
+            "Linearizable reads that this console sends to the leader and times. They work on any etcd.",
+        "queue | @latency":
+            "The time from a call's arrival until consensus took it up. It grows on an overloaded node.",
         "backend commit | COMMIT | @latency":
             "Many applied changes are written to the database file at once, and this is how long it takes. No client waits for it directly, but a slow one holds up what comes after.",
-        "fsync limit | @latency": "10 ms: a disk that takes longer in more than one of 100 cases is too slow for etcd. Elections without a cause often come from such a disk.",
-        "NOW | 1 MIN | @latency | @chaos": "The figure of the last second. The column beside it has the value that was set, or that of the last minute.",
-        "proposals | @latency": "Changes that went through the log in a second, as the nodes count them. Leases, users and alarms are among them, not only keys.",
-        "pending | @latency": "Proposals that wait to be committed. If there are more all the time, the cluster gets more writes than it can take.",
-        "slow applies | @latency": "Requests that a node needed more than 100 ms to carry out. Large ranges and a busy disk are the usual reasons.",
-        "leader changes | @latency": "How often the nodes saw another leader. On a quiet cluster it should be 0.",
-        "TOOK | @latency": "How long the request took, from the moment it was due. A stall shows in everything that it delayed.",
-        "WHY | @latency": "What happened at the same time and explains the delay. If nothing did, it says unknown.",
+        "NOW | @latency": "The figure of the last 10 s, or of the slowdown if that began within them.",
+        "NOW | 1 MIN | @chaos": "The figure of the last second. The column beside it has the value that was set.",
+        "TOOK | @latency": "How long the call took, from its arrival at a node until its answer. Enter shows its key.",
+        "WHY | @latency": "The call's error, an election that it waited for, or else the longest step of its way.",
         "workload":
             "Puts and gets at a steady rate, on keys of its own, to see how fast the cluster answers. Every answer is checked: nothing that was acknowledged may be lost or read wrongly.",
         "canary":
@@ -265,9 +273,7 @@ extension Glossary {
         "NODE | @clients": "The members that it has a connection to. Empty means that it has none now.",
         "USER | @clients": "The users that it has logged in as. It is empty without authentication.",
         "LIBRARY | @clients": "The user agent that it sends. Most clients send that of their gRPC or HTTP library.",
-        "SLOWEST | @latency": "Its slowest call of the last minute. A call that still waits counts, too.",
-        "EACH SECOND | @latency":
-            "Its slowest call of each second, from 0.1 ms to 2 s on a logarithmic scale. ✕ marks a failed call.",
+        "SLOWEST | @latency": "Its slowest call in these seconds. A call that still waits is not counted yet.",
         "BY | @watch":
             "The program that wrote the change, as the ledger of clients has it. It is empty for old changes and for "
             + "keys whose lease has ended.",

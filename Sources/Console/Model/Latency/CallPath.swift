@@ -1,0 +1,296 @@
+/// A model of the time that a call waits for: the figures of the members, and Raft's majority. It computes how much
+/// longer each suspect makes the calls. A follower that the majority does not need adds nothing.
+struct CallPath {
+    private typealias Levels = [MemberID: Int]
+
+    /// One figure of each member.
+    private struct Figure {
+        var keys: [MemberID: LatencyKey] = [:]
+        var before: Levels = [:]
+        var now: Levels = [:]
+
+        func growth(of member: MemberID) -> Int {
+            LatencySuspect.hasGrown(before[member], now[member]) ? (now[member] ?? 0) - (before[member] ?? 0) : 0
+        }
+
+        /// The levels without growth, and with it. Noise does not count as growth.
+        var usual: Levels { now.merging(before) { $1 } }
+        var grown: Levels { Dictionary(uniqueKeysWithValues: usual.map { ($0, $1 + growth(of: $0)) }) }
+    }
+
+    /// A smaller share is not worth naming.
+    private static let leastPercent = 15
+
+    private let history: LatencyHistory
+    private let scope: LatencyScope
+    private let source: CallSource?
+    private let cluster: ClusterState
+    private let before: Range<Int64>
+    private let now: Range<Int64>
+    private let leader: MemberID
+    /// The voters that run, without the leader.
+    private let followers: [MemberID]
+    /// The followers that a majority needs, in addition to the leader.
+    private let needed: Int
+    /// The part of the calls that each member got.
+    private let shares: [(member: MemberID, share: Double)]
+    /// etcd's consensus loop stands still during each fsync. Ours continues, and may commit without the leader.
+    private let isEtcd: Bool
+    private let isRead: Bool
+
+    init(
+        _ history: LatencyHistory, _ scope: LatencyScope, keys: [LatencyKey], source: CallSource?,
+        cluster: ClusterState, before: Range<Int64>, now: Range<Int64>
+    ) {
+        (self.history, self.scope, self.source, self.cluster) = (history, scope, source, cluster)
+        (self.before, self.now) = (before, now)
+        let leader = history.leader(at: now.upperBound - 1) ?? cluster.members.first?.id ?? 0
+        self.leader = leader
+        let voters = cluster.members.filter { $0.role != .learner }
+        followers = voters.filter { $0.id != leader && $0.isUp }.map(\.id)
+        needed = voters.count / 2
+        isEtcd = !cluster.isPushed && !cluster.members.contains { $0.isQuotaOnUsedBytes == true }
+        isRead = scope.subject == .calls(.get) || scope.subject == .ownReads
+        let running = [leader] + followers
+        var counts: [MemberID: Double] = [:]
+        for key in keys {
+            let count = Double(history.sum([key], now)?.histogram.total ?? 0)
+            // Every member applies every write, and the workload calls all members in turn.
+            let members = key.node == 0 ? running : [key.node]
+            for member in members { counts[member, default: 0] += count / Double(members.count) }
+        }
+        let used = counts.filter { $0.value > 0 }.sorted { $0.key < $1.key }
+        let total = used.reduce(0) { $0 + $1.value }
+        shares = used.isEmpty ? [(scope.node ?? leader, 1)] : used.map { ($0.key, $0.value / total) }
+    }
+
+    /// - Parameter added: the microseconds that a call takes longer.
+    func suspects(sharing added: Int) -> [LatencySuspect] {
+        let disks = figure { history.keys(.walFsync, nodes: [$0])[0] }
+        let (applies, reads) = (figure(.stage(.apply)), figure(.reading))
+        let isProbed = history.series[LatencyKey(.localCall, node: leader)] != nil
+        let processes = figure(isProbed ? .localCall : .stage(.queue))
+        let others = [disks, applies, reads, processes].map { $0.growth(of: leader) }
+        let network = network(disks: disks, processes: processes, besides: others.max() ?? 0)
+        var parts = [
+            network, disk(disks),
+            store(.apply, applies, counts: !isRead), store(.read, reads, counts: scope.subject == .calls(.get)),
+            process(processes, disks: disks, isProbed: isProbed),
+        ]
+        let waitsForLog = served(applies).owners.allSatisfy { disks.growth(of: $0) * 3 > applies.growth(of: $0) }
+        if !isEtcd, waitsForLog, let index = parts.firstIndex(where: { $0.suspect.kind == .apply }),
+            parts[index].suspect.hasGrown
+        {
+            parts[index].suspect.gap = "not measured now: it includes the wait for the slow log write"
+        }
+        for index in parts.indices {
+            let isStore = parts[index].suspect.kind == .apply || parts[index].suspect.kind == .read
+            let isInCalls = isStore || source != .store || scope.subject == .ownReads
+            if !isInCalls || !parts[index].suspect.hasGrown { parts[index].adds = 0 }
+        }
+        if case .members = scope.subject { return parts.map(\.suspect) + [load] }
+        let whole = max(added, parts.reduce(0) { $0 + $1.adds })
+        return parts.map { part in
+            var suspect = part.suspect
+            let percent = added > 0 ? part.adds * 100 / whole : 0
+            suspect.percent = percent >= Self.leastPercent ? percent : 0
+            return suspect
+        } + [load]
+    }
+
+    // MARK: The model
+
+    /// The mean wait of the calls for disks and links.
+    private func wait(disks: Levels, trips: Levels) -> Int {
+        func ranked(_ times: [Int], _ place: Int) -> Int { place > 0 ? times.sorted().prefix(place).last ?? 0 : 0 }
+        let own = disks[leader] ?? 0
+        let answers = followers.map { (trips[$0] ?? 0) + (isRead && !isEtcd ? 0 : disks[$0] ?? 0) }
+        let agreed =
+            isEtcd ? max(own, ranked(answers, needed)) : ranked(answers + [isRead ? 0 : own], needed + 1)
+        return Int(
+            shares.reduce(0) { sum, part in
+                // A member applies only the entries that its own log has.
+                let forwarded = part.member == leader ? 0 : trips[part.member] ?? 0
+                return sum + part.share * Double(max(agreed + forwarded, disks[part.member] ?? 0))
+            })
+    }
+
+    private func figure(_ what: LatencyKey.What) -> Figure { figure { LatencyKey(what, node: $0) } }
+
+    private func figure(
+        of part: (LatencySeries.Slot) -> Int? = \.histogram.mean, _ key: (MemberID) -> LatencyKey
+    ) -> Figure {
+        var figure = Figure()
+        for member in cluster.members.map(\.id) {
+            figure.keys[member] = key(member)
+            figure.before[member] = history.level([key(member)], before, of: part)
+            figure.now[member] = history.level([key(member)], now, of: part)
+        }
+        return figure
+    }
+
+    /// The round trips from the leader. etcd reports its own too rarely, so the observer's reads replace them.
+    private var trips: Figure {
+        var trips = figure(of: \.floor) { LatencyKey(.trip, node: $0) }
+        guard trips.now.isEmpty else {
+            // A former leader had no round trip to itself.
+            let usual = Array(trips.before.values).median
+            for member in followers where trips.before[member] == nil { trips.before[member] = usual }
+            return trips
+        }
+        let keys = cluster.members.map { LatencyKey(.confirmation, node: $0.id) }
+        let levels = [before, now].map { history.level(keys, $0, of: \.floor) }
+        for member in followers {
+            trips.keys[member] = LatencyKey(.confirmation, node: leader)
+            (trips.before[member], trips.now[member]) = (levels[0], levels[1])
+        }
+        return trips
+    }
+
+    /// The members whose growth makes the calls wait. Without any: those that have grown, or else `fallback`.
+    private func owners(_ figure: Figure, fallback: [MemberID], wait: (Levels) -> Int) -> [MemberID] {
+        let grown = cluster.members.map(\.id).filter { figure.growth(of: $0) > 0 }
+        let added = wait(figure.grown) - wait(figure.usual)
+        guard added >= 500 else { return fallback }
+        let needed = grown.filter { member in
+            var without = figure.grown
+            without[member] = figure.usual[member]
+            return (wait(figure.grown) - wait(without)) * 4 >= added
+        }
+        return needed.isEmpty ? grown : needed
+    }
+
+    // MARK: The suspects
+
+    private typealias Part = (suspect: LatencySuspect, adds: Int)
+
+    /// Has the figure of the slowest of the owners.
+    private func suspect(_ kind: LatencySuspect.Kind, _ figure: Figure, of owners: [MemberID]) -> LatencySuspect {
+        var suspect = LatencySuspect(kind: kind)
+        guard let worst = owners.max(by: { figure.now[$0] ?? -1 < figure.now[$1] ?? -1 }) else { return suspect }
+        suspect.owner = owners.map(name).joined(separator: ", ")
+        suspect.keys = figure.keys[worst].map { [$0] } ?? []
+        (suspect.before, suspect.now) = (figure.before[worst], figure.now[worst])
+        return suspect
+    }
+
+    private func name(_ member: MemberID) -> String {
+        cluster.members.first { $0.id == member }?.name ?? Format.hex(member)
+    }
+
+    private func isUnknown(_ suspect: LatencySuspect) -> Bool { suspect.keys.allSatisfy { history.series[$0] == nil } }
+
+    private var noMetrics: String? {
+        cluster.metricsFailure == nil ? nil : "not measured: no member shows its /metrics"
+    }
+
+    /// - Parameter besides: the largest growth of the leader's other figures.
+    private func network(disks: Figure, processes: Figure, besides: Int) -> Part {
+        let trips = trips
+        func wait(_ levels: Levels) -> Int { self.wait(disks: disks.grown, trips: levels) }
+        let nearest = followers.sorted { trips.now[$0] ?? .max < trips.now[$1] ?? .max }.prefix(needed)
+        let owners = owners(trips, fallback: followers.filter(nearest.contains), wait: wait)
+        var suspect = suspect(.network, trips, of: owners)
+        suspect.phrase = "the network from \(name(leader)) to \(Format.list(owners.map(name)))"
+        suspect.owner = "\(name(leader)) → \(suspect.owner)"
+        if owners.isEmpty {
+            let gap = needed == 0 ? "not used: there is one member" : "not measured: no follower runs"
+            return (LatencySuspect(kind: .network, gap: gap), 0)
+        }
+        if isUnknown(suspect) { suspect.gap = "not measured: it needs linearizable reads on the leader" }
+        if suspect.keys.first?.what == .confirmation {
+            suspect.phrase = "the network from \(name(leader)) to its followers"
+            suspect.owner = "\(name(leader)) → majority"
+            // The read also waits for disks, for applying and for a busy process.
+            let waits = self.wait(disks: disks.grown, trips: [:]) - self.wait(disks: disks.usual, trips: [:])
+            if suspect.hasGrown, max(besides, waits) * 4 > trips.growth(of: owners[0]) {
+                suspect.gap = "not measured now: the reads that time it also wait for the other parts"
+            }
+        } else if suspect.hasGrown {
+            let late = ([leader] + owners).map(processes.growth).max() ?? 0
+            if late * 2 > owners.map(trips.growth).max() ?? 0 {
+                suspect.gap = "not measured now: the heartbeats that time it also wait for a late process"
+            }
+        }
+        return (suspect, wait(trips.grown) - wait(trips.usual))
+    }
+
+    private func disk(_ disks: Figure) -> Part {
+        let trips = trips.usual
+        func wait(_ levels: Levels) -> Int { self.wait(disks: levels, trips: trips) }
+        // Our majority is complete with the disk in the middle.
+        let ranked = ([leader] + followers).sorted { disks.now[$0] ?? .max < disks.now[$1] ?? .max }
+        let decisive = isEtcd ? [leader] : Array(ranked.prefix(needed + 1).suffix(1))
+        let owners = owners(disks, fallback: decisive, wait: wait)
+        var suspect = suspect(.disk, disks, of: owners)
+        suspect.phrase = "the disk\(owners.count > 1 ? "s" : "") of \(Format.list(owners.map(name)))"
+        if isUnknown(suspect) { suspect.gap = noMetrics ?? "not measured yet: no log write was seen" }
+        return (suspect, wait(disks.grown) - wait(disks.usual))
+    }
+
+    /// The members that got calls, and the mean growth that a call met there.
+    private func served(_ figure: Figure, alsoAt other: MemberID? = nil) -> (owners: [MemberID], adds: Int) {
+        let floor = other.map(figure.growth) ?? 0
+        let adds = Int(shares.reduce(0) { $0 + $1.share * Double(max(floor, figure.growth(of: $1.member))) })
+        var grown = shares.filter { $0.share * Double(figure.growth(of: $0.member)) * 4 >= Double(adds) }.map(\.member)
+        if let other, floor * 4 >= adds, !grown.contains(other) { grown.append(other) }
+        let busiest = shares.max { $0.share < $1.share }.map { [$0.member] } ?? []
+        return (adds > 0 && !grown.isEmpty ? grown : busiest, adds)
+    }
+
+    /// - Parameter counts: the calls of the scope wait for it.
+    private func store(_ kind: LatencySuspect.Kind, _ figure: Figure, counts: Bool) -> Part {
+        let (owners, adds) = served(figure)
+        var suspect = suspect(kind, figure, of: owners)
+        suspect.phrase = "\(kind == .apply ? "applying" : "reading keys") on \(Format.list(owners.map(name)))"
+        if isUnknown(suspect) {
+            let minor = cluster.members.first { $0.id == leader }?.version?.split(separator: ".").prefix(2)
+            let (least, release) = (kind == .apply ? 5 : 6, minor?.compactMap { Int($0) } ?? [])
+            let isOld = isEtcd && release.count == 2 && release.lexicographicallyPrecedes([3, least])
+            let none = "not measured yet: no \(kind == .apply ? "write" : "read") was timed"
+            suspect.gap = isOld ? "not measured: etcd times it from 3.\(least) on" : noMetrics ?? none
+        }
+        return (suspect, counts ? adds : 0)
+    }
+
+    private func process(_ figure: Figure, disks: Figure, isProbed: Bool) -> Part {
+        let (owners, adds) = served(figure, alsoAt: leader)
+        var suspect = suspect(.process, figure, of: owners)
+        let names = Format.list(owners.map(name))
+        suspect.phrase = isProbed ? "the process of \(names), which answers late" : "the queue on \(names)"
+        if isUnknown(suspect) { suspect.gap = "not measured yet: no call was timed" }
+        // etcd checks a user in its store, which a slow commit locks.
+        if isEtcd, suspect.hasGrown, owners.allSatisfy({ disks.growth(of: $0) > figure.growth(of: $0) }) {
+            suspect.gap = "not measured now: the calls that time it may wait for the disk"
+        }
+        let growths = ([leader] + followers).map(figure.growth)
+        guard isProbed, suspect.hasGrown, let least = growths.min(), least * 2 > growths.max() ?? 0 else {
+            return (suspect, adds)
+        }
+        // A slow way from the console looks the same, and the programs may have another way.
+        suspect.phrase = "the way from this console, or the process of every member"
+        suspect.owner = "all, from here"
+        return (suspect, scope.subject == .ownReads ? adds : 0)
+    }
+
+    private var load: LatencySuspect {
+        let members = cluster.members.map(\.id)
+        let keys = CallKind.allCases.flatMap {
+            history.keys(LatencyScope(.calls($0)), members: members, at: now.lowerBound)
+        }
+        var suspect = LatencySuspect(kind: .load, owner: "calls/s", phrase: "the load", keys: keys)
+        if history.source(of: LatencyScope(.calls(.put)), at: now.lowerBound) == .store {
+            // Every member applies every write.
+            suspect.keys = keys.filter { $0.node == leader || $0.what == .calls(.get, .store) }
+        }
+        (suspect.before, suspect.now) = (history.rate(suspect.keys, before), history.rate(suspect.keys, now))
+        guard isUnknown(suspect) else { return suspect }
+        func proposals(_ range: Range<Int64>) -> Int? {
+            history.counts.filter { range.contains($0.key) }.map(\.value.proposals).median
+        }
+        (suspect.owner, suspect.keys) = ("writes/s", [])
+        (suspect.before, suspect.now) = (proposals(before), proposals(now))
+        if history.counts.isEmpty { suspect.gap = noMetrics ?? "not measured yet: no call was seen" }
+        return suspect
+    }
+}

@@ -1,0 +1,106 @@
+/// Compares the calls of a scope with those before, and divides the added time among the suspects. A pure function of
+/// the history, so that a session and its replay agree.
+package struct LatencyDiagnosis: Hashable, Sendable {
+    /// The figures of "now" are those of this time, unless a cursor names other seconds.
+    package static let nowSeconds: Int64 = 10
+    /// A slowdown that is older counts as the usual level.
+    private static let memorySeconds: Int64 = 1_200
+    private static let beforeSeconds: Int64 = 60
+
+    package let scope: LatencyScope
+    package let keys: [LatencyKey]
+    package let source: CallSource?
+    package let before: Range<Int64>
+    package let now: Range<Int64>
+    /// The median of the seconds' means, in microseconds. nil: there were no calls.
+    package let meanBefore: Int?
+    package let meanNow: Int?
+    /// Whether the calls are slower now than before.
+    package let isSlower: Bool
+    /// The slowdown that `now` is a part of.
+    package let slowdown: Slowdown?
+    /// The last one that ended before `now` did.
+    package let earlier: Slowdown?
+    /// In a fixed order.
+    package let suspects: [LatencySuspect]
+
+    /// - Parameters:
+    ///   - second: the present one, which is not complete.
+    ///   - cursor: the seconds to judge. nil: the last ones.
+    ///   - baseline: the seconds to compare with. nil: those before the slowdown, or else the minute before.
+    package init(
+        _ history: LatencyHistory, _ scope: LatencyScope, cluster: ClusterState, at second: Int64,
+        cursor: Range<Int64>? = nil, baseline: Range<Int64>? = nil
+    ) {
+        self.scope = scope
+        var now = cursor ?? second - Self.nowSeconds..<second
+        keys = history.keys(scope, members: cluster.members.map(\.id), at: now.lowerBound)
+        source = history.source(of: scope, at: now.lowerBound)
+        let all = Slowdown.all(in: history.slots(keys, min(second, now.lowerBound - Self.memorySeconds)..<second))
+        slowdown = all.last { $0.seconds.overlaps(now) && (cursor != nil || !$0.isOver) }
+        earlier = all.last { $0.isOver && $0.seconds.upperBound <= now.upperBound }
+        if let slowdown {
+            now = now.clamped(to: slowdown.seconds)
+        } else if cursor == nil, let earlier, now.contains(earlier.seconds.upperBound) {
+            now = earlier.seconds.upperBound..<now.upperBound
+        }
+        self.now = now
+        let recent = now.lowerBound - Self.beforeSeconds..<now.lowerBound
+        let isAfter = earlier.map { recent.overlaps($0.seconds) || $0.seconds.upperBound == now.lowerBound } ?? false
+        before = baseline ?? slowdown?.before ?? (isAfter ? earlier?.before : nil) ?? recent
+        (meanBefore, meanNow) = (history.level(keys, before), history.level(keys, now))
+        var added = 0
+        if let meanBefore, let meanNow, slowdown != nil || baseline != nil, Slowdown.isSlow(meanNow, usual: meanBefore)
+        {
+            added = meanNow - meanBefore
+        }
+        isSlower = added > 0
+        let path = CallPath(history, scope, keys: keys, source: source, cluster: cluster, before: before, now: now)
+        suspects = path.suspects(sharing: added)
+    }
+
+    /// The suspects that have a share in the added time, the largest first.
+    package var causes: [LatencySuspect] { suspects.filter { $0.percent > 0 }.sorted { $0.percent > $1.percent } }
+    package var unexplainedPercent: Int { 100 - suspects.reduce(0) { $0 + $1.percent } }
+
+    /// The diagnosis that matters most: of the calls that lose the most time, or else of the first kind that has calls.
+    /// The observer's own reads count only if no program's calls are slower.
+    package static func foremost(
+        _ history: LatencyHistory, program: String? = nil, node: MemberID? = nil, cluster: ClusterState,
+        at second: Int64, cursor: Range<Int64>? = nil, baseline: Range<Int64>? = nil
+    ) -> LatencyDiagnosis {
+        func judge(_ subject: LatencyScope.Subject) -> LatencyDiagnosis {
+            let scope = LatencyScope(subject, program: program, node: node)
+            return LatencyDiagnosis(history, scope, cluster: cluster, at: second, cursor: cursor, baseline: baseline)
+        }
+        let all = history.subjects(program: program, members: cluster.members.map(\.id), at: second).map(judge)
+        let slower = all.filter(\.isSlower)
+        // A part of the calls, or a slowdown without a cause, says less than any other.
+        func rank(_ one: LatencyDiagnosis) -> (Int, Int, Double) {
+            let isWhole = one.scope.subject != .ownReads && one.scope.subject != .calls(.other) && one.source != .store
+            let added = Double((one.meanNow ?? 0) - (one.meanBefore ?? 0))
+            let rate = isWhole ? max(1, history.rate(one.keys, one.now) ?? 0) : 1
+            return (one.causes.isEmpty ? 0 : 1, isWhole ? 1 : 0, added * Double(rate))
+        }
+        if let worst = slower.max(by: { rank($0) < rank($1) }) { return worst }
+        if let first = all.first(where: { $0.meanNow != nil }) ?? all.first { return first }
+        return judge(cluster.kind == .attached && history.source != .ledger ? .members(.walFsync) : .calls(.put))
+    }
+}
+
+extension LatencyHistory {
+    /// The kinds of calls that have figures, and the observer's own reads.
+    package func subjects(program: String?, members: [MemberID], at second: Int64) -> [LatencyScope.Subject] {
+        (CallKind.allCases.map(LatencyScope.Subject.calls) + (program == nil ? [.ownReads] : [])).filter { subject in
+            keys(LatencyScope(subject, program: program), members: members, at: second).contains { series[$0] != nil }
+        }
+    }
+
+    /// The median of the seconds' figures, so that one slow second does not change it.
+    func level(_ keys: [LatencyKey], _ range: Range<Int64>, of figure: (Slot) -> Int? = \.histogram.mean) -> Int? {
+        let own = slots(keys, range)
+        // A page of metrics covers the seconds before it, too.
+        let next = own.isEmpty ? slots(keys, range.upperBound..<range.upperBound + 5).prefix(1) : []
+        return (own + next.filter { $0.second - $0.span < range.upperBound - 1 }).compactMap(figure).median
+    }
+}

@@ -1,0 +1,62 @@
+/// Names a series of the `LatencyHistory`.
+package struct LatencyKey: Hashable, Sendable {
+    package enum What: Hashable, Sendable {
+        /// Of all programs that the source knows.
+        case calls(CallKind, CallSource)
+        case program(String, CallKind)
+        /// The wait of the workload's operations for a free client.
+        case workloadQueue
+        /// Pushed by our own nodes. `apply` may also be etcd's.
+        case stage(StageLatency.Stage)
+        /// The store's work for a read.
+        case reading
+        /// The round trips of our leader's heartbeats: to all its peers, and to the member of the key.
+        case peers, trip
+        case scraped(LatencySource)
+        /// The two calls of a `MemberTiming`, and the difference between them.
+        case localCall, ownRead, confirmation
+    }
+
+    package var what: What
+    /// 0: the workload, which calls any member.
+    package var node: MemberID
+
+    package init(_ what: What, node: MemberID = 0) { (self.what, self.node) = (what, node) }
+}
+
+/// Where the times of calls come from.
+package enum CallSource: Hashable, Sendable {
+    case ledger
+    /// `grpc_server_handling_seconds`.
+    case server
+    case workload
+    /// etcd's times for applying and reading, which leave out consensus.
+    case store
+}
+
+/// A figure that each member reports about itself.
+package enum LatencySource: String, CaseIterable, Hashable, Sendable {
+    case walFsync = "WAL fsync"
+    case backendCommit = "Backend commit"
+    case peerRoundTrip = "Peer round trip"
+
+    package var title: String { rawValue }
+}
+
+/// The latencies that a chart and a diagnosis are about.
+package struct LatencyScope: Hashable, Sendable {
+    package enum Subject: Hashable, Sendable {
+        case calls(CallKind)
+        case ownReads
+        case members(LatencySource)
+    }
+
+    package var subject: Subject
+    /// nil: all.
+    package var program: String?
+    package var node: MemberID?
+
+    package init(_ subject: Subject, program: String? = nil, node: MemberID? = nil) {
+        (self.subject, self.program, self.node) = (subject, program, node)
+    }
+}

@@ -1,0 +1,46 @@
+/// A part of the calls' way, with its figure before and now.
+package struct LatencySuspect: Hashable, Sendable {
+    package enum Kind: String, CaseIterable, Sendable {
+        case network, disk
+        /// The store's work: for writes, and for reads.
+        case apply, read
+        /// The wait until a member's process takes up a call.
+        case process
+        /// It is not a time, and so has no share.
+        case load
+    }
+
+    package var kind: Kind
+    /// Whose figure it is: `n1 → n2, n3`. Empty if it cannot be measured.
+    package var owner = ""
+    /// The part in a sentence: `the disk of n1`.
+    package var phrase = ""
+    /// The series of its figure.
+    package var keys: [LatencyKey] = []
+    /// Microseconds, or for the load a number a second.
+    package var before: Int?
+    package var now: Int?
+    /// Why it has no figure, or why its figure proves nothing.
+    package var gap: String?
+    /// Its share of the time that the calls take longer. Above 0 only if its own figure has grown.
+    package var percent = 0
+
+    package var hasGrown: Bool { gap == nil && Self.hasGrown(before, now, by: kind == .load ? 20 : 500) }
+
+    /// By half, and by more than noise.
+    static func hasGrown(_ before: Int?, _ now: Int?, by least: Int = 500) -> Bool {
+        guard let before, let now else { return false }
+        return now - before >= max(least, before / 2)
+    }
+
+    /// Its figure in one slot of its series.
+    package func figure(of slot: LatencySeries.Slot) -> Int? {
+        if kind == .load { return slot.histogram.total / Int(slot.span) }
+        return kind == .network ? slot.floor : slot.histogram.mean
+    }
+}
+
+extension LatencySeries.Slot {
+    /// A slow link delays every call, and a busy member only some. So the quickest calls measure the link.
+    var floor: Int? { histogram.estimate(0.1) }
+}

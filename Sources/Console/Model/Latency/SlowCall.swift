@@ -1,0 +1,183 @@
+import Base
+import Client
+import QuarterdeckLedger
+
+package enum CallKind: String, CaseIterable, Codable, Sendable {
+    case put, get, txn, del, lease, other
+
+    package var plural: String {
+        switch self {
+        case .put: "puts"
+        case .get: "gets"
+        case .txn: "transactions"
+        case .del: "deletions"
+        case .lease: "lease calls"
+        case .other: "other calls"
+        }
+    }
+}
+
+/// The slowest call of a program in one second, or one that etcd has traced.
+package struct SlowCall: Hashable, Sendable {
+    /// A part of its way. Times are microseconds.
+    package struct Step: Hashable, Sendable {
+        package var title: String
+        /// From the call's start.
+        package var start: Int
+        /// nil: it had not ended when the call did, so the call did not wait for it.
+        package var length: Int?
+    }
+
+    enum Way: Hashable, Sendable {
+        case sampled(ObservedWay, by: MemberID)
+        case traced([LoggedTrace.Step])
+    }
+
+    /// Identifies it in its history.
+    package var number = 0
+    /// Its start, in microseconds since 1970.
+    package var at: Int64
+    package var microseconds: Int
+    /// nil: the source does not name it.
+    package var program: String?
+    package var kind: CallKind
+    package var operation: String
+    package var key: Key
+    /// 0: not known.
+    package var member: MemberID = 0
+    package var failure: String?
+    var revision = Revision.zero
+    var way: Way?
+
+    package var isTraced: Bool { if case .traced = way { true } else { false } }
+    package var endSecond: Int64 { (at + Int64(microseconds)) / 1_000_000 }
+
+    /// The clocks of a node's threads differ by less than this.
+    private static let toleranceMicroseconds: Int64 = 200
+
+    /// Whether this can be its way. A write is known by its revision, and a read by its time.
+    func fits(_ way: ObservedWay, of node: MemberID) -> Bool {
+        let (length, tolerance) = (Int64(microseconds), Self.toleranceMicroseconds)
+        guard failure == nil, way.length <= length + tolerance else { return false }
+        guard way.isRead else {
+            return revision > 0 && way.firstRevision <= revision.rawValue && revision.rawValue <= way.lastRevision
+        }
+        return kind == .get && node == member && way.at >= at - tolerance
+            && abs(at + length - way.at - way.length) <= tolerance + length / 20
+    }
+
+    /// Its way, in the order of time. nil: it was not sampled.
+    /// - Parameter voters: the members whose answers a write may wait for.
+    package func steps(voters: [MemberID], name: (MemberID) -> String) -> [Step]? {
+        switch way {
+        case nil: return nil
+        case .sampled(let way, let node): return steps(of: way, by: node, voters: voters, name: name)
+        case .traced(let traced):
+            var start = 0
+            let steps = traced.map { step in
+                defer { start += step.microseconds }
+                return Step(title: step.title, start: start, length: step.microseconds)
+            }
+            return steps + [Step(title: "short steps", start: start, length: max(0, microseconds - start))]
+        }
+    }
+
+    private func steps(of way: ObservedWay, by node: MemberID, voters: [MemberID], name: (MemberID) -> String) -> [Step]
+    {
+        let outside = max(0, microseconds - Int(way.length))
+        // Two machines' clocks may differ. That can only move time between the first step and the last.
+        let lead = Int(way.at - at).clamped(to: 0...outside)
+        let proposed = lead + Int(way.queue)
+        let agreed = proposed + Int(way.consensus)
+        let (own, isForwarded) = (name(node), node != member)
+        var steps = isForwarded ? [Step(title: "\(name(member)) → \(own)", start: 0, length: lead)] : []
+        let queued = isForwarded ? lead : 0
+        steps.append(Step(title: "queue on \(own)", start: queued, length: proposed - queued))
+        if way.isRead {
+            steps.append(Step(title: "leader confirmed", start: proposed, length: Int(way.consensus)))
+        } else {
+            let written = way.logWrite > 0 ? Int(way.logWrite) : nil
+            steps.append(Step(title: "log write on \(own)", start: proposed, length: written))
+            steps += voters.filter { $0 != node }.map { voter in
+                let answer = way.answers.first { $0.member == voter }
+                return Step(title: "answer of \(name(voter))", start: proposed, length: answer.map { Int($0.after) })
+            }
+        }
+        // The leader applies an entry only when its own log has it.
+        let end = agreed + Int(way.work)
+        let begun = (proposed + Int(way.logWrite)).clamped(to: agreed...end)
+        steps.append(Step(title: way.isRead ? "read on \(own)" : "apply on \(own)", start: begun, length: end - begun))
+        let reply = isForwarded ? "reply by \(name(member))" : "reply"
+        return steps + [Step(title: reply, start: end, length: outside - lead)]
+    }
+}
+
+extension ObservedWay {
+    /// Of one sample of a node.
+    package static let limit = 32
+
+    var bounded: ObservedWay {
+        let span = 0...Int64(Bounds.count.upperBound)
+        var result = self
+        result.at = at.clamped(to: Bounds.microseconds)
+        for part in [\ObservedWay.queue, \.logWrite, \.consensus, \.work] {
+            result[keyPath: part] = self[keyPath: part].clamped(to: span)
+        }
+        for index in answers.indices { result.answers[index].after = answers[index].after.clamped(to: span) }
+        return result
+    }
+}
+
+/// A bounded list of slow calls, which joins each with the way that a node has sampled for it.
+package struct SlowCalls: Hashable, Sendable {
+    private struct Sample: Hashable {
+        var way: ObservedWay
+        var node: MemberID
+    }
+
+    /// Beyond it, the newest third and the slowest third stay.
+    static let limit = 1_500
+    /// A ledger is read up to 4 s after a call, and a busy node samples 60 ways a second.
+    private static let sampleLimit = 1_024
+
+    /// In the order of their arrival.
+    package private(set) var all: [SlowCall] = []
+    private var samples: [Sample] = []
+    private var lastNumber = 0
+    /// The calls after this number may still get their way.
+    private var settled = 0
+
+    mutating func add(_ call: SlowCall) {
+        lastNumber += 1
+        all.append(call)
+        all[all.count - 1].number = lastNumber
+        guard all.count > Self.limit else { return }
+        let newest = all.suffix(Self.limit / 3)
+        let older = all.dropLast(newest.count).filter { call.endSecond - $0.endSecond < LatencySeries.coarseSeconds }
+        let worst = older.sorted(by: SlowCall.isWorse).prefix(Self.limit / 3)
+        all = worst.sorted { $0.number < $1.number } + newest
+    }
+
+    mutating func add(_ ways: [ObservedWay], of node: MemberID) {
+        samples += ways.map { Sample(way: $0, node: node) }
+        if samples.count > Self.sampleLimit * 5 / 4 { samples.removeFirst(samples.count - Self.sampleLimit) }
+    }
+
+    /// Call it after each report. A call gets two chances, since its way may arrive after it.
+    mutating func join(callsAfter fresh: Int) {
+        for index in all.indices.reversed().prefix(while: { all[$0].number > settled }) where all[index].way == nil {
+            let fitting = samples.filter { all[index].fits($0.way, of: $0.node) }
+            all[index].way = fitting.max { $0.way.length < $1.way.length }.map { .sampled($0.way, by: $0.node) }
+        }
+        settled = fresh
+    }
+
+    var mark: Int { lastNumber }
+}
+
+extension SlowCall {
+    /// Failures come first, and then the slowest.
+    package static func isWorse(_ a: SlowCall, _ b: SlowCall) -> Bool {
+        (a.failure == nil ? 0 : 1, a.microseconds, a.number) > (b.failure == nil ? 0 : 1, b.microseconds, b.number)
+    }
+}

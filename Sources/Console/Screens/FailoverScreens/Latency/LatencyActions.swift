@@ -1,0 +1,226 @@
+import Base
+import QuarterdeckKeyScreens
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// What only the Latency screen does.
+enum LatencyVerb: ScreenVerb {
+    case source, widerWindow, narrowerWindow, previousNode, nextNode
+    case baseline, clearBaseline, exportCSV
+}
+
+extension LatencyScreen {
+    static let entries: [CatalogueEntry] = [
+        LatencyVerb.row(
+            .source, "latency-source", .latency, "m", "kind",
+            "heat map of each kind of call, wal fsync, backend commit, peer round trip", rank: 10),
+        LatencyVerb.row(
+            .narrowerWindow, "shorter-window", .latency, "<", "window", "a shorter time: 1m, 5m, 15m, 1h", rank: 13),
+        LatencyVerb.row(.widerWindow, "longer-window", .latency, ">", nil, "a longer time: 1m, 5m, 15m, 1h"),
+        LatencyVerb.row(
+            .previousNode, "latency-node-before", .latency, "(", "node", "previous node; before the first: all nodes",
+            rank: 14),
+        LatencyVerb.row(.nextNode, "latency-node", .latency, ")", nil, "next node; after the last: all nodes"),
+        LatencyVerb.row(
+            .baseline, "mark-baseline", .latency, "b", "baseline", "mark these figures as the baseline", rank: 15),
+        LatencyVerb.row(.clearBaseline, "clear-baseline", .latency, "c", nil, "compare with the time before again"),
+        .workloadSettings(.latency, rank: 12),
+        LatencyVerb.row(
+            .exportCSV, "export-latency", .latency, "o", "export", "save all figures of the last hour as CSV",
+            rank: 20),
+        CatalogueEntry(
+            .open, "open-slow-key", .latency, KeyPress(.enter), "open",
+            "show a program's calls, show a slow call's key in Keys, or enlarge the chart", rank: 30),
+        .onNode(.workload, .latency, rank: 11),
+    ]
+
+    mutating func perform(_ verb: Verb) {
+        switch verb {
+        case .own(let own): if let verb = own.verb as? LatencyVerb { perform(verb) }
+        case .left, .down: moveCursor(-1)
+        case .right, .up: moveCursor(1)
+        case .halfDown: moveCursor(-5)
+        case .halfUp: moveCursor(5)
+        case .pageDown: moveCursor(-10)
+        case .pageUp: moveCursor(10)
+        case .top: moveCursor(-100_000)
+        case .bottom: state.cursor = nil
+        case .open: openSelection()
+        default: performOnNode(verb)
+        }
+    }
+
+    private mutating func openSelection() {
+        switch panel {
+        case .callers:
+            guard let caller = state.callers.selected else { return }
+            (state.choices.program, state.choices.subject) = (caller.program, caller.subject)
+            panel = .slow
+        case .slow:
+            guard let key = selectedCall?.key, !key.bytes.isEmpty else { return }
+            open(KeysScreen.self) { $0.show(key) }
+        default: isEnlarged.toggle()
+        }
+    }
+
+    /// The subjects that `m` goes through.
+    var subjects: [LatencyScope.Subject] {
+        let members = cluster.members.map(\.id)
+        let calls = latency.subjects(program: state.choices.program, members: members, at: now.second)
+        return (calls.isEmpty ? [.calls(.put)] : calls) + LatencySource.allCases.map { .members($0) }
+    }
+
+    private mutating func perform(_ verb: LatencyVerb) {
+        switch verb {
+        case .source:
+            let all = subjects
+            let place = state.diagnosis.flatMap { all.firstIndex(of: $0.scope.subject) } ?? -1
+            state.choices.subject = all[(place + 1) % all.count]
+            panel = .heat
+        case .widerWindow: state.choices.window = min(LatencyState.windows.count - 1, state.choices.window + 1)
+        case .narrowerWindow: state.choices.window = max(0, state.choices.window - 1)
+        case .nextNode: chooseNode(1)
+        case .previousNode: chooseNode(-1)
+        case .baseline:
+            guard let diagnosis = state.diagnosis, let mean = diagnosis.meanNow else { return }
+            state.choices.baseline = diagnosis.now
+            say("baseline marked: \(LatencyText.time(mean)) on average")
+        case .clearBaseline: state.choices.baseline = nil
+        case .exportCSV:
+            let hint = "CSV of the last hour, five seconds a line; an existing file is not overwritten"
+            overlay = Form(file: "~/latency-\(clockDigits).csv", title: "Export figures", hint: hint) { model, path in
+                let content = LatencyScreen.seen(in: model).exportedCSV()
+                model.send(.export(path, to: path, content))
+            }
+        }
+    }
+
+    func obstacle(to verb: LatencyVerb) -> String? {
+        switch verb {
+        case .baseline: state.diagnosis?.meanNow == nil ? "nothing to keep yet: nothing was timed" : nil
+        case .clearBaseline: state.choices.baseline == nil ? "no baseline: b marks one" : nil
+        case .exportCSV: latency.series.isEmpty ? "no figures to export yet" : nil
+        case .widerWindow: state.choices.window == LatencyState.windows.count - 1 ? "an hour is all that is kept" : nil
+        case .narrowerWindow: state.choices.window == 0 ? "a minute is the shortest" : nil
+        case .previousNode, .nextNode: cluster.members.isEmpty ? "no node yet" : nil
+        case .source: nil
+        }
+    }
+
+    /// All nodes (nil), then each one.
+    private mutating func chooseNode(_ step: Int) {
+        let places: [MemberID?] = [nil] + cluster.members.map { $0.id }
+        let index = places.firstIndex(of: state.choices.node) ?? 0
+        state.choices.node = places[(index + step + places.count) % places.count]
+    }
+
+    private mutating func moveCursor(_ delta: Int) {
+        let axis = axis
+        let column = (state.cursor.flatMap { axis.column(of: $0.second) } ?? axis.count) + delta
+        state.cursor = column >= axis.count ? nil : axis.start(of: max(0, column))
+    }
+
+    mutating func point(at position: Position, step: Int, in body: Rect) {
+        guard layout(body).chart.contains(position) else { return }
+        guard step == 0 else { return moveCursor(step.signum()) }
+        let start = axis.column(at: position.column).map(axis.start)
+        state.cursor = state.cursor == start ? nil : start
+    }
+
+    mutating func stepBack() -> Bool {
+        if state.cursor.take() != nil || state.choices.node.take() != nil { return true }
+        if state.choices.program != nil || state.choices.subject != nil {
+            (state.choices.program, state.choices.subject) = (nil, nil)
+            return true
+        }
+        return exchange(&panel, with: .heat) != .heat
+    }
+
+    // MARK: Keeping up
+
+    /// The seconds under the cursor, or else the last ones.
+    var judgedSeconds: Range<Int64> {
+        state.cursor.map { $0.second..<$0.second + axis.step } ?? now.second - LatencyDiagnosis.nowSeconds..<now.second
+    }
+
+    mutating func settle() {
+        if let node = state.choices.node, !cluster.members.isEmpty, !cluster.members.contains(where: { $0.id == node })
+        {
+            state.choices.node = nil
+        }
+        if let cursor = state.cursor { state.cursor = axis.column(of: cursor.second).map(axis.start) }
+        let inputs = LatencyState.Inputs(
+            choices: state.choices, judged: judgedSeconds, second: now.second, version: latency.version,
+            filter: state.slow.cursor.filter.text)
+        if exchange(&state.inputs, with: inputs) != inputs { diagnose() }
+        // The slowest call is open until the person moves in the list.
+        if panel != .slow { state.slow.cursor.select(0) }
+        if panel != .callers { state.callers.cursor.select(0) }
+        // `/metrics` is read each second while it is looked at. A recording has it already.
+        if replay == nil, state.scrapingSince == nil {
+            state.scrapingSince = now
+            ask(.scrapeMetrics(true))
+        }
+    }
+
+    private mutating func diagnose() {
+        let (choices, cursor) = (state.choices, state.cursor.map { _ in judgedSeconds })
+        func judge(_ subject: LatencyScope.Subject?, _ cursor: Range<Int64>?, baseline: Range<Int64>?)
+            -> LatencyDiagnosis
+        {
+            guard let subject else {
+                return .foremost(
+                    latency, program: choices.program, node: choices.node, cluster: cluster, at: now.second,
+                    cursor: cursor, baseline: baseline)
+            }
+            let scope = LatencyScope(subject, program: choices.program, node: choices.node)
+            return LatencyDiagnosis(
+                latency, scope, cluster: cluster, at: now.second, cursor: cursor, baseline: baseline)
+        }
+        // The chart keeps its subject while the cursor moves.
+        let subject = choices.subject ?? (cursor == nil ? nil : state.diagnosis?.scope.subject)
+        let diagnosis = judge(subject, cursor, baseline: choices.baseline)
+        let ended = diagnosis.earlier.flatMap { $0.seconds.upperBound > axis.seconds.lowerBound ? $0.seconds : nil }
+        let earlier = ended.map { judge(diagnosis.scope.subject, $0, baseline: nil) }
+        let (callers, slow) = (callerRows, slowRows)
+        (state.diagnosis, state.earlier) = (diagnosis, earlier?.isSlower == true ? earlier : nil)
+        (state.callerRows, state.slowRows) = (callers, slow)
+        state.callers.show(callers.map(\.id))
+        state.slow.show(slow.map(\.id))
+    }
+
+    mutating func forget() { (state.inputs, state.cursor) = (nil, nil) }
+
+    mutating func leave() {
+        guard state.scrapingSince.take() != nil else { return }
+        ask(.scrapeMetrics(false))
+    }
+
+    // MARK: Export
+
+    /// A line for each series and each five seconds of the last hour.
+    func exportedCSV() -> [UInt8] {
+        func name(_ what: LatencyKey.What) -> String {
+            switch what {
+            case .calls(let kind, .workload): kind.rawValue
+            case .calls(let kind, let source): "\(source)_\(kind)"
+            case .program(let program, let kind): Format.cell("\(kind) of \(program)")
+            case .stage(let stage): stage.rawValue
+            case .peers: "peerRoundTrip"
+            case .scraped(let source): "metrics_\(source)"
+            case .workloadQueue, .reading, .trip, .localCall, .ownRead, .confirmation: "\(what)"
+            }
+        }
+        var text = "time_ms,what,node,seconds,count,p50_us,p90_us,p99_us,p999_us,max_us,mean_us\n"
+        for key in latency.series.keys.sorted(by: { (name($0.what), $0.node) < (name($1.what), $1.node) }) {
+            let head = "\(name(key.what)),\(key.node == 0 ? "" : Format.cell(self.name(of: key.node)))"
+            for slot in latency.series[key]?.coarse ?? [] {
+                let times = [0.5, 0.9, 0.99, 0.999].map(slot.histogram.quantile) + [slot.maximum, slot.histogram.mean]
+                let cells = times.map { $0.map(String.init) ?? "" }.joined(separator: ",")
+                text += "\(slot.second * 1_000),\(head),\(LatencySeries.coarseStep),\(slot.histogram.total),\(cells)\n"
+            }
+        }
+        return Array(text.utf8)
+    }
+}

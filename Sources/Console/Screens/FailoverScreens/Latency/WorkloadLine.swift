@@ -1,0 +1,50 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The row about the workload: its own queue, and the result of its checks.
+extension LatencyScreen {
+    var hasWorkload: Bool { workload.isOn || isSwitchingWorkload || !workload.samples.isEmpty }
+    var violations: [String] { workload.last?.verdict.violations ?? [] }
+
+    func drawWorkload(_ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty, let last = workload.last else { return }
+        if let newest = violations.last {
+            let count = Format.plural(Int64(violations.count), "violation")
+            canvas.spans(
+                [Span("✕ \(count): ", .bad, .bold), Span(newest, .bad)], rect.column, rect.row, width: rect.columns)
+            return
+        }
+        let forms = [false, true].map { queueSpans(last, isShort: $0) + verdictSpans(last, isShort: $0) }
+        canvas.spans(
+            forms.first { $0.cellWidth <= rect.columns } ?? forms[1], rect.column, rect.row, width: rect.columns)
+    }
+
+    /// Empty while its clients keep up.
+    private func queueSpans(_ last: WorkloadSample, isShort: Bool) -> [Span] {
+        guard workload.isOn, let wait = last.queue?.mean, wait >= 20_000 else { return [] }
+        let unsent = last.unsent.flatMap { $0 > 0 ? ", \(Format.count($0))/s not sent" : nil } ?? ""
+        let fact = "workload's own queue: \(LatencyText.time(wait))\(unsent)"
+        let advice = isShort ? "" : "; \(Format.plural(Int64(last.settings.clients), "client")) are too few"
+        return [Span(fact + advice, .warn), Span(" (", .dim), Span("e", .key, .bold), Span(")  ", .dim)]
+    }
+
+    private func verdictSpans(_ last: WorkloadSample, isShort: Bool) -> [Span] {
+        let verdict = last.verdict
+        let (confirmed, all) = (Format.count(verdict.confirmedWrites), Format.count(verdict.acknowledgedWrites))
+        let isWhole = verdict.confirmedWrites >= verdict.acknowledgedWrites
+        let writes = isShort ? "writes" : "acknowledged writes"
+        var spans = [
+            isWhole || !last.isFinal ? Span("✓ ", .ok, .bold) : Span("? ", .warn, .bold),
+            Span(isWhole ? "\(all) acknowledged writes readable" : "\(confirmed) of \(all) \(writes) read back", .text),
+        ]
+        let history = last.settings.consistency == .linearizable ? "history linearizable" : "history sound"
+        spans.append(Span(isShort ? " · \(history)" : " · per-key \(history)\(last.isFinal ? "" : " so far")", .text))
+        if verdict.unknownWrites > 0 {
+            let count = Format.count(verdict.unknownWrites)
+            spans.append(Span(" · \(count) \(isShort ? "unanswered" : "without an answer")", .warn))
+        }
+        if !workload.isOn { spans.append(Span(last.isFinal ? " · ended" : " · reading everything back…", .dim)) }
+        return spans
+    }
+}

@@ -1,0 +1,38 @@
+import Testing
+
+@testable import QuarterdeckConnections
+@testable import QuarterdeckModel
+
+@Suite struct CallReadingTests {
+    /// A histogram whose records all took 7 ms.
+    private func histogram(_ name: String, _ labels: String, count: Int) -> String {
+        [("0.005", 0), ("0.01", count), ("+Inf", count)].map { "\(name)_bucket{\(labels),le=\"\($0)\"} \($1)\n" }
+            .joined()
+            + "\(name)_sum{\(labels)} \(Double(count) * 0.007)\n\(name)_count{\(labels)} \(count)\n"
+    }
+
+    private func sample(_ page: (Int) -> String) -> MetricsSample {
+        MetricsReading(page(15)).since(
+            MetricsReading(page(5)), node: 1, at: Moment(milliseconds: 0), spanMilliseconds: 1)
+    }
+
+    @Test func wholeCallsAreReadByKind() {
+        let sample = sample { count in
+            ["Put", "Range", "Status", "LeaseGrant", "LeaseRevoke"].map {
+                histogram("grpc_server_handling_seconds", "grpc_method=\"\($0)\",grpc_type=\"unary\"", count: count)
+            }.joined()
+        }
+        #expect(sample.calls?.mapValues(\.counts) == ["put": [0, 10, 0], "get": [0, 10, 0], "lease": [0, 20, 0]])
+        #expect(sample.calls?["put"]?.mean == 7_000 && sample.storeWork == nil)
+    }
+
+    @Test func theStoresPartIsNotTakenForTheWholeCall() {
+        let sample = sample { count in
+            histogram("etcd_server_apply_duration_seconds", #"op="Txn",success="true",version="v3""#, count: count)
+                + histogram(
+                    "etcd_server_apply_duration_seconds", #"op="PUT",success="true",version="v2""#, count: count)
+                + histogram("etcd_server_range_duration_seconds", #"success="true""#, count: count)
+        }
+        #expect(sample.calls == nil && sample.storeWork?.mapValues(\.total) == ["txn": 10, "get": 10])
+    }
+}

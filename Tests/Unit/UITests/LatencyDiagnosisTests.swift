@@ -1,0 +1,218 @@
+import Foundation
+import Testing
+
+@testable import QuarterdeckModel
+
+@Suite struct LatencyDiagnosisTests {
+    private enum Trouble: CaseIterable {
+        case none, leaderDisk, oneFollowerDisk, allDisks, oneLink, allLinks, apply, read, process, hidden
+    }
+
+    private struct Run {
+        var state: ClusterState
+        var cluster: TimedCluster
+        var history = LatencyHistory()
+        var second: Int64 = 1_763_923_000
+        /// The mean of each kind of call in the last second.
+        var means: [QuarterdeckModel.CallKind: Int] = [:]
+
+        init(_ engine: TimedCluster.Engine, members: Int = 3, seed: UInt64 = 1) {
+            let start = Moment(milliseconds: second * 1_000)
+            state = Sample.cluster(kind: engine == .ours ? .playground : .attached, now: start, nodes: members)
+            cluster = TimedCluster(engine, state, seed: seed, at: start)
+            history.hear(.cluster(state), cluster: state, at: start)
+        }
+
+        mutating func play(seconds: Int) { play(seconds: seconds) { $0 } }
+
+        mutating func play(seconds: Int, through change: (DataEvent) throws -> DataEvent) rethrows {
+            for _ in 0..<seconds {
+                let events = cluster.play(second: second)
+                second += 1
+                let now = Moment(milliseconds: second * 1_000)
+                for event in events { history.hear(try change(event), cluster: state, at: now) }
+            }
+            means = Dictionary(grouping: cluster.stopwatch, by: \.kind).mapValues {
+                $0.reduce(0) { $0 + $1.microseconds } / $0.count
+            }
+        }
+
+        mutating func begin(_ trouble: Trouble, _ delay: Int) {
+            let (leader, followers) = (cluster.leader, cluster.followers)
+            let (part, members): (WritableKeyPath<TimedCluster.Delays, Int>, [MemberID]) =
+                switch trouble {
+                case .none, .hidden: (\.disk, [])
+                case .leaderDisk: (\.disk, [leader])
+                case .oneFollowerDisk: (\.disk, [followers[0]])
+                case .allDisks: (\.disk, cluster.members)
+                case .oneLink: (\.link, [followers[1]])
+                case .allLinks: (\.link, followers)
+                case .apply: (\.apply, [leader])
+                case .read: (\.read, [leader])
+                case .process: (\.process, [leader])
+                }
+            for member in members { cluster.delays[member]![keyPath: part] += delay }
+            if trouble == .hidden { cluster.hidden = delay }
+        }
+
+        var diagnosis: LatencyDiagnosis { .foremost(history, cluster: state, at: second) }
+    }
+
+    private static let parts: [Trouble: LatencySuspect.Kind] = [
+        .leaderDisk: .disk, .allDisks: .disk, .allLinks: .network, .apply: .apply, .read: .read, .process: .process,
+    ]
+
+    /// The calls' own times decide whether there is a slowdown. A fault that no call waits for is a decoy.
+    @Test(arguments: TimedCluster.Engine.allCases, 0..<4)
+    func onlyThePartThatGrewIsNamed(engine: TimedCluster.Engine, round: Int) {
+        for (number, trouble) in Trouble.allCases.enumerated() {
+            let seed = UInt64(round * 100 + number)
+            var random = Seeded(seed)
+            var run = Run(engine, members: round % 2 == 0 ? 3 : 5, seed: seed)
+            run.play(seconds: .random(in: 4...9, using: &random))
+            let (usual, since) = (run.means, run.second)
+            run.begin(trouble, .random(in: 12_000...90_000, using: &random))
+            let hasDecoy = round >= 2 && ![.leaderDisk, .oneLink].contains(trouble)
+            if hasDecoy { run.begin(.oneFollowerDisk, 150_000) }
+            run.play(seconds: .random(in: 3...6, using: &random))
+            let diagnosis = run.diagnosis
+            let isSlower = run.means.contains { $1 > 3 * usual[$0]! }
+            let name: Comment = "\(trouble), seed \(seed)"
+            #expect(diagnosis.isSlower == isSlower, name)
+            #expect(diagnosis.causes.map(\.kind) == (isSlower ? Self.parts[trouble].map { [$0] } ?? [] : []), name)
+            guard isSlower else { continue }
+            #expect(diagnosis.slowdown?.seconds.lowerBound == since, name)
+            #expect(trouble == .hidden ? diagnosis.unexplainedPercent == 100 : diagnosis.unexplainedPercent < 30, name)
+        }
+    }
+
+    @Test func twoCausesShareTheAddedTimeWithTheUnexplainedRest() {
+        var run = Run(.ours)
+        run.play(seconds: 8)
+        run.begin(.allLinks, 50_000)
+        run.begin(.allDisks, 25_000)
+        run.begin(.hidden, 25_000)
+        run.play(seconds: 10)
+        let diagnosis = run.diagnosis
+        #expect(diagnosis.causes.map(\.kind) == [.network, .disk])
+        let shares = diagnosis.causes.map(\.percent) + [diagnosis.unexplainedPercent]
+        #expect(zip(shares, [50, 25, 25]).allSatisfy { abs($0 - $1) <= 8 }, "\(shares)")
+        let text = LatencyText(diagnosis, run.history, zone: 0)
+        #expect(text.measurement(isPast: false)[0].hasSuffix("added time is the network from n3 to n1 and n2."))
+        #expect(text.explanation(namesFirstCause: true)[0].contains("% is unexplained"))
+    }
+
+    @Test func aSlowdownEndsAndTheCursorStillFindsIt() throws {
+        var run = Run(.ours)
+        run.play(seconds: 6)
+        let since = run.second
+        run.begin(.allLinks, 40_000)
+        run.play(seconds: 5)
+        run.begin(.allLinks, -40_000)
+        run.play(seconds: 3)
+        #expect(!run.diagnosis.isSlower && run.diagnosis.earlier?.seconds == since..<since + 5)
+        let past = LatencyDiagnosis.foremost(run.history, cluster: run.state, at: run.second, cursor: since..<since + 1)
+        #expect(past.causes.map(\.kind) == [.network])
+    }
+
+    @Test func twoSlowSecondsAreNoise() {
+        var run = Run(.ours)
+        run.play(seconds: 6)
+        run.begin(.allDisks, 40_000)
+        run.play(seconds: 2)
+        #expect(!run.diagnosis.isSlower)
+    }
+
+    @Test func aSuspectWithoutFiguresSaysSo() {
+        var run = Run(.etcdBasic)
+        for index in run.state.members.indices { run.state.members[index].version = "3.4.23" }
+        run.play(seconds: 5) { event in
+            guard case .metrics(var pages) = event else { return event }
+            for index in pages.indices { pages[index].storeWork = nil }
+            return .metrics(pages)
+        }
+        #expect(run.diagnosis.scope.subject == .ownReads)
+        let gaps = run.diagnosis.suspects.compactMap(\.gap)
+        #expect(gaps == ["not measured: etcd times it from 3.5 on", "not measured: etcd times it from 3.6 on"])
+    }
+
+    @Test(arguments: TimedCluster.Engine.allCases)
+    func aRecordingGivesTheSameHistory(engine: TimedCluster.Engine) throws {
+        var (live, replayed) = (Run(engine), Run(engine))
+        live.play(seconds: 3)
+        try replayed.play(seconds: 3) { event in
+            let line = try JSONEncoder().encode(RecordedEvent(at: Moment(milliseconds: 0), event: event))
+            return try JSONDecoder().decode(RecordedEvent.self, from: line).event
+        }
+        #expect(live.history == replayed.history && !live.history.series.isEmpty)
+    }
+
+    @Test func aReportThatComesTwiceCountsOnce() {
+        var run = Run(.ours)
+        let events = run.cluster.play(second: run.second)
+        for event in events + events { run.history.hear(event, cluster: run.state, at: Moment(milliseconds: 0)) }
+        let key = LatencyKey(.calls(.put, .ledger), node: run.cluster.leader)
+        #expect(run.history.sum([key], 0..<Int64.max)?.histogram.total == 6)
+    }
+
+    @Test func aSlowCallOpensIntoItsWay() throws {
+        var run = Run(.ours)
+        run.begin(.oneFollowerDisk, 50_000)
+        run.begin(.oneLink, 20_000)
+        run.begin(.leaderDisk, 5_000)
+        run.play(seconds: 1)
+        let put = try #require(run.history.slow.all.first { $0.kind == .put })
+        #expect(put.microseconds == run.cluster.stopwatch.filter { $0.kind == .put }.map(\.microseconds).max())
+        let names = Dictionary(uniqueKeysWithValues: run.state.members.map { ($0.id, $0.name) })
+        let steps = try #require(put.steps(voters: run.cluster.members) { names[$0]! })
+        let titles = ["queue on n3", "log write on n3", "answer of n1", "answer of n2", "apply on n3", "reply"]
+        #expect(steps.map(\.title) == titles)
+        #expect(steps[2].length == nil && steps[3].length ?? 0 > 15_000)
+        #expect(steps[5].start + (steps[5].length ?? 0) == put.microseconds)
+        #expect(run.history.slow.all.allSatisfy { $0.way != nil })
+    }
+
+    @Test func aTraceOfEtcdIsRead() throws {
+        let steps = [
+            #""trace[7] 'agreement among raft nodes before linearized reading'  (duration: 1.2005s)""#,
+            #""trace[7] 'range keys from bolt db' {a:'b'; } (duration: 950.4µs)""#,
+        ]
+        let fields = [
+            ("detail", "{range_begin:/a b; range_end:; response_count:1; }"), ("duration", "1m1.5s"),
+            ("steps", "[\(steps.joined(separator: ","))]"),
+        ]
+        let trace = try #require(LoggedTrace(message: "trace[7] range", fields: fields))
+        #expect(trace.kind == .get && trace.key == "/a b" && trace.microseconds == 61_500_000)
+        #expect(
+            trace.steps.map(\.microseconds) == [1_200_500, 950] && trace.steps[1].title == "range keys from bolt db")
+        #expect(LoggedTrace(message: "trace[7] linearizableReadLoop", fields: fields) == nil)
+        #expect(LoggedTrace(message: "trace[7] put", fields: [("duration", "soon")]) == nil)
+    }
+
+    @Test(arguments: 0..<8 as Range<UInt64>)
+    func histogramsAddAndEstimateLikeTheSortedTimes(seed: UInt64) {
+        var random = Seeded(seed)
+        var (sum, all) = (LatencyHistogram(), [Int]())
+        for _ in 0..<20 {
+            let times = (0..<Int.random(in: 1..<20, using: &random)).map { _ in
+                Int.random(in: 5_000_000...20_000_000, using: &random) >> Int.random(in: 0..<16, using: &random)
+            }
+            sum.add(TimedCluster.histogram(times))
+            all += times
+        }
+        #expect(sum == TimedCluster.histogram(all) && sum.counts.reduce(0, +) == all.count)
+        for share in [0.01, 0.5, 0.9, 0.99, 1] {
+            let exact = all.sorted()[Int((share * Double(all.count)).rounded(.up)) - 1]
+            #expect(sum.quantile(share)! >= exact && abs(sum.estimate(share)! - exact) * 100 <= exact * 19)
+        }
+    }
+
+    @Test func seriesAreBoundedAndTakeSecondsInAnyOrder() {
+        var series = LatencySeries()
+        let histogram = TimedCluster.histogram([900, 900, 900])
+        for second in 0..<Int64(5_000) { series.add(.init(second: second ^ 1, histogram: histogram)) }
+        #expect(series.fine.count <= 602 && series.coarse.count <= 902)
+        #expect(series.slots(4_990..<5_000).map(\.second) == Array(4_990..<5_000))
+        #expect(series.slots(3_000..<5_000).reduce(0) { $0 + $1.histogram.total } == 6_000)
+    }
+}
