@@ -33,7 +33,8 @@ import Testing
         let kinds = bench.takeAsked().map { "\($0)".prefix { $0 != "(" } }
         let counts = Dictionary(kinds.map { (String($0), 1) }, uniquingKeysWith: +)
         let budget = [
-            "status": 180, "page": 36, "members": 24, "read": 18, "commit": 6, "backup": 6, "ownCertificates": 1,
+            "timing": 70, "status": 180, "page": 36, "members": 24, "read": 18, "commit": 6, "backup": 6,
+            "ownCertificates": 1,
         ]
         #expect(counts.allSatisfy { $0.value <= budget[$0.key] ?? 0 }, "\(counts)")
         #expect(counts["commit"] == 6 && bench.observer.isIdle)

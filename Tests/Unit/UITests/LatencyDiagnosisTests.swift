@@ -66,6 +66,8 @@ import Testing
     @Test(arguments: TimedCluster.Engine.allCases, 0..<4)
     func onlyThePartThatGrewIsNamed(engine: TimedCluster.Engine, round: Int) {
         for (number, trouble) in Trouble.allCases.enumerated() {
+            // No figure of such an etcd has the whole time of a call.
+            if trouble == .hidden, engine == .etcdBasic { continue }
             let seed = UInt64(round * 100 + number)
             var random = Seeded(seed)
             var run = Run(engine, members: round % 2 == 0 ? 3 : 5, seed: seed)

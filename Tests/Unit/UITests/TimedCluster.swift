@@ -24,7 +24,7 @@ struct TimedCluster {
     let members: [MemberID]
     let leader: MemberID
     var delays: [MemberID: Delays]
-    /// Added to each call, and to no part.
+    /// Added to each call of the program, and to no part.
     var hidden = 0
     /// Each call of the last second: its kind and its microseconds.
     private(set) var stopwatch: [(kind: QuarterdeckModel.CallKind, microseconds: Int)] = []
@@ -146,7 +146,7 @@ struct TimedCluster {
                 let round = Int(way(isRead: true, at: 0).consensus) + delays[leader]!.disk / 2
                 return MemberTiming(
                     node: member, at: at, localMicroseconds: status,
-                    readMicroseconds: member == leader ? status + round + hidden : nil)
+                    readMicroseconds: member == leader ? status + round : nil)
             }
         }
     }

@@ -216,10 +216,10 @@ extension Glossary {
             "The time from a call's arrival until consensus took it up. It grows on an overloaded node.",
         "backend commit | COMMIT | @latency":
             "Many applied changes are written to the database file at once, and this is how long it takes. No client waits for it directly, but a slow one holds up what comes after.",
-        "NOW | @latency": "The figure of the last 10 s, or of the slowdown if that began within them.",
+        "NOW | @latency": "The figure of the last 10 s. If a slowdown began within them, it has only the slow seconds.",
         "NOW | 1 MIN | @chaos": "The figure of the last second. The column beside it has the value that was set.",
         "TOOK | @latency": "How long the call took, from its arrival at a node until its answer. Enter shows its key.",
-        "WHY | @latency": "The call's error, an election that it waited for, or else the longest step of its way.",
+        "WHY | @latency": "The call's error, or an election that it waited for. Otherwise it is the longest step.",
         "workload":
             "Puts and gets at a steady rate, on keys of its own, to see how fast the cluster answers. Every answer is checked: nothing that was acknowledged may be lost or read wrongly.",
         "canary":
