@@ -15,9 +15,11 @@ extension LatencyScreen {
                 [Span("✕ \(count): ", .bad, .bold), Span(newest, .bad)], rect.column, rect.row, width: rect.columns)
             return
         }
-        let forms = [false, true].map { queueSpans(last, isShort: $0) + verdictSpans(last, isShort: $0) }
-        canvas.spans(
-            forms.first { $0.cellWidth <= rect.columns } ?? forms[1], rect.column, rect.row, width: rect.columns)
+        let (queue, verdict) = (queueSpans(last, isShort: true), verdictSpans(last, isShort: true))
+        let brief = queue.isEmpty ? [] : [Span("own queue: \(LatencyText.time(last.queue?.mean ?? 0))  ", .warn)]
+        let long = queueSpans(last, isShort: false) + verdictSpans(last, isShort: false)
+        let fitting = [long, queue + verdict, queue + verdict.prefix(3)].first { $0.cellWidth <= rect.columns }
+        canvas.spans(fitting ?? brief + verdict, rect.column, rect.row, width: rect.columns)
     }
 
     /// Empty while its clients keep up.
