@@ -133,10 +133,10 @@ extension LatencyScreen {
             Format.count(workload.settings.putsPerSecond), Format.count(workload.settings.readsPerSecond)
         )
         return [
-            waiting,
+            waiting, shopOffer,
             [Span("W", .key, .bold), Span("  starts a workload: \(puts) puts and \(gets) gets a second", .text)],
             [Span("e", .key, .bold), Span("  other rates, keys, sizes, targets", .text)],
-        ]
+        ].compactMap(\.self)
     }
 
     private func drawPercentiles(_ canvas: inout Canvas, _ rect: Rect, _ diagnosis: LatencyDiagnosis) {
