@@ -30,8 +30,8 @@ extension KeySummary {
 public struct ReceivedEvent: Hashable, Sendable {
     public var at: Moment
     public var change: WatchEvent
-    /// The general paths of the fields in which the value differs from the previous one. nil: it was not compared.
-    package var changedFields: [String]?
+    /// The ways in which it differs from the previous version, such as the names of fields. nil: it was not compared.
+    package var traits: [String]?
     /// For the deletion of a key with a lease: the lease was gone just afterwards. nil: it is not known.
     package var hasLeaseEnded: Bool?
 

@@ -10,6 +10,6 @@ extension ReceivedEvent {
         let kv = KeyValue(key: key.bytes, value: value, modRevision: revision, version: version, lease: lease)
         let previous = previousValue.map { KeyValue(key: key.bytes, value: $0) }
         self.init(WatchEvent(kind: isDelete ? .delete : .put, kv: kv, previous: previous), at: at)
-        compareFields()
+        compare()
     }
 }

@@ -53,7 +53,7 @@ struct WatchFeed {
             keys[key] = value == nil ? nil : kv
             let change = WatchEvent(kind: value == nil ? .delete : .put, kv: kv, previous: previous)
             var event = ReceivedEvent(change, at: session.model.now)
-            event.compareFields()
+            event.compare()
             event.hasLeaseEnded = hasLeaseEnded
             events.append(event)
         }

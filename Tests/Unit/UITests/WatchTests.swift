@@ -120,6 +120,47 @@ import Testing
         #expect(feed.listed.count == 3 * 14)
     }
 
+    @Test func anUnusualChangeOfABusyKeyIsListed() {
+        var feed = WatchFeed()
+        func play(_ ticks: Range<Int>) {
+            for tick in ticks {
+                feed.put("/text", "state=ok\nts=\(tick)\n")
+                feed.put("/counter", "\(tick)")
+                feed.write([("/beat", #"{"ts":\#(tick)}"#)], lease: 9)
+            }
+            feed.deliver(wait: 1_000)
+        }
+        play(0..<100)
+        feed.session.type("c")
+        play(100..<110)
+        let planted = [
+            feed.put("/text", "state=FAILED\nts=110\n"), feed.put("/counter", "ERROR disk full"),
+            feed.put("/beat", #"{"ts":110}"#),
+        ]
+        feed.deliver()
+        #expect(feed.listed.map(\.revision) == planted && feed.row("~ /beat").contains("it has no lease now"))
+    }
+
+    @Test func smallDifferencesAreVisible() {
+        var feed = WatchFeed()
+        let changes = [
+            ("on", "on ", "on → on\\x20"), ("x", "", "x → (empty)"), ("\u{0}\u{1}", "\u{0}\u{2}", "0x0001 → 0x0002"),
+            (#"{"a":1,"b":2}"#, #"{"b":2,"a":1}"#, "only the order of fields differs"),
+            (#"{"key-auth":{"key":"Zq7a"}}"#, #"{"key-auth":{"key":"Zq7b"}}"#, "(hidden)"),
+            (#"{"id":449530483712345601}"#, #"{"id":449530483712345602}"#, "449530483712345602"),
+        ]
+        for (index, (old, new, text)) in changes.enumerated() {
+            feed.seed("/k\(index)", old)
+            feed.put("/k\(index)", new)
+            feed.deliver()
+            #expect(
+                feed.row("~ /k\(index)").contains(text) && !feed.session.screen.contains("Zq7"),
+                "\(feed.session.screen)")
+        }
+        feed.filter(".id>449530483712345601")
+        #expect(feed.listed.map(\.key) == [Key("/k5")])
+    }
+
     @Test func aShortBurstOnOneKeyIsListed() {
         var feed = WatchFeed()
         feed.playCluster(seconds: 5)
@@ -299,7 +340,7 @@ import Testing
 
     @Test func watchFromARevision() {
         var session = Self.open()
-        session.type("a/app/ @1,200\n")
+        session.type("a/app/* @1,200\n")
         #expect(
             session.commands.last == .openWatch(WatchID(number: 2), target: .prefix(Key("/app/")), fromRevision: 1_200))
     }

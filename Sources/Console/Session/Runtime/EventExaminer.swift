@@ -48,7 +48,7 @@ final class EventExaminer: Sendable {
         let deadline = start + Int64(state.withLock { $0.comparing.balance(at: start) })
         var time = start
         for index in events.indices where time < deadline {
-            events[index].compareFields()
+            events[index].compare()
             time = Clock.monotonicNanoseconds()
         }
         let past = state.withLock { state in

@@ -1,4 +1,3 @@
-import QuarterdeckModel
 import QuarterdeckPlatform
 
 /// A field that differs between two versions of a document.
@@ -72,24 +71,5 @@ private struct Comparison {
                 memcmp(left.baseAddress! + a.lowerBound, right.baseAddress! + b.lowerBound, a.count) == 0
             }
         }
-    }
-}
-
-extension ReceivedEvent {
-    private static let changedFieldLimit = 32
-
-    /// Sets `changedFields`.
-    package mutating func compareFields() {
-        changedFields = []
-        guard !isDelete, let previousValue, previousValue != kv.value else { return }
-        let new = FieldDocument(kv.value)
-        guard new.hasFields else { return }
-        var names: [String] = []
-        // A long list repeats its names.
-        for field in FieldDifference.between(FieldDocument(previousValue), new, limit: 8 * Self.changedFieldLimit) {
-            let name = field.path.generalText
-            if names.count < Self.changedFieldLimit, !names.contains(name) { names.append(name) }
-        }
-        changedFields = names
     }
 }

@@ -134,6 +134,8 @@ package struct FieldDocument: Sendable {
         return DocumentPath(steps)
     }
 
+    func source(of node: Int) -> ArraySlice<UInt8> { bytes[nodes[node].value] }
+
     func children(of node: Int) -> [Int] {
         var children: [Int] = []
         var child = node + 1

@@ -22,7 +22,7 @@ package enum Secrets {
     /// Members that describe the secret around them.
     private static let descriptions: Set = [
         "name", "username", "user", "namespace", "file", "path", "mode", "type", "host", "port", "seconds", "ttl",
-        "length",
+        "length", "header", "query",
     ]
 
     /// The value with each secret replaced by the cover. Text keeps its lines, and JSON stays valid. A binary value
@@ -77,6 +77,8 @@ package enum Secrets {
         let words = words(of: name)
         guard let last = words.last else { return isInSecret }
         if last == "key", words.dropLast().last.map(kindsOfKeys.contains) == true { return true }
+        // The credential of a consumer in APISIX.
+        if words == ["key", "auth"] { return true }
         return otherNames.contains(last) || isInSecret && !descriptions.contains(last)
     }
 

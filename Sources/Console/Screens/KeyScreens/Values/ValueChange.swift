@@ -54,6 +54,9 @@ struct ValueChange: Hashable, Sendable {
     private init(_ path: String, _ old: ArraySlice<UInt8>?, _ new: ArraySlice<UInt8>?) {
         let shared = zip(old ?? [], new ?? []).prefix { $0 == $1 }.count
         func text(_ bytes: ArraySlice<UInt8>) -> String {
+            if bytes.isEmpty { return "(empty)" }
+            // A blank at the end would be invisible.
+            let bytes = bytes.last == 0x20 ? bytes.dropLast() + "\\x20".utf8 : bytes
             guard shared > 1_000 else { return ValueText.plain(bytes) }
             return "…" + ValueText.plain(bytes.dropFirst(shared - 40).drop { $0 & 0xc0 == 0x80 })
         }

@@ -6,6 +6,10 @@ import QuarterdeckWidgets
 /// The person's actions in the Watch view.
 extension WatchScreen {
     package mutating func openWatch(_ target: WatchTarget, from revision: Revision?) {
+        // Lists write a prefix as `/app/*`, so people type it that way.
+        if case .prefix(let prefix) = target, prefix.bytes.suffix(2).elementsEqual("/*".utf8) {
+            return openWatch(.prefix(Key(Array(prefix.bytes.dropLast()))), from: revision)
+        }
         if let open = state.sessions.first(where: { $0.target == target }), revision == nil {
             state.list.select(open.id)
         } else {

@@ -13,6 +13,8 @@ struct WatchOffers: Sendable {
     private(set) var failure: String?
     /// The directories have more entries than were read.
     private(set) var hasMore = false
+    /// The user may also read ranges of keys, which a watch of this view cannot name.
+    private(set) var hasRanges = false
     private var found: [WatchTarget] = []
     private var depth = 0
 
@@ -45,6 +47,7 @@ struct WatchOffers: Sendable {
     mutating func show(_ access: KeyAccess) {
         guard !access.isAll else { return list.show([.prefix(Key([]))] + found) }
         let ranges = access.keys.intervals.filter { $0.isOneKey || $0.isPrefix }
+        hasRanges = ranges.count < access.keys.intervals.count
         list.show(ranges.map { $0.isOneKey ? .key(Key($0.start)) : .prefix(Key($0.start)) })
     }
 }

@@ -103,18 +103,18 @@ extension EventFilter {
         rest.removeFirst(sign.count)
         guard !rest.isEmpty else { throw Refusal("a value is missing after \(sign)") }
         let text = Array(unquoted(rest).utf8)
-        func order(_ compare: @escaping @Sendable (Double, Double) -> Bool) throws -> FieldCondition {
-            guard let number = FieldCondition.number(text) else { throw Refusal("\(sign) needs a number") }
-            return .number(number, compare)
+        func order(_ signs: Int...) throws -> FieldCondition {
+            guard FieldCondition.number(text) != nil else { throw Refusal("\(sign) needs a number") }
+            return .order(text, signs: signs)
         }
         let condition: FieldCondition =
             switch sign {
             case "=", "==": .equal(text)
             case "!=": .different(text)
-            case "<": try order { $0 < $1 }
-            case "<=": try order { $0 <= $1 }
-            case ">": try order { $0 > $1 }
-            case ">=": try order { $0 >= $1 }
+            case "<": try order(-1)
+            case "<=": try order(-1, 0)
+            case ">": try order(1)
+            case ">=": try order(0, 1)
             default: .expression(try RegularExpression(text))
             }
         return .field(path, isOld: isOld, condition)

@@ -1,6 +1,7 @@
 import Algorithms
 import Base
 import QuarterdeckModel
+import QuarterdeckValues
 
 /// The effect of an event on its key.
 enum ChangeKind: Int, CaseIterable, Sendable {
@@ -166,7 +167,7 @@ struct KeyFamily: Sendable {
         traffic.add(bytes: key.bytes.count + event.kv.value.count, isUnchanged: kind == .unchanged, at: now)
         all.add(at: now)
         kinds[kind.rawValue].add(at: now)
-        for field in event.changedFields ?? [] { fields[slot(of: field), default: Tally()].add(at: now) }
+        for field in event.traits ?? [] { fields[slot(of: field), default: Tally()].add(at: now) }
         if !isCommon(change, at: now, needsShare: true) { odd.add(at: now) }
         var isRepeated = false
         if let index = keys.index(forKey: key) {
@@ -199,7 +200,7 @@ struct KeyFamily: Sendable {
     private func isCommon(_ change: KeptChange, at now: Moment, needsShare: Bool) -> Bool {
         let least = max(Threshold.common, needsShare ? min(Threshold.flood, all.count(at: now) / Threshold.share) : 0)
         return kinds[change.kind.rawValue].count(at: now) >= least
-            && (change.event.changedFields ?? []).allSatisfy { fields[slot(of: $0)]?.count(at: now) ?? 0 >= least }
+            && (change.event.traits ?? []).allSatisfy { fields[slot(of: $0)]?.count(at: now) ?? 0 >= least }
     }
 
     private func slot(of field: String) -> String {
@@ -235,6 +236,7 @@ struct KeyFamily: Sendable {
     func commonFields(at now: Moment) -> [String] {
         let least = all.count(at: now) / Threshold.share
         return fields.map { (-$0.value.count(at: now), $0.key) }.filter { -$0.0 > least }.sorted(by: <).map(\.1)
+            .filter(ReceivedEvent.isField)
     }
 
     /// The most frequent first.

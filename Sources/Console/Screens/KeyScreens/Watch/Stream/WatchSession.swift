@@ -118,7 +118,7 @@ package struct WatchSession: Sendable {
     private mutating func count(_ event: ReceivedEvent, in line: StreamLine) -> KeptChange {
         let change = families.add(event, line: line)
         if change.isOwn { ownTotal += 1 } else { total += 1 }
-        if event.changedFields == nil, change.isFolded { uncomparedCount += 1 }
+        if event.traits == nil, change.isFolded { uncomparedCount += 1 }
         guard !line.isPast else { return change }
         if !change.isOwn || selection.showsOwn { traffic.add(bytes: 0, isUnchanged: false, at: event.at) }
         for index in pins.indices where pins[index].id.key.bytes == event.kv.key { pins[index].add(event) }

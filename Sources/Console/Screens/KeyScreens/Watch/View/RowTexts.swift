@@ -23,7 +23,7 @@ struct ChangeText: Sendable {
     /// - Parameter compares: false gives only the names of the changed fields, which is fast at any size.
     init(_ change: KeptChange, compares: Bool = true) {
         let event = change.event
-        let fields = (event.changedFields ?? []).map { ValueText.plain($0.utf8) }.joined(separator: ", ")
+        let fields = event.changedFields.map { ValueText.plain($0.utf8) }.joined(separator: ", ")
         kind = change.kind
         if change.droppedBytes != nil || !compares {
             let size = Format.bytes(change.droppedBytes ?? event.kv.value.count)
@@ -35,9 +35,24 @@ struct ChangeText: Sendable {
             changes = ValueChange.between(previous, event.kv.value, limitBytes: Self.limitBytes)
             coveredChanges = changes?.covered(previous, event.kv.value, of: event.key, limitBytes: Self.limitBytes)
         }
+        if kind == .changed, let previous = event.previousValue { refine(previous, event) }
         guard changes == nil else { return }
         new = event.isDelete ? nil : Self.summary(event.kv.value, of: event.key)
         if kind == .changed || event.isDelete { old = event.previousValue.map { Self.summary($0, of: event.key) } }
+    }
+
+    /// Short binary values are compared as digits, and JSON whose members have only moved says so.
+    private mutating func refine(_ previous: [UInt8], _ event: ReceivedEvent) {
+        let values = [previous, event.kv.value]
+        if changes?.isEmpty == true, values[0].filter({ $0 > 0x20 }) != values[1].filter({ $0 > 0x20 }) {
+            remark = "only the order of fields differs"
+        }
+        guard changes == nil, values.allSatisfy({ $0.count <= 32 && Secrets.covered($0, of: event.key) == $0 }) else {
+            return
+        }
+        let digits = values.map { "0x" + Hexadecimal.text($0) }
+        changes = [ValueChange(path: "", old: digits[0], new: digits[1])]
+        coveredChanges = changes
     }
 
     private static func summary(_ value: [UInt8], of key: Key) -> ValueSummary {

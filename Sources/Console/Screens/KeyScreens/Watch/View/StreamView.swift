@@ -2,6 +2,7 @@ import Base
 import QuarterdeckLedger
 import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckValues
 import QuarterdeckWidgets
 
 /// The list of a watch's changes.
@@ -83,6 +84,7 @@ extension WatchScreen {
         case .stopped(_, let reason, _), .failed(let reason): return [[Span(reason, .faint)]]
         case .live, .resuming: break
         }
+        if !session.list.lines.isEmpty { return [[Span("Newer rows wait: space shows them.", .faint)]] }
         if !session.selection.filter.terms.isEmpty { return [[Span("no event matches the filter", .faint)]] }
         guard session.selection.folds, !session.busy.panel.rows.isEmpty else {
             return [[Span("no event yet", .faint)], shopOffer].compactMap(\.self)
@@ -115,7 +117,7 @@ extension WatchScreen {
         func spans(_ change: KeptChange, _ width: Int) -> [Span]? {
             state.texts[change]?.spans(width: width, usual: usual, now: now, showsSecrets: console.showsSecrets)
         }
-        let ending = leaseEnd(of: row)
+        let ending = leaseEnd(of: row) ?? leaseChange(of: row)
         guard row.count > 1 else {
             let part =
                 row.line.eventCount > 1 && !row.isPart
@@ -149,13 +151,21 @@ extension WatchScreen {
             }
         }
         let counts = row.kinds.map { (row.kinds.count > 1 ? "\(Format.count($0.count)) " : "") + $0.kind.word }
-        let fields = Set(row.changes.flatMap { $0.event.changedFields ?? [] }).sorted().map { ValueText.plain($0.utf8) }
+        let fields = Set(row.changes.flatMap { $0.event.changedFields }).sorted().map { ValueText.plain($0.utf8) }
         let changed = Span(fields.joined(separator: ", "), .jsonKey)
         if !names.isEmpty { return names + [Span(total.isEmpty ? "" : "(\(keys))  ", .faint), changed] }
         return [
             Span(keys + (row.kinds.count > 1 ? ": " : " ") + counts.joined(separator: ", "), .text),
             Span("  "), changed,
         ]
+    }
+
+    private func leaseChange(of row: ShownRow) -> String? {
+        let event = row.changes[0].event
+        guard row.count == 1, !event.isDelete, let old = event.change.previous?.lease,
+            (old == 0) != (event.kv.lease == 0)
+        else { return nil }
+        return old == 0 ? "it has a lease now" : "it has no lease now"
     }
 
     /// etcd alone shows only that the lease of deleted keys is gone. The ledger shows why.

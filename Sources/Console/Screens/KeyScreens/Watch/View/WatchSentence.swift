@@ -38,6 +38,10 @@ extension WatchScreen {
             return Sentence(.warning, "\(watch) has been interrupted for \(age).", "Interrupted for \(age).")
         case .stopped(let since, let reason, let nextTry):
             let age = Format.age(milliseconds: now - since)
+            guard session.revision != nil else {
+                return Sentence(
+                    .warning, "\(watch) cannot start: \(reason). x closes it.", "It cannot start: \(reason).")
+            }
             let again = "Again in \(Format.age(milliseconds: nextTry - now))."
             return Sentence(
                 .warning, "\(watch) has been interrupted for \(age): \(reason). \(again)",

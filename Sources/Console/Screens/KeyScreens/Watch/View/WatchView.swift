@@ -37,7 +37,9 @@ extension WatchScreen {
         let empty = replay != nil ? "A recording has no watches." : "This user may read no prefix. a opens any watch."
         drawList(
             &canvas, rect, .watchList, title: [Span("Choose what to watch", .title, .bold)],
-            right: [Span("none open", .dim)] + otherWatches + [remark],
+            right: [Span("none open", .dim)] + otherWatches + [
+                remark, Span(offers.hasRanges ? " · for a range of keys, a opens a prefix in it" : "", .dim),
+            ],
             Table(replay == nil ? offers.list.rows : [], columns, empty: [[Span(empty, .dim)]]))
     }
 
