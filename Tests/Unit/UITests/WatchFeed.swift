@@ -123,7 +123,7 @@ struct WatchFeed {
         playCluster(seconds: 12, primary: 2)
         put("/routes/900", #"{"uri":"/shop","plugins":{"limit":{"count":1,"window":60}},"status":0}"#)
         playCluster(seconds: 2, primary: 2)
-        session.type("\tjppg-2 lag\nppg-2 role\n")
+        session.type("\tjjppg-2 lag\nppg-2 role\n")
         session.press(.escape)
         session.tell(.cluster(session.model.cluster))
     }

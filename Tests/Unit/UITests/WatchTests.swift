@@ -109,7 +109,7 @@ import Testing
     @Test func busyKeysFoldAndARareFieldDoesNot() {
         var feed = WatchFeed()
         feed.playCluster(seconds: 25)
-        #expect(feed.busyNames == ["/counters/orders", "/service/pg/members/pg-*", "/orders/*"])
+        #expect(feed.busyNames == ["/counters/orders", "/orders/*", "/service/pg/members/pg-*"])
         #expect(feed.row("/service/pg/members/pg-*").contains("lag, xlog_location"), "\(feed.session.screen)")
         #expect(feed.listed.allSatisfy { $0.kv.version == 1 } && feed.listed.count == 4, "only the first writes stay")
         feed.session.type("c")
@@ -172,7 +172,7 @@ import Testing
     @Test func aFamilyOpensAndIsMuted() {
         var feed = WatchFeed(Size(columns: 80, rows: 24))
         feed.playCluster(seconds: 25)
-        feed.session.type("\tj\n")
+        feed.session.type("\tjj\n")
         #expect(feed.listed.count == 75 && feed.listed.allSatisfy { $0.key.hasPrefix(Key("/service/")) })
         feed.session.press(.escape)
         feed.session.type("\tm")
@@ -238,7 +238,7 @@ import Testing
         var feed = WatchFeed(size)
         feed.playCluster(seconds: 30)
         feed.playCluster(seconds: 20, primary: 2)
-        feed.session.type("\tjppg-2 role\nppg-2 lag\n")
+        feed.session.type("\tjjppg-2 role\nppg-2 lag\n")
         let pins = feed.watch.pins
         #expect(pins.map(\.id.name) == ["/service/pg/members/pg-2 .role", "/service/pg/members/pg-2 .lag"])
         #expect(pins.first?.samples.map(\.text) == ["replica", "primary"] && pins.last?.samples.count == 50)
