@@ -55,7 +55,12 @@ import Testing
             if trouble == .hidden { cluster.hidden = delay }
         }
 
+        mutating func hear(_ event: DataEvent) {
+            history.hear(event, cluster: state, at: Moment(milliseconds: second * 1_000))
+        }
+
         var diagnosis: LatencyDiagnosis { .foremost(history, cluster: state, at: second) }
+        var text: LatencyText { LatencyText(diagnosis, history, zone: 0) }
     }
 
     private static let parts: [Trouble: LatencySuspect.Kind] = [
@@ -115,6 +120,76 @@ import Testing
         #expect(!run.diagnosis.isSlower && run.diagnosis.earlier?.seconds == since..<since + 5)
         let past = LatencyDiagnosis.foremost(run.history, cluster: run.state, at: run.second, cursor: since..<since + 1)
         #expect(past.causes.map(\.kind) == [.network])
+    }
+
+    @Test(arguments: [false, true], [3, 8, 40] as [Int64])
+    func silenceIsNotHealth(hangs: Bool, seconds: Int64) {
+        var run = Run(.ours)
+        run.play(seconds: 12)
+        let event = run.cluster.hang(from: run.second)
+        if hangs { run.hear(event) }
+        run.second += seconds
+        let (diagnosis, text) = (run.diagnosis, run.text.measurement(isPast: false)[0])
+        #expect(diagnosis.meanNow == nil && diagnosis.meanBefore != nil && diagnosis.suspects.last?.now == 0)
+        #expect(text.hasPrefix(hangs ? "No puts have been answered for \(seconds) s" : "No puts were measured since"))
+        #expect(text.hasSuffix("has waited \(seconds) s.") == hangs)
+    }
+
+    @Test func aMemberThatStopsIsNamedForItsCalls() {
+        var run = Run(.etcdExtensive)
+        run.play(seconds: 12)
+        run.second += 5
+        let text = run.text.measurement(isPast: false)[0]
+        #expect(text == "No puts have been measured for 5 s: n3, which got them, does not answer.")
+    }
+
+    @Test func programsComeBeforeTheNoiseOfOwnReads() {
+        var run = Run(.etcdExtensive)
+        run.play(seconds: 8)
+        run.begin(.hidden, 200_000)
+        run.begin(.process, 15_000)
+        run.play(seconds: 6)
+        #expect(run.diagnosis.scope.subject != .ownReads && run.diagnosis.causes.isEmpty)
+        let text = run.text.explanation(namesFirstCause: true)[0]
+        #expect(text.hasPrefix("The added time is unexplained. The slow calls go to n3."))
+    }
+
+    /// - Parameter means: the milliseconds of each second. 0: no call has ended.
+    private static func slowdowns(_ means: [(milliseconds: Int, seconds: Int)]) -> [Slowdown] {
+        let all: [Int] = means.flatMap { Array(repeating: $0.milliseconds * 1_000, count: $0.seconds) }
+        let slots = all.enumerated().filter { $0.element > 0 }.map {
+            LatencySeries.Slot(second: Int64($0.offset), histogram: TimedCluster.histogram([$0.element]))
+        }
+        return Slowdown.all(in: slots)
+    }
+
+    @Test func aStallIsDatedFromItsStart() {
+        let found = Self.slowdowns([(10, 10), (0, 7), (7_050, 1), (10, 3)]).map(\.seconds)
+        #expect(found == [10..<18])
+    }
+
+    @Test(arguments: [10, 60])
+    func aSecondSlowdownHasItsOwnStartAndACleanTimeBefore(between: Int) throws {
+        let found = Self.slowdowns([(10, 10), (220, 10), (between, 10), (880, 5)])
+        let last = try #require(found.last)
+        #expect(found.count == 2 && last.seconds == 30..<35 && !last.before.overlaps(10..<20))
+    }
+
+    @Test func aSmallLoadCanGrow() {
+        #expect(LatencySuspect(kind: .load, before: 1, now: 20).hasGrown)
+    }
+
+    @Test func tracesAreMentionedBesideTheStoresPart() throws {
+        var run = Run(.etcdBasic)
+        run.play(seconds: 5)
+        let seconds = run.second - 10..<run.second
+        #expect(run.text.traces(in: seconds).isEmpty)
+        var line = LogLine(
+            at: Moment(milliseconds: seconds.lowerBound * 1_000), node: run.cluster.leader, level: .info,
+            part: "", text: "")
+        line.trace = LoggedTrace(message: "trace[7] put", fields: [("duration", "220ms")])
+        run.hear(.logs([line]))
+        #expect(run.text.traces(in: seconds).last == "etcd's log has puts of up to 220 ms.")
     }
 
     @Test func twoSlowSecondsAreNoise() {

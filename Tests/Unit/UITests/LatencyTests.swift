@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckLedger
 import Testing
 @testable import QuarterdeckFailoverScreens
 @testable import QuarterdeckModel
@@ -238,7 +239,58 @@ extension Sample {
     @Test func oldFiguresAreNotCurrent() {
         var session = LatencyScene.play(.live, Size(columns: 120, rows: 36))
         session.wait(20_000)
-        #expect(session.screen.contains("Nothing was timed in the last 10 s.") && !session.screen.contains("! network"))
+        #expect(session.screen.contains("No puts were measured since") && !session.screen.contains("! network"))
+    }
+
+    private static func healthy(seconds: Int = 12) -> (Session, TimedCluster) {
+        var session = Session(Size(columns: 120, rows: 36))
+        session.tell(.cluster(session.model.cluster))
+        session.press(KeyPress("5"))
+        var cluster = TimedCluster(.ours, session.model.cluster, seed: 1, at: session.model.now)
+        for _ in 0..<seconds {
+            let events = cluster.play(second: session.model.now.second)
+            session.wait(1_000)
+            for event in events { session.tell(event) }
+        }
+        return (session, cluster)
+    }
+
+    @Test func callsThatHangHaveNoRate() {
+        let (start, cluster) = Self.healthy()
+        var session = start
+        #expect(session.screen.contains("[put 6/s]"))
+        let event = cluster.hang(from: session.model.now.second)
+        session.wait(5_000)
+        session.tell(event)
+        let screen = session.screen
+        #expect(screen.contains("! No puts have been answered for 5 s.") && screen.contains("[put 0/s]"), "\(screen)")
+    }
+
+    @Test func anAlertThatThePresentContradictsIsNotShown() {
+        var session = Self.healthy().0
+        let alert = Alert(
+            .slowPeers, .warning, subject: "n3", since: session.model.now, reason: "n3's links are slow.", remedy: "")
+        session.tell(.alerts(AlertNews(active: [alert])))
+        #expect(session.model.latencyScreen.clusterSentence.line.texts.contains("n3's links are slow."))
+        let sentence = session.model.latencyScreen.sentence
+        #expect(sentence.line.texts[0].hasPrefix("Puts take") && sentence.next == nil)
+    }
+
+    @Test func aDelayOfProgramsIsNamedAndHealedFaultsHaveOneLabel() {
+        var (session, cluster) = Self.healthy(seconds: 3)
+        let now = session.model.now
+        let delay = Fault.client(ClientFault(rule: "all", .delay(milliseconds: 200)))
+        let disk = Fault.disk(cluster.followers[0], .slow(milliseconds: 1))
+        session.tell(.faults([ActiveFault(id: 1, fault: delay, since: now), .init(id: 2, fault: disk, since: now)]))
+        #expect(session.screen.contains("The nodes' times do not include a fault that is on: every program delayed"))
+        for second in 0..<40 {
+            if second == 20 { session.tell(.faults([])) }
+            let events = cluster.play(second: session.model.now.second)
+            session.wait(1_000)
+            for event in events { session.tell(event) }
+        }
+        let row = session.screen.split(separator: "\n").first { $0.hasPrefix("  events") } ?? ""
+        #expect(row.ranges(of: "healed").count == 1, "\(row)")
     }
 
     @Test func theFormRefusesWhatCannotBe() {

@@ -99,6 +99,14 @@ struct TimedCluster {
         return [.samples(members.map { sample(of: $0, ways, second) }), .clients(.reports([ledger.nextReport()]))]
     }
 
+    /// The program begins a put that gets no answer. The event is the ledger's report, one second later.
+    func hang(from second: Int64) -> DataEvent {
+        ledger.now = second * 1_000_000
+        _ = program.begin(.put, ScriptedProgram.putRequest("/orders/1"))
+        ledger.now += 1_000_000
+        return .clients(.reports([ledger.nextReport()]))
+    }
+
     static func histogram(_ times: [Int], bounds: [Int] = LatencyHistogram.fineBounds) -> LatencyHistogram {
         var histogram = LatencyHistogram(boundsMicroseconds: bounds)
         for time in times { histogram.record(microseconds: time) }

@@ -256,8 +256,10 @@ struct CallPath {
     private func process(_ figure: Figure, disks: Figure, isProbed: Bool) -> Part {
         let (owners, adds) = served(figure, alsoAt: leader)
         var suspect = suspect(.process, figure, of: owners)
-        let names = Format.list(owners.map(name))
-        suspect.phrase = isProbed ? "the process of \(names), which answers late" : "the queue on \(names)"
+        let names = Format.list(owners.map(name).sorted())
+        let late =
+            owners.count > 1 ? "the processes of \(names), which answer" : "the process of \(names), which answers"
+        suspect.phrase = isProbed ? "\(late) late" : "the queue\(owners.count > 1 ? "s" : "") on \(names)"
         if isUnknown(suspect) { suspect.gap = "not measured yet: no call was timed" }
         // etcd checks a user in its store, which a slow commit locks.
         if isEtcd, suspect.hasGrown, owners.allSatisfy({ disks.growth(of: $0) > figure.growth(of: $0) }) {

@@ -21,6 +21,10 @@ package struct LatencyDiagnosis: Hashable, Sendable {
     package let slowdown: Slowdown?
     /// The last one that ended before `now` did.
     package let earlier: Slowdown?
+    /// No call has been measured lately. `now` is then a part of that time.
+    package let silence: Silence?
+    /// The members that got the slower calls. Empty if they are not known.
+    package let slowMembers: [String]
     /// In a fixed order.
     package let suspects: [LatencySuspect]
 
@@ -39,13 +43,17 @@ package struct LatencyDiagnosis: Hashable, Sendable {
         let all = Slowdown.all(in: history.slots(keys, min(second, now.lowerBound - Self.memorySeconds)..<second))
         slowdown = all.last { $0.seconds.overlaps(now) && (cursor != nil || !$0.isOver) }
         earlier = all.last { $0.isOver && $0.seconds.upperBound <= now.upperBound }
-        if let slowdown {
+        silence = cursor == nil ? Silence(history, scope, keys: keys, cluster: cluster, at: second) : nil
+        if let silence {
+            now = now.clamped(to: silence.seconds)
+        } else if let slowdown {
             now = now.clamped(to: slowdown.seconds)
         } else if cursor == nil, let earlier, now.contains(earlier.seconds.upperBound) {
             now = earlier.seconds.upperBound..<now.upperBound
         }
         self.now = now
-        let recent = now.lowerBound - Self.beforeSeconds..<now.lowerBound
+        let end = silence?.seconds.lowerBound ?? now.lowerBound
+        let recent = end - Self.beforeSeconds..<end
         let isAfter = earlier.map { recent.overlaps($0.seconds) || $0.seconds.upperBound == now.lowerBound } ?? false
         before = baseline ?? slowdown?.before ?? (isAfter ? earlier?.before : nil) ?? recent
         (meanBefore, meanNow) = (history.level(keys, before), history.level(keys, now))
@@ -55,6 +63,10 @@ package struct LatencyDiagnosis: Hashable, Sendable {
             added = meanNow - meanBefore
         }
         isSlower = added > 0
+        let (usual, keys, isCalled) = (meanBefore ?? 0, keys, added > 0 && source != .store)
+        let slowKeys = keys.filter { isCalled && Slowdown.isSlow(history.level([$0], now) ?? 0, usual: usual) }
+        let nodes = Set(slowKeys.map(\.node))
+        slowMembers = nodes.contains(0) ? [] : cluster.members.filter { nodes.contains($0.id) }.map(\.name)
         let path = CallPath(history, scope, keys: keys, source: source, cluster: cluster, before: before, now: now)
         suspects = path.suspects(sharing: added)
     }
@@ -63,8 +75,10 @@ package struct LatencyDiagnosis: Hashable, Sendable {
     package var causes: [LatencySuspect] { suspects.filter { $0.percent > 0 }.sorted { $0.percent > $1.percent } }
     package var unexplainedPercent: Int { 100 - suspects.reduce(0) { $0 + $1.percent } }
 
-    /// The diagnosis that matters most: of the calls that lose the most time, or else of the first kind that has calls.
-    /// The observer's own reads count only if no program's calls are slower.
+    private var added: Int { (meanNow ?? 0) - (meanBefore ?? 0) }
+
+    /// The diagnosis that matters most: of calls that hang, of those that lose the most time, or else of the first kind
+    /// that has calls. The observer's own reads count only if no program's calls are slower, or if they explain them.
     package static func foremost(
         _ history: LatencyHistory, program: String? = nil, node: MemberID? = nil, cluster: ClusterState,
         at second: Int64, cursor: Range<Int64>? = nil, baseline: Range<Int64>? = nil
@@ -74,16 +88,30 @@ package struct LatencyDiagnosis: Hashable, Sendable {
             return LatencyDiagnosis(history, scope, cluster: cluster, at: second, cursor: cursor, baseline: baseline)
         }
         let all = history.subjects(program: program, members: cluster.members.map(\.id), at: second).map(judge)
+        let isAnyAnswered = all.contains { $0.meanNow != nil }
+        let hanging = all.filter { one in
+            guard let silence = one.silence, let evidence = silence.evidence else { return false }
+            if case .openCall = evidence { return true }
+            // Beside calls that are answered, weaker evidence counts only for a while.
+            return !isAnyAnswered || one.scope.subject != .ownReads && silence.seconds.count < beforeSeconds
+        }
+        let latest = hanging.compactMap { $0.silence?.seconds.lowerBound }.max() ?? 0
+        let first = hanging.first { latest - ($0.silence?.seconds.lowerBound ?? 0) <= Silence.leastSeconds }
+        if let first { return first }
         let slower = all.filter(\.isSlower)
-        // A part of the calls, or a slowdown without a cause, says less than any other.
+        // A part of the calls says less than whole calls, and least without a cause.
         func rank(_ one: LatencyDiagnosis) -> (Int, Int, Double) {
             let isWhole = one.scope.subject != .ownReads && one.scope.subject != .calls(.other) && one.source != .store
-            let added = Double((one.meanNow ?? 0) - (one.meanBefore ?? 0))
             let rate = isWhole ? max(1, history.rate(one.keys, one.now) ?? 0) : 1
-            return (one.causes.isEmpty ? 0 : 1, isWhole ? 1 : 0, added * Double(rate))
+            return (isWhole ? 1 : 0, isWhole || !one.causes.isEmpty ? 1 : 0, Double(one.added) * Double(rate))
         }
-        if let worst = slower.max(by: { rank($0) < rank($1) }) { return worst }
-        if let first = all.first(where: { $0.meanNow != nil }) ?? all.first { return first }
+        if let worst = slower.max(by: { rank($0) < rank($1) }) {
+            let alike = slower.filter { !$0.causes.isEmpty && $0.added * 3 >= worst.added * 2 }
+                .filter { $0.added <= worst.added * 2 }
+            return worst.causes.isEmpty ? alike.max { rank($0) < rank($1) } ?? worst : worst
+        }
+        let current = all.first { $0.meanNow != nil || $0.silence?.seconds.count ?? .max < Int(nowSeconds) }
+        if let first = current ?? all.first { return first }
         return judge(cluster.kind == .attached && history.source != .ledger ? .members(.walFsync) : .calls(.put))
     }
 }

@@ -18,6 +18,14 @@ package struct LatencyHistory: Hashable, Sendable {
         package var until: Moment?
     }
 
+    /// The oldest call of a program that has no answer yet.
+    package struct Wait: Hashable, Sendable {
+        package var program: String
+        package var since: Int64
+        /// The members that the program is connected to.
+        var members: [MemberID]
+    }
+
     private struct Reign: Hashable {
         var leader: MemberID
         var since: Int64
@@ -50,6 +58,11 @@ package struct LatencyHistory: Hashable, Sendable {
     package private(set) var version = 0
     /// The last sequence number of each ledger.
     private var ledgers: [String: Int] = [:]
+    /// From the last report of each ledger that still answers.
+    private var waits: [String: [Wait]] = [:]
+    /// The ledgers that have stopped answering. While there is one, a second without calls is not a known zero.
+    private var lostLedgers: Set<String> = []
+    private var isWorkloadOn = false
     /// The last second for which a ledger has listed a call of the workload.
     private var workloadInLedgerAt: Int64 = 0
     private var reigns: [Reign] = []
@@ -72,6 +85,7 @@ package struct LatencyHistory: Hashable, Sendable {
             let mark = slow.mark
             for report in reports { take(report) }
             slow.join(callsAfter: mark)
+        case .clients(.lost(let life)): if waits.removeValue(forKey: life) != nil { lostLedgers.insert(life) }
         case .logs(let lines): for line in lines { take(line) }
         default: break
         }
@@ -149,6 +163,7 @@ package struct LatencyHistory: Hashable, Sendable {
     private mutating func take(_ sample: WorkloadSample) {
         version += 1
         let second = sample.at.advanced(byMilliseconds: -500).second
+        isWorkloadOn = !sample.isFinal
         add(sample.queue, LatencyKey(.workloadQueue), second)
         // The sample does not count its failures by kind.
         let failedGets = min(sample.failedCalls, sample.slow.count { $0.operation == "get" && $0.error != nil })
@@ -173,7 +188,14 @@ package struct LatencyHistory: Hashable, Sendable {
 
     private mutating func take(_ report: LedgerReport) {
         version += 1
-        if ledgers.count >= Self.listLimit, ledgers[report.life] == nil { ledgers = [:] }
+        if ledgers.count >= Self.listLimit, ledgers[report.life] == nil { (ledgers, waits) = ([:], [:]) }
+        // A new ledger is that of a node that has started again.
+        lostLedgers = ledgers[report.life] == nil ? [] : lostLedgers.subtracting([report.life])
+        waits[report.life] = report.programs.filter { $0.waitingSince > 0 && (isWorkloadOn || !$0.isConsole) }.map {
+            Wait(
+                program: $0.isConsole ? Self.workloadName : $0.identity.title,
+                since: $0.waitingSince.clamped(to: Bounds.microseconds) / 1_000_000, members: $0.members)
+        }
         let known = ledgers[report.life] ?? 0
         ledgers[report.life] = max(known, report.sequence)
         for program in report.programs {
@@ -329,12 +351,41 @@ package struct LatencyHistory: Hashable, Sendable {
         return sum
     }
 
-    /// Records a second, over the time in which they were collected. nil: there are none.
+    /// The oldest open call of a scope's programs, if it has waited for seconds.
+    package func longestWait(of scope: LatencyScope, at second: Int64) -> Wait? {
+        let own = waits.values.joined().filter { wait in
+            wait.program == scope.program ?? wait.program && scope.node.map(wait.members.contains) != false
+        }
+        return own.filter { second - $0.since >= Silence.leastSeconds }
+            .min { ($0.since, $0.program) < ($1.since, $1.program) }
+    }
+
+    /// The second from which every call of these series is counted, so that a second without a slot had none.
+    package func countedSince(_ keys: [LatencyKey]) -> Int64? {
+        let isCounted = keys.allSatisfy { key in
+            switch key.what {
+            case .calls(_, .ledger), .calls(_, .workload), .program: true
+            default: false
+            }
+        }
+        return isCounted && lostLedgers.isEmpty ? keys.compactMap { series[$0]?.fine.first?.second }.min() : nil
+    }
+
+    /// Records a second, over the time in which they were collected. nil: not known.
     package func rate(_ keys: [LatencyKey], _ range: Range<Int64>, of figure: (Slot) -> Int = \.histogram.total) -> Int?
     {
         let slots = slots(keys, range)
-        guard let first = slots.first, let last = slots.last else { return nil }
-        let seconds = Int(last.second - first.second + first.span)
+        let counted = countedSince(keys)
+        guard let first = slots.first, let last = slots.last else {
+            return counted.flatMap { $0 < range.upperBound ? 0 : nil }
+        }
+        var (start, end) = (first.second + 1 - first.span, last.second + 1)
+        if let counted {
+            start = min(start, max(counted, range.lowerBound))
+            // The last seconds may not have been reported yet.
+            end = max(end, range.upperBound - Silence.leastSeconds + 1)
+        }
+        let seconds = Int(end - start)
         return (slots.reduce(0) { $0 + figure($1) } + seconds / 2) / seconds
     }
 }

@@ -25,7 +25,7 @@ package struct LatencySuspect: Hashable, Sendable {
     /// Its share of the time that the calls take longer. Above 0 only if its own figure has grown.
     package var percent = 0
 
-    package var hasGrown: Bool { gap == nil && Self.hasGrown(before, now, by: kind == .load ? 20 : 500) }
+    package var hasGrown: Bool { gap == nil && Self.hasGrown(before, now, by: kind == .load ? 2 : 500) }
 
     /// By half, and by more than noise.
     static func hasGrown(_ before: Int?, _ now: Int?, by least: Int = 500) -> Bool {

@@ -29,6 +29,7 @@ package struct LatencyText {
     /// The first sentence. Empty: there were no calls.
     /// - Parameter isPast: the diagnosis is about a cursor.
     package func measurement(isPast: Bool) -> [String] {
+        if let silence = diagnosis.silence { return texts(of: silence) }
         guard let now = diagnosis.meanNow else { return [] }
         guard diagnosis.isSlower, let before = diagnosis.meanBefore else { return level(now, isPast: isPast) }
         let factor = "\(Format.count((now + before / 2) / max(1, before))) times slower"
@@ -48,6 +49,45 @@ package struct LatencyText {
         let word = cause?.kind.rawValue ?? "unexplained"
         let brief = "\(title): \(change), \(word)"
         return ["\(claim): mean \(change).\(whole)", "\(claim): mean \(change).", "\(claim): \(change).", brief]
+    }
+
+    private func texts(of silence: Silence) -> [String] {
+        let (length, since) = (Format.span(seconds: Int64(silence.seconds.count)), clock(silence.seconds.lowerBound))
+        let none = diagnosis.scope.subject == .ownReads ? "None of \(subject)" : "No \(subject)"
+        let unanswered = "\(none) have been answered for \(length)"
+        switch silence.evidence {
+        case nil: return ["\(none) were measured since \(since).", "\(title): none since \(since)"]
+        case .openCall(let wait):
+            let call = Self.text(of: wait, at: silence.seconds.upperBound)
+            return ["\(unanswered). \(call)", "\(unanswered), and calls wait.", "Calls wait: no answer for \(length)"]
+        case .ownReads where diagnosis.scope.subject == .ownReads: return ["\(unanswered).", "No answer for \(length)"]
+        case .ownReads:
+            let fact = "\(none) have been measured for \(length)"
+            return ["\(fact), and this console's reads get no answer.", "\(fact).", "No answer for \(length)"]
+        case .members(let names):
+            let fact = "\(none) have been measured for \(length)"
+            let cause = "\(Format.list(names)), which got them, \(names.count > 1 ? "do" : "does") not answer"
+            return ["\(fact): \(cause).", "\(fact).", "No answer for \(length)"]
+        }
+    }
+
+    /// `A call of orders-api has waited 7 s.`
+    package static func text(of wait: LatencyHistory.Wait, at second: Int64) -> String {
+        "A call of \(wait.program) has waited \(Format.span(seconds: second - wait.since))."
+    }
+
+    /// The slow calls that etcd has traced, where the figures do not cover whole calls. Empty: there are none.
+    package func traces(in seconds: Range<Int64>) -> [String] {
+        guard diagnosis.source == .store || diagnosis.source == nil else { return [] }
+        let traced = history.slow.all.filter { call in
+            call.isTraced && call.kind != .other && call.member == diagnosis.scope.node ?? call.member
+                && seconds.contains(call.endSecond)
+        }
+        let own = traced.filter { diagnosis.scope.subject == .calls($0.kind) }
+        guard let worst = (own.isEmpty ? traced : own).max(by: { $0.microseconds < $1.microseconds }) else { return [] }
+        let count = Format.count(traced.count { $0.kind == worst.kind })
+        let fact = "etcd's log has \(worst.kind.plural) of up to \(Self.time(worst.microseconds))"
+        return ["Whole calls are slower: \(fact) (\(count) traced in \(seconds.count) s).", "\(fact)."]
     }
 
     private func level(_ mean: Int, isPast: Bool) -> [String] {
@@ -78,6 +118,9 @@ package struct LatencyText {
             return kinds.isEmpty ? nil : kinds.joined(separator: ", ")
         }
         var facts: [String] = []
+        if causes.isEmpty, case .calls = diagnosis.scope.subject, !diagnosis.slowMembers.isEmpty {
+            facts.append("The slow calls go to \(Format.list(diagnosis.slowMembers)).")
+        }
         if let load = diagnosis.suspects.last, load.hasGrown, let before = load.before, let now = load.now {
             facts.append("The load grew from \(Format.count(before)) to \(Format.count(now)) \(load.owner).")
         }

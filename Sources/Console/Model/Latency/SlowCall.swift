@@ -107,7 +107,7 @@ package struct SlowCall: Hashable, Sendable {
         let end = agreed + Int(way.work)
         let begun = (proposed + Int(way.logWrite)).clamped(to: agreed...end)
         steps.append(Step(title: way.isRead ? "read on \(own)" : "apply on \(own)", start: begun, length: end - begun))
-        let reply = isForwarded ? "reply by \(name(member))" : "reply"
+        let reply = isForwarded ? "\(own) → \(name(member)), reply" : "reply"
         return steps + [Step(title: reply, start: end, length: outside - lead)]
     }
 }

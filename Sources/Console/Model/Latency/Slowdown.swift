@@ -18,31 +18,80 @@ package struct Slowdown: Hashable, Sendable {
     /// Twice as long, and by enough that a person would care.
     static func isSlow(_ microseconds: Int, usual: Int) -> Bool { microseconds >= max(2 * usual, usual + 2_000) }
 
+    private typealias Level = (second: Int64, mean: Int)
+
+    /// A slowdown that has not ended yet.
+    private struct Open {
+        /// A fall and a new rise by this factor are two slowdowns, even if the calls were never as quick as usual.
+        private static let stepFactor = 3
+
+        var slowdown: Slowdown
+        var slowSeconds = 0
+        var normalInARow = 0
+        private var recent: [Level] = []
+        private var peak = 0
+        /// The lowest level after a fall from the peak.
+        private var lull: Int?
+
+        init(since: Int64, before: Range<Int64>) { slowdown = Slowdown(seconds: since..<since, before: before) }
+
+        /// - Returns: the part before a new rise, which this second has confirmed.
+        mutating func add(_ level: Level) -> Slowdown? {
+            // The calls of the first second may have hung for several.
+            slowSeconds += recent.isEmpty ? Int(level.second - slowdown.seconds.lowerBound) + 1 : 1
+            normalInARow = 0
+            slowdown.seconds = slowdown.seconds.lowerBound..<level.second + 1
+            recent = recent.suffix(Slowdown.leastSlow - 1) + [level]
+            let means = recent.map(\.mean)
+            guard means.count == Slowdown.leastSlow, let low = means.min(), let high = means.max() else { return nil }
+            if let lull, low >= lull * Self.stepFactor {
+                let start = slowdown.seconds.lowerBound
+                let since = Slowdown.start(of: recent[0], notBefore: start + 1)
+                slowdown.seconds = since..<level.second + 1
+                (peak, self.lull) = (low, nil)
+                return Slowdown(seconds: start..<since, before: slowdown.before, isOver: true)
+            }
+            peak = max(peak, low)
+            if high * Self.stepFactor <= peak { lull = min(high, lull ?? high) }
+            return nil
+        }
+    }
+
+    /// Calls count in the second in which they end. This is the one in which they began.
+    private static func start(of level: Level, notBefore limit: Int64) -> Int64 {
+        min(level.second, max(limit, level.second - Int64(level.mean / 1_000_000)))
+    }
+
     /// - Parameter slots: oldest first.
     static func all(in slots: [LatencySeries.Slot]) -> [Slowdown] {
         var found: [Slowdown] = []
-        var normal: [(second: Int64, mean: Int)] = []
-        var open: (slowdown: Slowdown, slow: Int, normal: Int)?
+        var normal: [Level] = []
+        var open: Open?
         for slot in slots {
             guard let mean = slot.histogram.mean else { continue }
             if normal.count >= usualCounts.lowerBound, let usual = normal.map(\.mean).median, isSlow(mean, usual: usual)
             {
-                let before = normal[0].second..<normal[normal.count - 1].second + 1
-                var slowdown = open?.slowdown ?? Slowdown(seconds: slot.second..<slot.second, before: before)
-                slowdown.seconds = slowdown.seconds.lowerBound..<slot.second + 1
-                open = (slowdown, (open?.slow ?? 0) + 1, 0)
+                if open == nil {
+                    let end = normal[normal.count - 1].second + 1
+                    // The time to compare with has no earlier slowdown in it.
+                    let clean = normal.filter { $0.second >= found.last?.seconds.upperBound ?? .min }
+                    let earlier = clean.count < usualCounts.lowerBound ? found.last?.before : nil
+                    let before = earlier ?? (clean.first ?? normal[0]).second..<end
+                    open = Open(since: start(of: (slot.second, mean), notBefore: end), before: before)
+                }
+                if let ended = open?.add((slot.second, mean)) { found.append(ended) }
                 continue
             }
-            open?.normal += 1
-            if let ended = open, ended.normal >= endingCount {
+            open?.normalInARow += 1
+            if let ended = open, ended.normalInARow >= endingCount {
                 var slowdown = ended.slowdown
                 slowdown.isOver = true
-                if ended.slow >= leastSlow { found.append(slowdown) }
+                if ended.slowSeconds >= leastSlow { found.append(slowdown) }
                 open = nil
             }
             if open == nil { normal = normal.suffix(usualCounts.upperBound - 1) + [(slot.second, mean)] }
         }
-        return found + (open.map { $0.slow >= leastSlow ? [$0.slowdown] : [] } ?? [])
+        return found + (open.map { $0.slowSeconds >= leastSlow ? [$0.slowdown] : [] } ?? [])
     }
 }
 

@@ -63,7 +63,7 @@ extension LatencyScreen {
                 let keys = latencyKeys(LatencyScope(subject, program: scope.program, node: scope.node))
                 // Every member applies every write.
                 let counted = diagnosis.source == .store && kind != .get ? keys.map { [$0] } : [keys]
-                let rate = counted.compactMap { latency.rate($0, judgedSeconds) }.max()
+                let rate = counted.compactMap { self.rate(of: $0) }.max()
                 text = kind.rawValue + (rate.map { " \(Format.short($0))/s" } ?? "")
             }
             return subject == scope.subject ? Span("[\(text)] ", .title, .bold) : Span(" \(text)  ", .dim)
@@ -199,6 +199,13 @@ extension LatencyScreen {
         if suspect.keys.isEmpty {
             values = (0..<axis.count).map { latency.counts[axis.start(of: $0).second]?.proposals }
         }
+        if suspect.kind == .load, let since = latency.countedSince(suspect.keys) {
+            let end = latency.quietSeconds(suspect.keys, at: now.second) == nil ? now.second - 2 : now.second
+            for column in values.indices where values[column] == nil {
+                let second = axis.start(of: column).second
+                if second >= since, second < end { values[column] = 0 }
+            }
+        }
         // One high second does not flatten the others, and a quiet figure stays low.
         let sorted = values.compactMap(\.self).sorted()
         let high = sorted.dropLast(min(2, sorted.count / 10)).last ?? 0
@@ -283,7 +290,9 @@ extension LatencyScreen {
             axis.column(of: min(mark.at.second, now.second - 1)).map { (mark, axis.cell(of: $0)) }
         }
         for (mark, cell) in placed { put(String(mark.glyph), at: [cell], .ink(mark.slot, .bold)) }
-        for (mark, cell) in placed {
+        for (index, (mark, cell)) in placed.enumerated() {
+            // Several faults may be healed at once.
+            if placed[..<index].contains(where: { $0.0.label == mark.label && abs($0.1 - cell) <= 1 }) { continue }
             put(" \(mark.label) ", at: [cell + 1, cell - mark.label.cellWidth - 2], .ink(.dim))
         }
         let start = state.cursor?.second ?? diagnosis.slowdown?.seconds.lowerBound

@@ -51,20 +51,76 @@ struct LatencyScreen: Screen {
                 .bad, "The workload found \(count) that broke the guarantees.", "Writes were lost, or reads were wrong."
             )
         }
-        let trouble = clusterSentence
+        let trouble = presentTrouble
         guard trouble.tone != .bad || state.cursor != nil, let diagnosis = state.diagnosis else { return trouble }
         let text = LatencyText(diagnosis, latency, zone: timeZoneOffsetSeconds)
         let texts = text.measurement(isPast: state.cursor != nil)
         guard !texts.isEmpty else { return trouble.tone == .warning ? trouble : silence }
+        if let silence = diagnosis.silence {
+            let line = Sentence.Line(tone: silence.evidence == nil ? .neutral : .warning, texts: texts)
+            let next = trouble.tone == .warning ? trouble.line : clientFault ?? slowDisk ?? lastSlowdown
+            return Sentence(line: line, next: next)
+        }
         let failed = latency.sum(diagnosis.keys, diagnosis.now)?.failed ?? 0
         let facts = failed > 0 ? [[Span("\(Format.count(failed)) failed", .bad)]] : []
         guard diagnosis.isSlower else {
-            let next = trouble.tone == .warning ? trouble.line : slowDisk ?? lastSlowdown
-            return Sentence(line: Sentence.Line(tone: .neutral, texts: texts), facts: facts, next: next)
+            let traces = text.traces(in: judgedSeconds)
+            let traced = traces.isEmpty ? nil : Sentence.Line(tone: .warning, texts: traces)
+            let problem = trouble.tone == .warning ? trouble.line : nil
+            let next = [openCall(diagnosis), traced, clientFault, problem, slowDisk, lastSlowdown].compactMap(\.self)
+            return Sentence(line: Sentence.Line(tone: .neutral, texts: texts), facts: facts, next: next.first)
         }
         let width = size.columns - 2 * Rect.marginColumns
-        let next = Sentence.Line(tone: .neutral, texts: text.explanation(namesFirstCause: texts[0].cellWidth <= width))
+        let reasons = text.explanation(namesFirstCause: texts[0].cellWidth <= width)
+        let note = (openCall(diagnosis) ?? clientFault)?.texts.last
+        let noted = note.map { note in reasons.map { $0.isEmpty ? note : "\($0) \(note)" } } ?? []
+        let next = Sentence.Line(tone: .neutral, texts: noted + reasons)
         return Sentence(line: Sentence.Line(tone: .warning, texts: texts), facts: facts, next: next)
+    }
+
+    /// The cluster's sentence without the alerts that the present figures contradict. Alerts look back for minutes.
+    private var presentTrouble: Sentence {
+        guard world.alerts.contains(where: isOutdated) else { return clusterSentence }
+        var present = world
+        present.alerts.removeAll(where: isOutdated)
+        return LatencyScreen(state: state, world: present, others: others, console: console).clusterSentence
+    }
+
+    private func isOutdated(_ alert: Alert) -> Bool {
+        let figure: LatencySource
+        let limit: Int
+        switch alert.rule {
+        case .slowFsync: (figure, limit) = (.walFsync, LatencyHistory.fsyncLimitMicroseconds)
+        case .slowCommit: (figure, limit) = (.backendCommit, AlertRules.commitLimitMicroseconds)
+        case .slowPeers: (figure, limit) = (.peerRoundTrip, AlertRules.roundTripLimitMicroseconds)
+        default: return false
+        }
+        let member = cluster.members.first { $0.name == alert.subject }
+        let own = member.flatMap { latencySum(figure, of: $0.id, seconds: LatencyDiagnosis.nowSeconds) }
+        let row = state.diagnosis?.suspects.first { $0.kind == .network && $0.gap == nil }
+        let present = own?.quantile(0.99) ?? (figure == .peerRoundTrip && state.cursor == nil ? row?.now : nil)
+        return present.map { $0 <= limit } ?? false
+    }
+
+    /// One program may hang while the calls of the others are answered.
+    private func openCall(_ diagnosis: LatencyDiagnosis) -> Sentence.Line? {
+        guard state.cursor == nil, let wait = latency.longestWait(of: diagnosis.scope, at: now.second) else {
+            return nil
+        }
+        return Sentence.Line(tone: .warning, texts: [LatencyText.text(of: wait, at: now.second)])
+    }
+
+    /// A fault between a program and the nodes is outside the time that they measure.
+    private var clientFault: Sentence.Line? {
+        let active = faults.last { active in
+            guard case .client(let fault) = active.fault else { return false }
+            return fault.effect != .reset && fault.effect != .loseAnswer
+        }
+        guard state.cursor == nil, let active else { return nil }
+        let fault = faultLine(active.fault)
+        return Sentence.Line(
+            tone: .warning,
+            texts: ["The nodes' times do not include a fault that is on: \(fault).", "Not in these times: \(fault)."])
     }
 
     private var silence: Sentence {

@@ -13,7 +13,7 @@ extension LatencyScreen {
         }
 
         var id: ID
-        var perSecond: Int
+        var perSecond: Int?
         var sum: LatencySeries.Slot
     }
 
@@ -26,9 +26,15 @@ extension LatencyScreen {
         return (all + [Caller.ID(subject: .ownReads)]).compactMap { id in
             let keys = latencyKeys(LatencyScope(id.subject, program: id.program, node: state.choices.node))
             return latency.sum(keys, seconds).map {
-                Caller(id: id, perSecond: latency.rate(keys, seconds) ?? 0, sum: $0)
+                Caller(id: id, perSecond: rate(of: keys), sum: $0)
             }
         }
+    }
+
+    /// Calls a second. Once they have stopped, those before do not count.
+    func rate(of keys: [LatencyKey]) -> Int? {
+        let quiet = state.cursor == nil ? latency.quietSeconds(keys, at: now.second) : nil
+        return latency.rate(keys, quiet ?? judgedSeconds)
     }
 
     private var judgedText: String {
@@ -47,7 +53,7 @@ extension LatencyScreen {
             Column("CALL", 5, rank: 0) {
                 if case .calls(let kind) = $0.id.subject { .text(kind.rawValue) } else { .text("get") }
             },
-            Column("/S", 5, .right, rank: 3) { .text(Format.short($0.perSecond), .dim) },
+            Column("/S", 5, .right, rank: 3) { .text($0.perSecond.map { Format.short($0) }, .dim) },
             Column("p50", 9, .right, rank: 2) { .spans([Self.time($0.sum, 0.5)]) },
             Column("p99", 9, .right, rank: 0) { .spans([Self.time($0.sum, 0.99)]) },
             Column("SLOWEST", 9, .right, rank: 4) { .spans([Self.time($0.sum.maximum)]) },
