@@ -14,12 +14,29 @@ struct ForegroundCommand {
     private let sharesOutput: Bool
 
     /// - Throws: `CommandFailure` with a shell's status for a program that cannot be run.
-    static func resolve(_ command: [String]) throws -> [String] {
+    static func resolve(_ command: [String], searchPath: String? = nil) throws -> [String] {
         do {
-            return try ProgramPath.resolve(command)
+            return try ProgramPath.resolve(command, searchPath: searchPath)
         } catch {
             throw CommandFailure(description: error.description, status: error.status)
         }
+    }
+
+    /// The same for a command that may begin with words NAME=VALUE. These stay in the result.
+    static func resolve(afterAssignments command: [String]) throws -> [String] {
+        let assignments = command.prefix(while: isAssignment)
+        guard assignments.count < command.count else {
+            throw CommandFailure(
+                description: "give a command after the variables, such as: -- DEBUG=1 ./orders-api", status: EX_USAGE)
+        }
+        let searchPath = assignments.last { $0.hasPrefix("PATH=") }.map { String($0.trimmingPrefix("PATH=")) }
+        return try assignments + resolve(Array(command[assignments.endIndex...]), searchPath: searchPath)
+    }
+
+    /// `./a=b` is a program. `become_command` has the same rule.
+    private static func isAssignment(_ word: String) -> Bool {
+        let name = word.utf8.prefix { $0 != UInt8(ascii: "=") }
+        return !name.isEmpty && name.count < word.utf8.count && !name.contains(UInt8(ascii: "/"))
     }
 
     /// Forks its process, which waits for `run`. Call it on the main thread, before any other thread exists.
@@ -29,7 +46,7 @@ struct ForegroundCommand {
     ///   - sharesOutput: the playground also prints to standard output.
     init(_ command: [String], sharesOutput: Bool) throws {
         self.sharesOutput = sharesOutput
-        path = command[0]
+        path = command.first { !Self.isAssignment($0) } ?? ""
         process = qd_foreground_prepare(CommandLine.unsafeArgv, CommandLine.argc - Int32(command.count))
         if process < 0 { throw failure(-process) }
     }

@@ -69,7 +69,7 @@ struct PlaygroundCommand: ParsableCommand {
     private func start(_ environment: [String: String]) throws {
         let network = container.network
         let faultPort = try container.faultPort(environment, network: network, isReadOnly: console.isReadOnly)
-        let program = command.isEmpty ? [] : try ForegroundCommand.resolve(command)
+        let program = command.isEmpty ? [] : try ForegroundCommand.resolve(afterAssignments: command)
         let foreground = try program.isEmpty ? nil : ForegroundCommand(program, sharesOutput: console.plain)
         let hasTerminal = isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1
         let printsJSON = program.isEmpty && !hasTerminal && !console.plain
@@ -88,6 +88,7 @@ struct PlaygroundCommand: ParsableCommand {
         // The console alone needs no leader.
         let needsSetup = setup.seed != nil || options.usesAuth || printsJSON || !program.isEmpty || readyFile != nil
         var companions: [any PlaygroundCompanion] = needsSetup || sample.isOn ? [setup] : []
+        companions.append(PlaygroundStartingData.Leftovers(mailbox: mailbox))
         // `reset data` returns to the shop's configuration, without the leases of its services.
         if sample.isOn { companions.append(SampleShop.Configuration()) }
         companions.append(PlaygroundStartingData(snapshot: setup.seed?.snapshot))

@@ -81,7 +81,9 @@ struct PlaygroundSeed: Sendable {
                 let input = try FileInput(given, read, words: words, mapping: mapping)
                 (name, source) = (input.file.name, .file(input))
             } catch let failure as CommandFailure {
-                throw CommandFailure(description: "--from \(failure.description)")
+                let reason = failure.description.replacing(
+                    "| quarterdeck load -", with: "| quarterdeck playground --from -")
+                throw CommandFailure(description: "--from \(reason)")
             }
         } else {
             guard try ClusterNames().cluster(in: [given]) != nil || given.contains(":") else {

@@ -6,6 +6,18 @@ import Synchronization
 /// Keeps the data for `reset data`, after the setup and before any program. At the end it heals a full quota and stolen
 /// locks, since the data may be kept.
 final class PlaygroundStartingData: PlaygroundCompanion {
+    /// Ends the faults that a killed playground has left. It comes before any companion that writes keys.
+    struct Leftovers: PlaygroundCompanion {
+        let mailbox: Mailbox
+
+        func begin(on playground: RunningPlayground) async {
+            do { try await playground.board.data?.endLeftovers() } catch {
+                let text = "a full quota or a stolen lock of the last run may still be on: \(error)"
+                mailbox.post(.notice(text, isBad: true))
+            }
+        }
+    }
+
     private let snapshot: String?
     private let running = Mutex<RunningPlayground?>(nil)
 

@@ -26,6 +26,7 @@ package enum PlaygroundLauncher {
         let places = try keeper.kept.map { try claim($0.nodes, in: keeper, claims) } ?? newNodes(options, claims)
         let nodes = places.map(\.hosted)
         if let directory = options.dataDirectory { try check(directory, for: nodes) }
+        try PlaygroundCredentials.refuseForeignFiles(options)
         try keeper.begin(options, nodes: places)
         let directory = try options.dataDirectory ?? TemporaryDirectory.make()
         let isTemporary = options.dataDirectory == nil

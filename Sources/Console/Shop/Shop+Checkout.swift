@@ -16,6 +16,7 @@ extension Shop {
         async let following: Void = retrying("following the rate", checkout.followRate)
         await retrying("writing orders", checkout.writeOrders)
         await following
+        await checkout.revokeLeases()
     }
 
     /// nil: the text is not a rate.
@@ -27,7 +28,11 @@ extension Shop {
 }
 
 private final class Checkout: Sendable {
+    /// Six leases live at a time, and more after a failover, which renews them all.
+    private static let rememberedLeases = 24
+
     private let shop: Shop
+    private let leases = Mutex<[LeaseID]>([])
     private let rate = Mutex(0.0)
     private let lastOrder = Atomic(0)
 
@@ -62,11 +67,21 @@ private final class Checkout: Sendable {
             ordersDue -= Double(count)
             if leaseUsableUntil <= .now {
                 lease = try await shop.client.grantLease(ttlSeconds: 30).id
+                leases.withLock { $0 = $0.suffix(Self.rememberedLeases - 1) + [lease] }
                 leaseUsableUntil = .now + .seconds(5)
             }
             // Concurrent writes share a sync of the log, so a slow disk can keep the rate.
             try await withThrowingDiscardingTaskGroup { group in
                 for _ in 0..<count { group.addTask { [lease] in try await self.writeOrder(lease: lease) } }
+            }
+        }
+    }
+
+    /// Removes the orders at a clean stop. The client sends a revocation even from a cancelled task.
+    func revokeLeases() async {
+        await withDiscardingTaskGroup { group in
+            for lease in leases.withLock({ $0 }) {
+                group.addTask { _ = try? await self.shop.client.revokeLease(lease) }
             }
         }
     }

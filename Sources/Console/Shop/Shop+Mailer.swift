@@ -2,7 +2,7 @@ import Client
 
 // The mailer watches the orders. It has a bug on purpose: do not copy the way in which it registers.
 extension Shop {
-    func mailer(_ entry: String, _ address: String) async throws {
+    func mailer(_ entry: String, _ address: String) async {
         var lease = LeaseID.none
         await retrying("registering") {
             lease = try await client.grantLease(ttlSeconds: 5).id
@@ -10,10 +10,12 @@ extension Shop {
             log(Self.readyLine)
         }
         async let mailing: Void = retrying("watching the orders", sendMails)
-        try await renewUntilExpired(lease)
+        try? await renewUntilExpired(lease)
         // THE BUG: the lease has expired, and etcd has deleted the entry. The mailer continues, but other services
         // cannot find it any more. It should register again, as `EtcdClient.register` does.
         await mailing
+        // The mailer stops. The client sends a revocation even from a cancelled task.
+        if lease != .none { _ = try? await client.revokeLease(lease) }
     }
 
     private func renewUntilExpired(_ lease: LeaseID) async throws {

@@ -34,7 +34,7 @@ package struct Shop: Sendable {
         case .catalog: try await registered(entry, address, while: catalog)
         case .firstScheduler, .secondScheduler:
             try await registered(entry, address) { await scheduler(named: service.rawValue) }
-        case .mailer: try await mailer(entry, address)
+        case .mailer: await mailer(entry, address)
         }
     }
 

@@ -71,6 +71,64 @@ extension Integration.KeptPlaygroundTests {
         #expect(!FileManager.default.fileExists(atPath: scratch.file("d/n1")))
     }
 
+    @Test(arguments: [
+        "credentials/ca.crt", "credentials/server.crt", "credentials/server.key", "credentials/client.key",
+        "layout.json", "n1/notes", "n1.old/notes", "unfinished/n2/notes",
+    ])
+    func aFileOfTheUserStopsTheStart(name: String) async throws {
+        let scratch = try Scratch()
+        let file = URL(fileURLWithPath: scratch.file("d/" + name))
+        try FileManager.default.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
+        try write("mine", to: "d/" + name, in: scratch)
+        let before = try FileManager.default.subpathsOfDirectory(atPath: scratch.file("d")).sorted()
+        let refused = try await run(new(1) + ["--data-dir", "d", "--tls"], in: scratch)
+        #expect(refused.status == 1 && refused.errors.contains("Move them away"), "\(refused.errors)")
+        #expect(try FileManager.default.subpathsOfDirectory(atPath: scratch.file("d")).sorted() == before)
+        #expect(try String(contentsOf: file, encoding: .utf8) == "mine")
+    }
+
+    @Test func onlyOurOwnCertificatesAreMadeAgain() async throws {
+        let scratch = try Scratch()
+        let interrupt = "etcdctl put a b; rm d/credentials/client.key"
+        try await output(new(1) + ["--data-dir", "d", "--tls"], interrupt, in: scratch)
+        let replace = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -keyout server.key -out server.crt"
+        try await output(["--data-dir", "d"], "\(interrupt); cd d/credentials; \(replace)", in: scratch)
+        let refused = try await run(["--data-dir", "d"], in: scratch)
+        #expect(refused.status == 1 && refused.errors.contains(": server.crt, server.key."), "\(refused.errors)")
+    }
+
+    @Test func theFaultsOfAKilledPlaygroundEndAtItsNextStart() async throws {
+        let scratch = try Scratch()
+        let faults = """
+            for key in /stolen /mine; do etcdctl put $key x --lease $(etcdctl lease grant 600 | cut -d' ' -f2); done
+            quarterdeck fault steal lock /stolen
+            quarterdeck fault fill quota
+            echo faults are on
+            exec sleep 600
+            """
+        let killed = try scratch.startQuarterdeck(
+            ["playground", "--data-dir", "d"] + new(1) + ["--", "sh", "-ec", faults])
+        try await eventually("the faults: \(killed.errors)", seconds: 120) { killed.output.contains("faults are on") }
+        try await killed.killNow()
+        let list = "etcdctl alarm list; etcdctl get / --prefix"
+        let script = "\(list); quarterdeck fault reset data >&2; \(list)"
+        #expect(try await output(["--data-dir", "d"], script, in: scratch) == "/mine\nx\n/mine\nx\n")
+    }
+
+    @Test func anAlarmOfAnotherCauseStaysUntilAReset() async throws {
+        let scratch = try Scratch()
+        // The snapshot brings the alarm. The lease makes the reset restore a snapshot.
+        let first = """
+            etcdctl lease grant 600
+            quarterdeck fault fill quota
+            ETCDCTL_ENDPOINTS=${ETCDCTL_ENDPOINTS%%,*} etcdctl snapshot save snapshot
+            """
+        let flags = try new(1)
+        try await output(flags, first, in: scratch)
+        let second = "etcdctl alarm list | grep -c NOSPACE; quarterdeck fault reset data >&2; etcdctl alarm list"
+        #expect(try await output(flags + ["--from", "snapshot", "--data-dir", "d"], second, in: scratch) == "1\n")
+    }
+
     @Test func aVoterThatTheQuorumNeedsIsNamed() async throws {
         let scratch = try Scratch()
         let port = try TestPorts.base(2)
@@ -137,7 +195,23 @@ extension Integration.KeptPlaygroundTests {
         _ = try terminal.waitForExit(seconds: 120)
     }
 
+    @Test func whatNeedsRootNamesTheLoginAsItsCause() async throws {
+        let scratch = try Scratch()
+        try await output(new(1) + ["--data-dir", "d"], Self.enableLogins, in: scratch)
+        let reset = try await run(["--data-dir", "d"], "quarterdeck fault reset data", in: scratch)
+        #expect(reset.errors.contains("data are unchanged") && reset.errors.contains("auth disable"), "\(reset.errors)")
+        let sample = try await run(["--data-dir", "d", "--sample"], in: scratch)
+        #expect(sample.status == 1 && sample.errors.contains("their own users"), "\(sample.errors)")
+    }
+
     // MARK: --from
+
+    @Test func aCompressedSourceIsAdvisedToComeThroughAPipe() async throws {
+        let scratch = try Scratch()
+        try Data([0x1f, 0x8b, 8, 0]).write(to: URL(fileURLWithPath: scratch.file("keys.yaml.gz")))
+        let refused = try await run(new(1) + ["--from", "keys.yaml.gz"], in: scratch)
+        #expect(refused.errors.contains("| quarterdeck playground --from -"), "\(refused.errors)")
+    }
 
     /// Each source is refused with advice, and the advised flag makes it work.
     @Test func theAdviceOfFromCanBeFollowed() async throws {

@@ -216,6 +216,33 @@ extension Integration.ShopTests {
         try await second.end()
     }
 
+    @Test func theShopBeginsAnewOnEarlierData() async throws {
+        let shop = try await Playground(["--sample"], in: Scratch())
+        for phrase in ["reset data", "restore snapshot"] {
+            try await shop.client.put(rateKey, "0")
+            try await shop.run("fault", phrase)
+            try await eventually("all entries after \(phrase)", seconds: 60) {
+                (try? await shop.registered()) == services
+            }
+            try await shop.awaitOrders(5)
+        }
+        try await shop.end()
+    }
+
+    @Test func aCleanStopLeavesNoLease() async throws {
+        let (scratch, port) = (try Scratch(), try TestPorts.base(3))
+        let flags = ["--data-dir", scratch.file("kept")]
+        let shop = try await Playground(flags + ["--sample"], port: port, in: scratch)
+        try await shop.awaitOrders(5)
+        // No grant may be in flight at the stop.
+        try await shop.client.put(rateKey, "0")
+        try await shop.awaitReport()
+        try await shop.end()
+        let later = try await Playground(flags, port: port, in: scratch)
+        #expect(try await later.client.leases().isEmpty)
+        try await later.end()
+    }
+
     @Test func aCommandFindsTheShopRunning() async throws {
         let script =
             "etcdctl get /shop/services/ --prefix --keys-only | grep -c /; quarterdeck fault reset client mailer"

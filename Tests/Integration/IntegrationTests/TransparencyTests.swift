@@ -30,6 +30,20 @@ extension Integration.TransparencyTests {
         #expect(status == 127 && process.errors.contains(reason), "\(process.errors)")
     }
 
+    @Test func leadingAssignmentsSetVariables() async throws {
+        let scratch = try Scratch()
+        try "#!/bin/sh\necho \"$A|$B|$ETCDCTL_ENDPOINTS|$1\"\n".write(
+            toFile: scratch.file("own"), atomically: false, encoding: .utf8)
+        chmod(scratch.file("own"), 0o755)
+        try #require(link(scratch.file("own"), scratch.file("a=b")) == 0)
+        let variables = ["A=0", "A=1=/2", "B=", "ETCDCTL_ENDPOINTS=mine"]
+        for program in [["PATH=.", "own"], ["./a=b"]] {
+            let (status, process) = try await scratch.runQuarterdeck(playground() + variables + program + ["C=3"])
+            #expect(status == 0 && process.output == "1=/2||mine|C=3\n", "\(process.output)\(process.errors)")
+        }
+        #expect(try await scratch.runQuarterdeck(playground() + variables).status == 64)
+    }
+
     @Test func theChildrenOfAScriptEndWithItsSignal() async throws {
         let scratch = try Scratch()
         let child = "trap 'touch ended; exit' TERM; echo ready; while :; do sleep 0.1; done"

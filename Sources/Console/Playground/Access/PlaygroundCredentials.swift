@@ -13,6 +13,7 @@ package struct PlaygroundCredentials: Hashable, Codable, Sendable {
     package static let plainUser = "app"
 
     private static let validitySeconds: Int64 = 10 * 365 * 86_400
+    private static let authorityName = "quarterdeck playground"
 
     /// The folder of the PEM files. nil: no TLS.
     package private(set) var folder: String?
@@ -71,6 +72,27 @@ package struct PlaygroundCredentials: Hashable, Codable, Sendable {
         return names.allSatisfy(known.contains)
     }
 
+    /// - Throws: `NodeHostError` if new certificates would replace files that no playground has made.
+    static func refuseForeignFiles(_ options: PlaygroundOptions) throws {
+        guard options.usesTLS, let folder = options.dataDirectory?.joined(path: "credentials") else { return }
+        let all = ["ca.crt", "server.crt", "server.key", "client.crt", "client.key"]
+        let present = all.filter { access(folder.joined(path: $0), F_OK) == 0 }
+        if present == all, hasCertificates(in: folder, for: options.network.certificateNames) { return }
+        // Each key is written after its certificate, so this also holds after an interrupted start.
+        let foreign = present.filter { !isOwnCertificate(folder + "/" + $0.dropLast(3) + "crt") }
+        guard !foreign.isEmpty else { return }
+        throw NodeHostError(
+            "--tls would replace files in \(Paths.abbreviated(folder)) that the playground has not made: "
+                + "\(foreign.joined(separator: ", ")). Move them away, or choose another --data-dir")
+    }
+
+    /// Our certificates have our authority's name as their issuer.
+    private static func isOwnCertificate(_ path: String) -> Bool {
+        guard let text = try? TextFile.read(path) else { return false }
+        let body = text.split(whereSeparator: \.isNewline).dropFirst().dropLast().joined()
+        return Data(base64Encoded: body).flatMap { Array($0).firstRange(of: Array(authorityName.utf8)) } != nil
+    }
+
     private static func makeCertificates(in folder: String, for names: [X509Certificate.AlternativeName]) throws {
         unlink(folder + "/client.key")
         let now = Int64(Date().timeIntervalSince1970)
@@ -81,7 +103,7 @@ package struct PlaygroundCredentials: Hashable, Codable, Sendable {
             draft.keyUsages = isAuthority ? ["keyCertSign", "cRLSign"] : ["digitalSignature"]
             return draft
         }
-        let authority = draft("quarterdeck playground", isAuthority: true)
+        let authority = draft(authorityName, isAuthority: true)
         let signer = try AsymmetricKey.make(.p256)
         try write(authority.signed(for: signer, by: authority.subject, signer, .sha256).pem(), to: folder + "/ca.crt")
         var server = draft("localhost")

@@ -8,6 +8,10 @@ import QuarterdeckSystem
 
 /// Carries out the `DataFault`s of a `FaultBoard`, and keeps the snapshots and leases that they need later.
 package actor DataFaults {
+    /// Runs a return to earlier data, and passes its result on.
+    package typealias Wrapper = @Sendable (@Sendable () async throws -> String) async throws -> String
+
+    private static let unknownLogin = "the cluster has a login that the playground does not know"
     private static let author = "restore"
     private static let rivalValue = "quarterdeck-rival"
     /// The longest wait for a leader before a fault.
@@ -23,8 +27,31 @@ package actor DataFaults {
     private var startingData: StartingData?
     private var savedSnapshot: String?
     private var rivals: [String: LeaseID] = [:]
+    private var wrapper: Wrapper = { try await $0() }
 
     package init(_ data: PlaygroundData) { self.data = data }
+
+    /// Lets a program of the playground stop before `reset data` and `restore snapshot`, and start after them.
+    package func wrapReturns(in wrapper: @escaping Wrapper) { self.wrapper = wrapper }
+
+    /// Ends the faults that a killed playground has left in a kept directory.
+    package func endLeftovers() async throws {
+        let left = LastingFaults.read(in: data.host.dataDirectory)
+        guard left != LastingFaults() else { return }
+        try await explaining {
+            try await data.awaitLeader()
+            if left.isQuotaFull { try await data.setQuota(isFull: false) }
+            try await data.expire(left.rivals.map { LeaseID($0) })
+        }
+        try note { $0 = LastingFaults() }
+    }
+
+    private func note(_ change: (inout LastingFaults) -> Void) throws {
+        guard !data.host.isTemporary else { return }
+        var faults = LastingFaults.read(in: data.host.dataDirectory)
+        change(&faults)
+        try faults.write(in: data.host.dataDirectory)
+    }
 
     /// Keeps the present data for `reset data`. A failure is reported by that phrase.
     /// - Parameter snapshot: the file from which the nodes were restored. It is used if they refuse to send one.
@@ -38,7 +65,23 @@ package actor DataFaults {
             if let path { try await data.saveSnapshot(to: path) }
             start = .success(path)
         } catch {
-            start = snapshot.map { .success($0) } ?? .failure(NodeHostError("the data were not kept: \(error)"))
+            let hasOwnLogin = await lacksLogin()
+            let reason =
+                hasOwnLogin
+                ? "\(Self.unknownLogin). Run `etcdctl auth disable` as root, and start the playground again"
+                : "\(error)"
+            let failure = NodeHostError("the data are unchanged. No copy of them could be made at the start: \(reason)")
+            start = snapshot.map { .success($0) } ?? .failure(failure)
+        }
+    }
+
+    /// The errors of a snapshot have only a text, so another call that needs root finds the cause.
+    private func lacksLogin() async -> Bool {
+        do {
+            _ = try await data.client.users(options: data.options(timeout: .seconds(1)))
+            return false
+        } catch {
+            return (error as? EtcdError)?.lacksLogin == true
         }
     }
 
@@ -62,8 +105,12 @@ package actor DataFaults {
     func begin(_ fault: DataFault, on board: FaultBoard) async throws -> String? {
         try await explaining {
             switch fault {
-            case .reset: return try await reset(board)
-            case .restore: return try await restore(savedSnapshot ?? start.get(), board)
+            case .reset:
+                let snapshot = try start.get()
+                return try await wrapper { try await self.reset(to: snapshot, board) }
+            case .restore:
+                let snapshot = try savedSnapshot ?? start.get()
+                return try await wrapper { try await self.restore(snapshot, board) }
             case .compaction:
                 let data = try await calls(beside: board)
                 let revision = try await data.advanceRevision(by: 3, on: Key(PlaygroundData.scratchKey))
@@ -71,7 +118,7 @@ package actor DataFaults {
                 return "up to revision \(revision)"
             case .leaseExpiry(let word): return try await expireLeases(of: word, calls(beside: board))
             case .tokenExpiry: try await expireTokens(calls(beside: board))
-            case .fullQuota: try await calls(beside: board).setQuota(isFull: true)
+            case .fullQuota: try await fillQuota(calls(beside: board))
             case .stolenLock(let name): try await steal(name, calls(beside: board))
             case .snapshot:
                 guard await !board.active.contains(where: { $0.fault.kind == .data }) else {
@@ -88,11 +135,21 @@ package actor DataFaults {
     func end(_ fault: DataFault, on board: FaultBoard) async throws {
         try await explaining {
             let data = try await calls(beside: board)
-            if fault == .fullQuota { try await data.setQuota(isFull: false) }
+            if fault == .fullQuota {
+                try await data.setQuota(isFull: false)
+                try note { $0.isQuotaFull = false }
+            }
             guard case .stolenLock(let name) = fault, let lease = rivals[name] else { return }
             try await data.expire([lease])
             rivals[name] = nil
+            try note { $0.rivals.removeAll { $0 == lease.rawValue } }
         }
+    }
+
+    private func fillQuota(_ data: PlaygroundData) async throws {
+        // An alarm that is on already is not ours.
+        if try await !data.alarms().contains(data.quotaAlarm) { try note { $0.isQuotaFull = true } }
+        try await data.setQuota(isFull: true)
     }
 
     /// Waits for a leader.
@@ -106,10 +163,8 @@ package actor DataFaults {
     private func explaining<Value>(_ work: () async throws -> Value) async throws -> Value {
         do {
             return try await work()
-        } catch let error as EtcdError
-            where [.userEmpty, .authFailed, .permissionDenied].contains(where: error.isService)
-        {
-            throw NodeHostError("the cluster has a login that the playground does not know: \(error)")
+        } catch let error as EtcdError where error.lacksLogin {
+            throw NodeHostError("\(Self.unknownLogin): \(error)")
         }
     }
 
@@ -150,6 +205,7 @@ package actor DataFaults {
         }
         let rival = try await data.addRival(at: Key(name), isQueue: single.isEmpty, value: Self.rivalValue)
         rivals[name] = rival.lease
+        try note { $0.rivals.append(rival.lease.rawValue) }
         let queue = single.isEmpty ? try await leased(candidates) : single
         for pair in queue where pair.createRevision < rival.revision { try await data.revoke(pair.lease) }
         try await data.awaitApplied()
@@ -166,8 +222,7 @@ package actor DataFaults {
 
     // MARK: Returning to earlier data
 
-    private func reset(_ board: FaultBoard) async throws -> String {
-        let snapshot = try start.get()
+    private func reset(to snapshot: String?, _ board: FaultBoard) async throws -> String {
         // Requests that a fault has held back must not reach the next test.
         for case let fault? in await board.active.map(\.fault.clientFault) where fault.effect != .loseAnswer {
             await data.host.clients?.reset(coveredBy: fault)
@@ -178,6 +233,7 @@ package actor DataFaults {
             try await data.survey.awaitAllFollowing()
             if let startingData, try await StartingData.Frame(of: data) == startingData.frame {
                 try await startingData.writeBack(data)
+                try note { $0 = LastingFaults() }
                 return Format.plural(Int64(startingData.keyCount), "key")
             }
         } catch {
@@ -185,6 +241,12 @@ package actor DataFaults {
         }
         let detail = try await restore(snapshot, board)
         try await data.survey.awaitAllFollowing()
+        do {
+            try await data.endAlarms()
+            try await data.awaitApplied()
+        } catch let error as EtcdError where error.lacksLogin {
+            // Only root can end the alarms of a snapshot that has its own users.
+        }
         return detail
     }
 
@@ -197,6 +259,7 @@ package actor DataFaults {
         let restored = await Result.awaiting { [data] in try await data.restore(from: snapshot) }
         try await data.forEach(nodes) { try await board.restart($0) }
         try restored.get()
+        try note { $0 = LastingFaults() }
         await forgetFaults(of: board)
         try await data.awaitLeader()
         return "the nodes have restarted, and the revision has gone back"

@@ -153,9 +153,19 @@ package struct PlaygroundData: Sendable {
         }
     }
 
+    func alarms() async throws -> [Alarm] { try await acrossElections { try await client.alarms(options: $0) } }
+
+    func endAlarms() async throws {
+        for alarm in try await alarms() {
+            _ = try await acrossElections { try await client.disarm(alarm, options: $0) }
+        }
+    }
+
     /// The alarm is what clients see of a full quota.
+    var quotaAlarm: Alarm { Alarm(member: host.nodes[0].id, kind: .noSpace) }
+
     func setQuota(isFull: Bool) async throws {
-        let alarm = Alarm(member: host.nodes[0].id, kind: .noSpace)
+        let alarm = quotaAlarm
         _ = try await acrossElections {
             try await isFull ? client.raise(alarm, options: $0) : client.disarm(alarm, options: $0)
         }
@@ -196,6 +206,9 @@ package struct PlaygroundData: Sendable {
 }
 
 extension EtcdError {
+    /// The cluster demands a login that the caller does not have.
+    package var lacksLogin: Bool { [.userEmpty, .authFailed, .permissionDenied].contains(where: isService) }
+
     fileprivate var mayComeFromElection: Bool {
         if case .deadlineExceeded = self { return true }
         let errors: [ServiceError] = [

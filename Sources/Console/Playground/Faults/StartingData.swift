@@ -48,9 +48,7 @@ struct StartingData: Sendable {
     /// Ends all alarms and leases, and changes only the keys that differ.
     func writeBack(_ data: PlaygroundData) async throws {
         let client = data.client
-        for alarm in try await data.acrossElections({ try await client.alarms(options: $0) }) {
-            _ = try await data.acrossElections { try await client.disarm(alarm, options: $0) }
-        }
+        try await data.endAlarms()
         try await data.expire(data.leases())
         var missing = values
         // Each run of new keys between two old ones is one range.

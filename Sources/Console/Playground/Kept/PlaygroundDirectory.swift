@@ -100,8 +100,29 @@ package final class PlaygroundDirectory: Sendable {
             state.withLock { $0.lock = lock }
             guard Self.numbersWithData(in: path).isEmpty else { throw Self.inUse(path) }
         }
+        if kept == nil { try Self.refuseForeignFiles(in: path, restores: snapshot != nil) }
         if isUnfinished { try setAsideUnfinished(in: path) }
         if layout != (try? PlaygroundLayout.read(in: path)) { try layout.write(in: path) }
+    }
+
+    /// A playground replaces its layout's file, and a restore or a second seeding removes whole folders of nodes.
+    /// - Parameter restores: the start removes even a plain file that has a node's name.
+    private static func refuseForeignFiles(in path: String, restores: Bool) throws {
+        // The layout is written first, so the rest is from an earlier start.
+        guard (try? PlaygroundLayout.read(in: path)) == nil else { return }
+        func exists(_ name: String) -> Bool { access(path.joined(path: name), F_OK) == 0 }
+        func isUsed(_ name: String) -> Bool {
+            let content = try? FileManager.default.contentsOfDirectory(atPath: path.joined(path: name))
+            // An interrupted start of an earlier version has left only the node's lock.
+            return content?.contains { $0 != "LOCK" } ?? (restores && exists(name))
+        }
+        let nodes = PlaygroundLayout.numbers.map { "n\($0)" }
+        let others = [PlaygroundLayout.fileName] + nodes.flatMap { [$0 + ".old", unfinishedFolder + "/" + $0] }
+        let foreign = nodes.filter(isUsed) + others.filter(exists)
+        guard !foreign.isEmpty else { return }
+        throw NodeHostError(
+            "\(Paths.abbreviated(path)) has no playground, and a new one could replace these files: "
+                + "\(foreign.joined(separator: ", ")). Move them away, or choose another --data-dir")
     }
 
     private func setAsideUnfinished(in path: String) throws {

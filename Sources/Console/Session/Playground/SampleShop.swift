@@ -16,8 +16,10 @@ package final class SampleShop: PlaygroundCompanion {
         package init() {}
 
         package func begin(on playground: RunningPlayground) async throws {
-            do { try await Shop.seed(playground.client) } catch let error as EtcdError {
+            do { try await SampleShop.seed(playground.client) } catch let error as EtcdError {
                 throw CommandFailure(description: "--sample: the shop's configuration was not written: \(error)")
+            } catch let error as NodeHostError {
+                throw CommandFailure(description: "--sample: \(error)")
             }
         }
     }
@@ -27,6 +29,8 @@ package final class SampleShop: PlaygroundCompanion {
         var isSwitching = false
         /// The services are expected to run, so the end of one is reported.
         var isOpen = false
+        /// The services have stopped for a return to earlier data, and will start again.
+        var isResting = false
     }
 
     /// A service gets this long to revoke its leases. Without a quorum it cannot, and the console must end soon.
@@ -44,15 +48,19 @@ package final class SampleShop: PlaygroundCompanion {
     }
 
     package func begin(on playground: RunningPlayground) async throws {
-        try await setOpen(true, playground.access, playground.client)
+        try await setOpen(true, playground.access, playground.client, playground.board.data)
     }
 
-    package func end() async { await close() }
+    package func end() async {
+        state.withLock { $0.isResting = false }
+        await close()
+    }
 
     /// Returns when the services have registered, or have ended.
     /// - Parameter client: writes the configuration. The services use its login.
-    func setOpen(_ isOpen: Bool, _ access: PlaygroundAccess, _ client: EtcdClient) async throws {
-        guard !state.withLock({ exchange(&$0.isSwitching, with: true) }) else {
+    func setOpen(_ isOpen: Bool, _ access: PlaygroundAccess, _ client: EtcdClient, _ data: DataFaults?) async throws {
+        await data?.wrapReturns { [self] work in try await restart(around: work, access, client) }
+        guard takeSwitch() else {
             throw NodeHostError("the shop is starting or stopping: try again in a moment")
         }
         defer { state.withLock { $0.isSwitching = false } }
@@ -62,8 +70,40 @@ package final class SampleShop: PlaygroundCompanion {
         mailbox.publish(.event(.note(isOpen ? "the sample shop runs" : "the sample shop has stopped", isBad: false)))
     }
 
+    private func takeSwitch() -> Bool { !state.withLock { exchange(&$0.isSwitching, with: true) } }
+
+    /// Earlier data may lack the configuration and the services' entries, so a running shop begins anew on them.
+    private func restart(
+        around work: @Sendable () async throws -> String, _ access: PlaygroundAccess, _ client: EtcdClient
+    ) async throws -> String {
+        while !takeSwitch() { try await Task.sleep(for: .milliseconds(20)) }
+        defer { state.withLock { $0.isSwitching = false } }
+        state.withLock { $0.isResting = $0.isOpen }
+        await close()
+        let result: Result<String, any Error>
+        do { result = .success(try await work()) } catch { result = .failure(error) }
+        guard state.withLock({ exchange(&$0.isResting, with: false) }) else { return try result.get() }
+        do {
+            try await open(access, client)
+        } catch {
+            let text = "the sample shop has not started again: \(error)"
+            mailbox.post(.isShopOpen(false))
+            mailbox.publish(.event(.note(text, isBad: true)))
+            return try result.get() + "; " + text
+        }
+        return try result.get()
+    }
+
+    private static func seed(_ client: EtcdClient) async throws {
+        do { try await Shop.seed(client) } catch let error as EtcdError where error.lacksLogin {
+            throw NodeHostError(
+                "the data have their own users, and the shop has no login that may write below /shop/. "
+                    + "Start without --sample, log in as root in the console, and press Z")
+        }
+    }
+
     private func open(_ access: PlaygroundAccess, _ client: EtcdClient) async throws {
-        try await Shop.seed(client)
+        try await Self.seed(client)
         var connection = access.connection
         (connection.user, connection.password) = (client.configuration.user, client.configuration.password)
         let runID = String(UInt32.random(in: 0x10_0000...0xff_ffff), radix: 16)
@@ -71,7 +111,7 @@ package final class SampleShop: PlaygroundCompanion {
         state.withLock { $0.isOpen = true }
         do {
             // One after another, so that the mailer is the first row of Clients, also in a small window.
-            for service in Shop.Service.allCases {
+            for service in Shop.Service.allCases where state.withLock(\.isOpen) {
                 let isReady = try await start(ShopProcess(service: service, runID: runID, connection: connection))
                 await isReady.wait(within: max(.zero, deadline - .now))
                 try Task.checkCancellation()
@@ -127,7 +167,7 @@ extension ClusterSession {
             }
             // The users and the keys of `--from` come first. If one node has not started, the others serve.
             _ = try? await start.ready()
-            try await shop.setOpen(isOpen, host.access, client)
+            try await shop.setOpen(isOpen, host.access, client, faults?.data)
             finish(id, .done(revision: nil, detail: nil), since: began)
         } catch {
             finish(id, .failed(Self.text(of: error)), since: began)

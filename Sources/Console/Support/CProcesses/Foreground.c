@@ -81,6 +81,12 @@ static bool receive_all(int socket, void *bytes, size_t count) {
 
 // MARK: The command
 
+/// `./a=b` is a program.
+static bool is_assignment(const char *word) {
+    size_t name = strcspn(word, "=/");
+    return name > 0 && word[name] == '=';
+}
+
 static _Noreturn void become_command(char *const arguments[]) {
     size_t count = 0;
     if (!receive_all(command_socket, &count, sizeof count)) _exit(125);
@@ -90,6 +96,7 @@ static _Noreturn void become_command(char *const arguments[]) {
         if (strchr(change, '=') != NULL) putenv(change);
         else unsetenv(change);
     }
+    while (arguments[1] != NULL && is_assignment(arguments[0])) putenv(*arguments++);
     for (int stream = 0; stream < 3; stream++) {
         if (was_closed[stream]) close(stream);
     }

@@ -9,9 +9,10 @@ package enum ProgramPath {
     }
 
     /// The command with the path of its program.
-    package static func resolve(_ command: [String]) throws(Failure) -> [String] {
+    /// - Parameter searchPath: in place of our own PATH.
+    package static func resolve(_ command: [String], searchPath: String? = nil) throws(Failure) -> [String] {
         let name = command.first ?? ""
-        let places = places(of: name)
+        let places = places(of: name, searchPath: searchPath)
         if let path = places.first(where: isProgram) { return [path] + command.dropFirst() }
         for path in places {
             if access(path, F_OK) == 0 { throw Failure(description: "\(path) is not an executable file", status: 126) }
@@ -24,9 +25,9 @@ package enum ProgramPath {
     }
 
     /// The files that `execvp` tries. An empty entry of PATH is the working directory.
-    private static func places(of name: String) -> [String] {
+    private static func places(of name: String, searchPath: String?) -> [String] {
         guard !name.contains("/") else { return [name] }
-        let path = ProcessInfo.processInfo.environment["PATH"] ?? "/bin:/usr/bin"
+        let path = searchPath ?? ProcessInfo.processInfo.environment["PATH"] ?? "/bin:/usr/bin"
         let folders = name.isEmpty ? [] : path.split(separator: ":", omittingEmptySubsequences: false)
         return folders.map { ($0.isEmpty ? "." : $0) + "/" + name }
     }
