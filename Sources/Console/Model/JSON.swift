@@ -148,7 +148,7 @@ package enum JSON {
         private mutating func string(_ kind: Kind) throws(Problem) {
             let start = offset
             offset += 1
-            while offset < bytes.count {
+            while skipPlainText() {
                 let byte = bytes[offset]
                 switch byte {
                 case UInt8(ascii: "\""):
@@ -167,6 +167,19 @@ package enum JSON {
                 }
             }
             throw Problem(offset: start, message: "the string has no end")
+        }
+
+        /// Moves to the next quote, backslash or control character. Returns false at the end.
+        private mutating func skipPlainText() -> Bool {
+            let from = offset
+            offset = bytes.withUnsafeBufferPointer { bytes in
+                var index = from
+                while index < bytes.count, bytes[index] >= 0x20, bytes[index] != 0x22, bytes[index] != 0x5c {
+                    index &+= 1
+                }
+                return index
+            }
+            return offset < bytes.count
         }
 
         private mutating func digits() throws(Problem) {

@@ -174,6 +174,20 @@ import Testing
 
     // MARK: Fields
 
+    @Test func theTraitsOfAnEventAreTheFieldsThatWereChanged() {
+        var random = Seeded(7)
+        let values = ["1", "10", "11", "-1", "1.5", "true", "null", #""a""#, #""aa""#, #""a,b""#, #""""#, #""\"""#]
+        for _ in 0..<2_000 {
+            let old = (0..<3).map { _ in values.randomElement(using: &random)! }
+            let new = old.map { Bool.random(using: &random) ? $0 : values.randomElement(using: &random)! }
+            let texts = [old, new].map { Array(#"{"a":\#($0[0]),"b":\#($0[1]),"c":\#($0[2])}"#.utf8) }
+            let event = ReceivedEvent(
+                at: Moment(milliseconds: 0), revision: 2, isDelete: false, key: Key("k"), value: texts[1],
+                previousValue: texts[0], version: 2, lease: 0)
+            #expect(event.changedFields == (0..<3).filter { old[$0] != new[$0] }.map { ["a", "b", "c"][$0] })
+        }
+    }
+
     @Test func fieldsOfDifferentFormatsHaveTheSamePaths() {
         let forms = [
             #"{"spec": {"ports": [{"name": "a\/b", "port": 80}], "labels": {"app.io/n": "x"}}}"#,

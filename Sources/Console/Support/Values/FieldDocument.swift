@@ -136,6 +136,13 @@ package struct FieldDocument: Sendable {
 
     func source(of node: Int) -> ArraySlice<UInt8> { bytes[nodes[node].value] }
 
+    /// The string, number or literal that holds these bytes.
+    func scalar(around range: Range<Int>) -> Int? {
+        nodes.firstIndex {
+            $0.kind == .scalar && $0.value.lowerBound <= range.lowerBound && range.upperBound <= $0.value.upperBound
+        }
+    }
+
     func children(of node: Int) -> [Int] {
         var children: [Int] = []
         var child = node + 1

@@ -16,7 +16,8 @@ extension ReceivedEvent {
         defer { traits = found }
         guard !isDelete, let previous = change.previous else { return }
         if (previous.lease == 0) != (kv.lease == 0) { found.append("(lease)") }
-        guard previous.value != kv.value else { return }
+        let (head, tail) = Self.sharedEnds(previous.value, kv.value)
+        guard head < max(previous.value.count, kv.value.count) else { return }
         func add(_ name: String, _ old: ArraySlice<UInt8>, _ new: ArraySlice<UInt8>) {
             // A counter that turns into a message changes the same field as ever.
             let isReworded = !old.lazy.filter(Self.isLetter).elementsEqual(new.lazy.filter(Self.isLetter))
@@ -24,7 +25,17 @@ extension ReceivedEvent {
                 if !trait.isEmpty, found.count < Self.traitLimit, !found.contains(trait) { found.append(trait) }
             }
         }
-        let (old, new) = (FieldDocument(previous.value), FieldDocument(kv.value))
+        let json = FieldDocument(json: kv.value)
+        // Most writes change one number or word. The old value then needs no parsing.
+        if let json, let leaf = json.scalar(around: head..<kv.value.count - tail),
+            case let range = json.nodes[leaf].value,
+            case let end = range.upperBound + previous.value.count - kv.value.count, end > range.lowerBound,
+            previous.value[head..<previous.value.count - tail].allSatisfy(Self.isWordPart),
+            kv.value[head..<kv.value.count - tail].allSatisfy(Self.isWordPart)
+        {
+            return add(json.path(of: leaf).generalText, previous.value[range.lowerBound..<end], json.source(of: leaf))
+        }
+        let (old, new) = (FieldDocument(previous.value), json ?? FieldDocument(kv.value))
         guard old.hasFields || new.hasFields else { return Self.compareLines(old.bytes, new.bytes, add) }
         // A long list repeats its names.
         for field in FieldDifference.between(old, new, limit: 8 * Self.traitLimit) {
@@ -45,6 +56,27 @@ extension ReceivedEvent {
             add("line \(index + 1)", old, new)
         }
     }
+
+    /// The numbers of equal bytes at the start and at the end. They do not overlap.
+    private static func sharedEnds(_ old: [UInt8], _ new: [UInt8]) -> (head: Int, tail: Int) {
+        old.withUnsafeBytes { old in
+            new.withUnsafeBytes { new in
+                func isSameWord(_ a: Int, _ b: Int) -> Bool {
+                    old.loadUnaligned(fromByteOffset: a, as: UInt64.self)
+                        == new.loadUnaligned(fromByteOffset: b, as: UInt64.self)
+                }
+                let shorter = min(old.count, new.count)
+                var (head, tail) = (0, 0)
+                while head + 8 <= shorter, isSameWord(head, head) { head += 8 }
+                while head < shorter, old[head] == new[head] { head += 1 }
+                while head + tail + 8 <= shorter, isSameWord(old.count - tail - 8, new.count - tail - 8) { tail += 8 }
+                while head + tail < shorter, old[old.count - tail - 1] == new[new.count - tail - 1] { tail += 1 }
+                return (head, tail)
+            }
+        }
+    }
+
+    private static func isWordPart(_ byte: UInt8) -> Bool { isLetter(byte) || byte &- 0x30 < 10 || byte &- 0x2d < 2 }
 
     private static func isLetter(_ byte: UInt8) -> Bool { (byte | 0x20) &- 0x61 < 26 || byte >= 0x80 }
 }

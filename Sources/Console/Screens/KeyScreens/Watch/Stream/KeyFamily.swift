@@ -10,6 +10,8 @@ enum ChangeKind: Int, CaseIterable, Sendable {
     init(_ event: ReceivedEvent) {
         if event.isDelete {
             self = event.hasLeaseEnded == true ? .expired : .deleted
+        } else if event.traits?.contains(where: ReceivedEvent.isField) == true {
+            self = .changed
         } else if let previous = event.change.previous {
             self =
                 previous.value != event.kv.value ? .changed : previous.lease == event.kv.lease ? .unchanged : .newLease

@@ -13,20 +13,23 @@ struct KeptChange: Sendable {
     var isFolded = false
     /// The size of its value, once both values were dropped to save memory.
     private(set) var droppedBytes: Int?
+    /// Both values, and the whole event. They are stored, so that a pass over all events reads no other memory.
+    private(set) var valueBytes: Int
+    private(set) var weightBytes: Int
 
     init(_ event: ReceivedEvent, family: Int, isInTransaction: Bool) {
         (self.event, self.family, self.isInTransaction) = (event, family, isInTransaction)
         kind = ChangeKind(event)
+        (valueBytes, weightBytes) = (event.kv.value.count + (event.previousValue?.count ?? 0), event.weightBytes)
         isOwn = event.kv.key.starts(with: Key.consolePrefix.utf8)
     }
-
-    var valueBytes: Int { event.kv.value.count + (event.previousValue?.count ?? 0) }
 
     /// A call that the ledger knows has deleted the key, so its lease ended only afterwards.
     mutating func noteCall() { if kind == .expired { kind = .deleted } }
 
     fileprivate mutating func dropValues() {
         droppedBytes = event.isDelete ? valueBytes : event.kv.value.count
+        (valueBytes, weightBytes) = (0, weightBytes - valueBytes)
         event.change.kv.value = []
         event.change.previous?.value = []
     }
@@ -67,7 +70,7 @@ struct StreamLine: Sendable {
     /// The filter has not judged it yet.
     var isNew = true
 
-    var weightBytes: Int { changes.reduce(note == nil ? 0 : 400) { $0 + $1.event.weightBytes } }
+    var weightBytes: Int { changes.reduce(note == nil ? 0 : 400) { $0 + $1.weightBytes } }
 }
 
 /// The lines of a watch within a budget of memory.
@@ -76,15 +79,12 @@ struct StreamLine: Sendable {
 /// family. Rare events lose their large values before they lose their rows.
 struct StreamLog: Sendable {
     /// The events that share one part of the budget.
-    private enum Shelf: Hashable {
+    fileprivate enum Shelf: Hashable {
         case rareRows, rareValues
         /// Busy events that the list shows.
         case listed
         case family(Int)
     }
-
-    /// Smaller values belong to their row.
-    private static let smallValueBytes = 256
 
     /// By ascending number.
     private(set) var lines: [StreamLine] = []
@@ -130,10 +130,12 @@ struct StreamLog: Sendable {
             while let number = row, number < lines[index].number { row = rows.next() }
             isListed[index] = row == lines[index].number
             if lines[index].note != nil { used[.rareRows, default: 0] += lines[index].weightBytes }
-            for change in lines[index].changes {
-                let large = Self.largeValueBytes(change)
+            for place in lines[index].changes.indices {
+                let (large, weight) = (
+                    lines[index].changes[place].largeValueBytes, lines[index].changes[place].weightBytes
+                )
                 if large > 0 { used[.rareValues, default: 0] += large }
-                used[Self.shelf(change, isListed[index]), default: 0] += change.event.weightBytes - large
+                used[lines[index].changes[place].shelf(isListed: isListed[index]), default: 0] += weight - large
             }
         }
         var excess = Self.excess(of: used, over: limitBytes / 4 * 3)
@@ -156,15 +158,15 @@ struct StreamLog: Sendable {
             lines[index].note = nil
         }
         for place in lines[index].changes.indices {
-            let large = Self.largeValueBytes(lines[index].changes[place])
+            let large = lines[index].changes[place].largeValueBytes
             guard large > 0, takes(large, from: .rareValues) else { continue }
             lines[index].changes[place].dropValues()
             (freed, counts.values) = (freed + large, counts.values + 1)
         }
         let count = lines[index].changes.count
         lines[index].changes.removeAll { change in
-            let (shelf, weight) = (Self.shelf(change, isListed), change.event.weightBytes)
-            guard takes(weight - Self.largeValueBytes(change), from: shelf) else { return false }
+            let (shelf, weight) = (change.shelf(isListed: isListed), change.weightBytes)
+            guard takes(weight - change.largeValueBytes, from: shelf) else { return false }
             freed += weight
             if shelf == .rareRows { counts.rare += 1 } else { counts.busy += 1 }
             if change.droppedBytes != nil { counts.values -= 1 }
@@ -173,14 +175,6 @@ struct StreamLog: Sendable {
         // The rest of a large transaction must not keep its whole array.
         if lines[index].changes.count < count { lines[index].changes = lines[index].changes.map(\.self) }
         (weightBytes, dropped) = (weightBytes - freed, counts)
-    }
-
-    private static func shelf(_ change: KeptChange, _ isListed: Bool) -> Shelf {
-        !change.isFolded ? .rareRows : isListed ? .listed : .family(change.family)
-    }
-
-    private static func largeValueBytes(_ change: KeptChange) -> Int {
-        !change.isFolded && change.valueBytes > smallValueBytes ? change.valueBytes : 0
     }
 
     /// Max-min fairness. Each shelf that is not a family weighs as much as all families together.
@@ -200,4 +194,13 @@ struct StreamLog: Sendable {
         }
         return excess
     }
+}
+
+extension KeptChange {
+    fileprivate func shelf(isListed: Bool) -> StreamLog.Shelf {
+        !isFolded ? .rareRows : isListed ? .listed : .family(family)
+    }
+
+    /// Small values belong to their row.
+    fileprivate var largeValueBytes: Int { !isFolded && valueBytes > 256 ? valueBytes : 0 }
 }
