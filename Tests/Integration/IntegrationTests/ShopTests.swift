@@ -270,6 +270,8 @@ extension Integration.ShopTests {
         try terminal.wait("the rate, selected") { $0.isSelected("rate") }
         terminal.send("#")
         try terminal.wait(for: "5 programs make", seconds: 60)
+        // Only a lease that was renewed counts as lost. The mailer is selected, so these are its calls.
+        try terminal.wait(for: "keep-alive", seconds: 60)
         let tip = try #require(terminal.screen.line(with: "To reveal it")?.firstMatch(of: #/ (:.*\S)/#)?.1)
         terminal.send(tip + "\r")
         try terminal.wait(for: "mailer lost its lease of 5 s while it ran", seconds: 60)
