@@ -21,7 +21,7 @@ public struct ClientFault: Hashable, Codable, Sendable {
 
     /// `ProgramReport.number`. 0: the fault is a rule.
     public var program: Int
-    /// The program's name, for texts. A rule has its word here: a name, a process ID, or `all`.
+    /// The program's name, for texts. For a rule: a name, a process ID, or `all`.
     public var name: String
     public var effect: Effect
 

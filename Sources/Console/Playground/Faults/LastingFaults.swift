@@ -2,7 +2,7 @@ import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// The faults that are in a playground's data. A kept directory has them in a file, so that the start after a kill can
-/// tell them from the alarms and leases of other programs.
+/// distinguish them from the alarms and leases of other programs.
 struct LastingFaults: Codable, Equatable {
     private static let fileName = ".quarterdeck-faults.json"
 
