@@ -69,7 +69,7 @@ final class Defragmenter: @unchecked Sendable {
             return shared.thread
         }
         let backend = driver.backend
-        let backendThread: BackendThread = driver.backendThread
+        let backendThread = driver.outlets.threads.backend
         thread?.submit { [self] in
             let failure = defragment(backend, driver.metrics)
             // A commit may be about to report the old size. That report must reach the member first.
