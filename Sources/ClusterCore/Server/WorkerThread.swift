@@ -75,6 +75,9 @@ final class WorkerThread<Job: Sendable>: @unchecked Sendable {
         if abandoning { dropsWaiting = true }
         condition.broadcast()
         while !hasEnded { condition.wait() }
+        // A job that was not done may refer to this thread's owner, and would keep it alive.
+        let dropped = exchange(&jobs, with: [])
         condition.unlock()
+        withExtendedLifetime(dropped) {}
     }
 }
