@@ -221,7 +221,8 @@ extension RaftCore {
             releaseLeadership(&effects)
         }
         if newTerm > term { hardState = HardState(term: newTerm, vote: .none) }
-        if oldRole != .follower {
+        // The short timeout of a founder ends with its first term.
+        if oldRole != .follower || electionSpan < options.electionTimeout && !options.keepsFirstTimeout {
             redrawElectionSpan()
             electionDeadline = now + (quick == nil ? electionSpan : quickDelay(from: 1, to: 3))
         }
@@ -242,7 +243,6 @@ extension RaftCore {
             changeLeader(to: sender, &effects)
         }
         lastLeaderContact = now
-        // A founder starts with a short timeout. etcd's followers always wait for a whole one.
         if !options.failsOverQuickly, electionSpan < options.electionTimeout { redrawElectionSpan() }
         electionDeadline = now + electionSpan
         wasRearmedAfterPause = false

@@ -134,7 +134,7 @@ public struct RaftCore: ~Copyable, Sendable {
         follow.commands.stream = self.generator.next()
         // Whoever led in the past must have had a term; without one nothing is disturbed by a quick start.
         redrawElectionSpan()
-        if hardState.term == .zero {
+        if hardState.term == .zero, options.shortensFirstTimeout {
             let quarter = options.electionTimeout.nanoseconds / 4
             electionSpan = TimeSpan(nanoseconds: Int64.random(in: quarter..<max(quarter + 1, options.electionTimeout.nanoseconds), using: &self.generator))
         }

@@ -386,6 +386,10 @@ public struct RaftOptions: Sendable {
     public var savesMessages = true
     /// A leader with a stuck disk does not hand over to a follower whose disk was nearly as slow.
     package var comparesDiskWithHeirs = true
+    /// A member that has seen no term campaigns within one election timeout, so that a new cluster has a leader soon.
+    package var shortensFirstTimeout = true
+    /// The member keeps that short timeout under its first leader. Only for the simulated runs that lessons name.
+    package var keepsFirstTimeout = false
     public init() {}
 }
 

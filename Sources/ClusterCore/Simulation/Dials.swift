@@ -305,6 +305,7 @@ public struct Dials: Sendable {
         dials.options = options
         // Lessons name seeds of `ambush`, so its runs stay as they are.
         if profile != .ambush { (dials.shrinksSegments, dials.advancesFirstElection) = (number(0...3) > 0, number(0...3) > 0) }
+        dials.options.raft.keepsFirstTimeout = profile == .ambush
         dials.options.raft.savesMessages = profile != .ambush
         dials.options.raft.comparesDiskWithHeirs = profile != .ambush
         if profile != .ambush { dials.drawLogLimits(using: &generator) }

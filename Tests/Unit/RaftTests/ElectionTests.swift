@@ -20,6 +20,16 @@ import Testing
         #expect(spans.count == 50)
     }
 
+    @Test(arguments: [false, true]) func aFounderWaitsAWholeTimeoutFromItsFirstTermOn(votes: Bool) {
+        for seed in UInt64(1)...50 {
+            let single = Single(seed: seed)
+            let vote = Message.Body.requestVote(last: .zero, isPreVote: false, isTransfer: false)
+            single.receive(votes ? vote : .heartbeat(commit: .zero, round: .none), from: 2, term: 1)
+            single.sync()
+            #expect(single.core.nextDeadline >= single.now + T, "seed \(seed)")
+        }
+    }
+
     @Test func preVoteComesFirstAndChangesNoTerm() {
         let single = Single()
         let effects = single.waitForDeadline()

@@ -25,7 +25,8 @@ import Testing
         bench.kill(leader.core.id.rawValue, noticing: others)
         #expect(timeToNextLeader(bench) <= beat)
         let heir = bench.leader!
-        #expect(heir.core.term == leader.core.term.next)
+        // Two timers may fire in one millisecond of the bench, and split the first vote.
+        #expect(heir.core.term <= leader.core.term.next.next)
         let notes = heir.effects.notes
         #expect(notes.contains(.leaderConnectionLost(leader.core.id, term: leader.core.term)))
         // The cause is the connection, not the first election's timer.
