@@ -193,24 +193,28 @@ final class IndexNode: @unchecked Sendable {
         }
     }
 
-    /// Calls `body` for the first `left` live entries between the bounds. `body` must record a tombstone in each.
+    /// As `KeyIndex.endLive`.
     func endLive(
         from start: UnsafeRawBufferPointer?, to end: UnsafeRawBufferPointer?, left: inout Int,
         _ body: (UnsafeRawBufferPointer, inout KeyEntry) -> Void
-    ) {
+    ) -> Int {
         let places = places(from: start, to: end)
-        let before = left
+        var ended = 0
         for at in places where left > 0 {
             if isLeaf {
                 guard entries[at].isLive else { continue }
-                keys.withKey(at) { body($0, &entries[at]) }
-                left -= 1
+                keys.withKey(at) { key in
+                    body(key, &entries[at])
+                    left -= 1 + key.count >> 10
+                }
+                ended += 1
             } else if children[at].live > 0 {
                 let (from, to) = (at == places.first ? start : nil, at == places.last ? end : nil)
-                uniqueChild(at).endLive(from: from, to: to, left: &left, body)
+                ended += uniqueChild(at).endLive(from: from, to: to, left: &left, body)
             }
         }
-        live -= before - left
+        live -= ended
+        return ended
     }
 
     /// Live keys < `key`.

@@ -69,10 +69,11 @@ struct KeyIndex: Sendable {
     }
 
     /// Calls `body` for the first `limit` live keys of `[start, end)`. `body` must record a tombstone in each.
+    /// A long key counts once more for each KiB.
     mutating func endLive(in bounds: KeyBounds, limit: Int, _ body: (UnsafeRawBufferPointer, inout KeyEntry) -> Void) {
         if !isKnownUniquelyReferenced(&root) { root = root.copy() }
         var left = limit
-        bounds.withEnds { root.endLive(from: $0, to: $1, left: &left, body) }
+        bounds.withEnds { _ = root.endLive(from: $0, to: $1, left: &left, body) }
     }
 
     /// Keys of `[start, end)` alive in the newest revision. O(log n).

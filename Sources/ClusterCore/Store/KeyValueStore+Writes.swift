@@ -27,6 +27,8 @@ package protocol EventSink: AnyObject {
 extension KeyValueStore {
     /// The keys that a deletion ends in one walk through the index. Their tombstones share one array.
     private static let keysPerPiece = 256
+    /// Each event of a deletion has two copies of its key. Beyond this many bytes of keys the sink gets the events.
+    private static let maxListedKeyBytes = 4 << 20
 
     /// Applies a write. Errors as for `put` and `txn`.
     /// - Parameters:
@@ -79,6 +81,8 @@ extension KeyValueStore {
         var sub: UInt32 = 0
         /// The answer needs values or ranges.
         var hasReads = false
+        /// The deleted keys whose events the sink has not got yet.
+        var listedKeyBytes = 0
         var hasChanges: Bool { sub > 0 }
         /// The revision of a sub-response's header, and of a range.
         var visibleRevision: Revision { hasChanges ? main : Revision(main.rawValue - 1) }
@@ -164,14 +168,13 @@ extension KeyValueStore {
             if count > 0 { previous = read(range, in: &transaction) }
         }
         counters.delete()
-        for _ in stride(from: 0, to: count, by: KeyValueStore.keysPerPiece) {
-            deletePiece(of: bounds, in: &transaction)
-        }
+        var left = count
+        while left > 0 { left -= deletePiece(of: bounds, in: &transaction) }
         return .deleteRange(transaction.visibleRevision, deleted: Int64(count), previous: previous)
     }
 
-    /// Deletes the first keys that are still alive.
-    private func deletePiece(of bounds: KeyBounds, in transaction: inout Transaction) {
+    /// Deletes the first keys that are still alive, and returns their number.
+    private func deletePiece(of bounds: KeyBounds, in transaction: inout Transaction) -> Int {
         var tombstones = ByteWriter()
         var slots: [(change: StoredChange, start: Int, end: Int)] = []
         var deletions: [StoreEvent] = []
@@ -188,8 +191,10 @@ extension KeyValueStore {
         for (change, start, end) in slots {
             remember(OverlaySlot(change: change, packedAt: UInt32(start), bytes: bytes), valueBytes: end - start)
         }
+        precondition(!deletions.isEmpty, "the index counts live keys that it does not have")
         events += deletions
-        handOverEvents(of: transaction)
+        handOverEvents(of: &transaction, adding: bytes.count)
+        return deletions.count
     }
 
     /// Precondition: the key is alive.
@@ -204,11 +209,16 @@ extension KeyValueStore {
         let tombstone = KeyValue(key: key).encoded()
         remember(OverlaySlot(change: change, bytes: tombstone), valueBytes: tombstone.count)
         events.append(.deletion(of: Key(key), change, previousLease: LeaseID(previousLease)))
-        handOverEvents(of: transaction)
+        handOverEvents(of: &transaction, adding: key.count)
     }
 
-    private func handOverEvents(of transaction: Transaction) {
-        if let sink = transaction.sink, events.count > sink.maxListedEvents { sink.take(takeEvents()) }
+    private func handOverEvents(of transaction: inout Transaction, adding keyBytes: Int) {
+        guard let sink = transaction.sink else { return }
+        transaction.listedKeyBytes += keyBytes
+        if events.count > sink.maxListedEvents || transaction.listedKeyBytes > KeyValueStore.maxListedKeyBytes {
+            transaction.listedKeyBytes = 0
+            sink.take(takeEvents())
+        }
     }
 
     private func remember(_ slot: OverlaySlot, valueBytes: Int) {
