@@ -13,6 +13,10 @@ final class Keyspace {
     /// The backend's reader inside `readingBackend`. Outside, each read fails and stops the member.
     private var reader: any BackendReader = ClosedReader()
     let maxListedEvents: Int
+    /// The history from before the latest compactions, while the hub's grace period lasts.
+    private var kept: [GraceHistory.Kept] = []
+    /// Each keeps an index and an overlay alive.
+    private static let maxKeptHistories = 2
 
     // Only during `apply`.
     private var hash = StateHash.initial
@@ -33,7 +37,7 @@ final class Keyspace {
     func replace(
         store: KeyValueStore, leaseKeys: LeaseKeys, reader: any BackendReader, into outputs: inout [WatchOutput]
     ) -> Any {
-        let old = (self.store, self.leaseKeys, backendReader)
+        let old = (self.store, self.leaseKeys, backendReader, exchange(&kept, with: []))
         store.counters = self.store.counters
         (self.store, self.leaseKeys, backendReader) = (store, leaseKeys, reader)
         reader.release()
@@ -50,6 +54,32 @@ final class Keyspace {
     }
 
     var history: StoreHistory { StoreHistory(store.snapshot(), reader: reader) }
+    var historyWithGrace: GraceHistory { GraceHistory(kept: kept, current: store.snapshot(), reader: reader) }
+
+    // MARK: Compaction
+
+    /// - Parameter withGrace: watchers that are behind get some time to read the history from before.
+    func compact(
+        to revision: Revision, withGrace: Bool, at now: Instant, into effects: inout ReplicaEffects
+    ) throws(ServiceError) {
+        let before = store.snapshot()
+        try store.compact(to: revision)
+        if !withGrace || kept.count == Keyspace.maxKeptHistories {
+            hub.compacted(revision, into: &effects.watch)
+        } else if hub.compactedWithGrace(revision, at: now, into: &effects.watch) {
+            return kept.append(GraceHistory.Kept(before, through: revision))
+        }
+        dropKeptHistory(into: &effects)
+    }
+
+    func tick(_ now: Instant, into effects: inout ReplicaEffects) {
+        hub.tick(now, into: &effects.watch)
+        if !kept.isEmpty, !hub.reviewGrace(at: now, into: &effects.watch) { dropKeptHistory(into: &effects) }
+    }
+
+    private func dropKeptHistory(into effects: inout ReplicaEffects) {
+        if !kept.isEmpty { effects.discarded.append(Discarded(exchange(&kept, with: []))) }
+    }
 
     // MARK: Writes
 

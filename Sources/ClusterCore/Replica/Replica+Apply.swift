@@ -139,7 +139,11 @@ extension Replica {
             case .put, .deleteRange, .txn, .leaseRevoke, .leaseExpire:
                 preconditionFailure("\(command.kind) is a key command")
             case .compaction:
-                if let bytes = try compact(&body, token: waiting?.token, into: &effects) { response = bytes } else { return }
+                if let bytes = try compact(&body, token: waiting?.token, at: now, into: &effects) {
+                    response = bytes
+                } else {
+                    return
+                }
             case .leaseGrant: response = try leaseGrant(&body, at: now)
             case .leaseCheckpoint:
                 try applyLeaseCheckpoint(&body, entryTerm: entry.term, into: &effects)
@@ -180,13 +184,16 @@ extension Replica {
     // MARK: Compaction
 
     /// Nil when the answer waits until the history is gone from this member's disk (`physical`).
-    private func compact(_ body: inout ByteReader, token: RequestToken?, into effects: inout ReplicaEffects) throws(ApplyFailure) -> [UInt8]? {
+    private func compact(_ body: inout ByteReader, token: RequestToken?, at now: Instant,
+                         into effects: inout ReplicaEffects) throws(ApplyFailure) -> [UInt8]? {
         let request: CompactionRequest
         do { request = try CompactionRequest.decode(&body) } catch { throw .undecodable(error) }
         if hasAlarm(Alarm.corrupt) { throw .refused(.corrupt) }
-        try refusing { () throws(ServiceError) in try store.compact(to: request.revision) }
+        guard let keyspace else { preconditionFailure("a job has the keys") }
+        try refusing { () throws(ServiceError) in
+            try keyspace.compact(to: request.revision, withGrace: options.usesJobs, at: now, into: &effects)
+        }
         stateHash.fold(UInt64(bitPattern: request.revision.rawValue))
-        hub.compacted(request.revision, into: &effects.watch)
         effects.notes.append(.compacted(request.revision))
         let answer = headerOnly()
         guard request.physical, let token else { return answer }

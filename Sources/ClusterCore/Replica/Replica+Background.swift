@@ -35,7 +35,7 @@ extension Replica {
 
     /// Starts a commit of the backend when one is due, and compacts the log behind what is durable there.
     func maintain(at now: Instant, into effects: inout ReplicaEffects) {
-        keyspace?.hub.tick(now, into: &effects.watch)
+        keyspace?.tick(now, into: &effects)
         tokens.expire(at: now)
         leaseDuties.nextExpiry = leases.nextExpiry()
         serveDurableReads(at: now, into: &effects)

@@ -132,7 +132,7 @@ extension Replica {
         runJob(at: now, into: &effects) { keyspace in
             Result { () throws(ServiceError) in
                 var outputs: [WatchOutput] = []
-                _ = try keyspace.hub.catchUp(budget, history: keyspace.history, into: &outputs)
+                _ = try keyspace.hub.catchUp(budget, history: keyspace.historyWithGrace, into: &outputs)
                 return outputs
             }
         } then: { replica, result, _, effects in

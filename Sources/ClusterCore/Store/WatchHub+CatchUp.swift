@@ -82,7 +82,7 @@ extension WatchHub {
     ) throws(ServiceError) -> (WatchHistorySlice, WatchEventLists) {
         let through = currentRevision
         precondition(
-            compactRevision <= from && from <= through,
+            readableRevision <= from && from <= through,
             "walk \(from.rawValue)...\(through.rawValue) with compaction at \(compactRevision.rawValue)")
         var slice = try history.events(in: group.map(\.range), from: from, through: through, limits: bounds)
         precondition(

@@ -11,7 +11,7 @@ public final class WatchHub {
     /// The last revision published.
     public private(set) var currentRevision: Revision
     /// History below this is gone; -1 when nothing was ever compacted.
-    public private(set) var compactRevision: Revision
+    public internal(set) var compactRevision: Revision
     let limits: WatchLimits
     let progressInterval: TimeSpan
     private var generator: SeededGenerator
@@ -26,6 +26,7 @@ public final class WatchHub {
     /// The response to a large revision that is being made, and the streams that wait for one.
     var large: LargeResponse?
     var parkedStreams: [WatchStream] = []
+    var grace: CompactionGrace?
     /// The memory that further responses may take. Each takes its part, and the owner sets it anew as they leave.
     /// Without room, watchers fall behind.
     package var roomBytes = Int.max
@@ -289,13 +290,15 @@ public final class WatchHub {
         _ events: [StoreEvent], _ history: some WatchHistorySource, _ outputs: inout [WatchOutput]
     ) throws(ServiceError) {
         defer { hits.removeAll(keepingCapacity: true) }
+        var bytes = 0
         for (at, event) in events.enumerated() {
             live.collect(event.key, into: &found)
+            if !found.isEmpty { bytes += event.kv.count }
             for watcher in found where watcher.next <= currentRevision && watcher.wants(event.kind) {
                 hits.append(Hit(watcher: watcher, event: at))
             }
             found.removeAll(keepingCapacity: true)
-            if hits.count > limits.deliveriesPerPass { return withhold(events) }
+            if hits.count > limits.deliveriesPerPass || bytes > limits.largeRevisionBytes { return withhold(events) }
         }
         hits.sort { ($0.watcher.sequence, $0.event) < ($1.watcher.sequence, $1.event) }
         var lists = WatchEventLists(events: events)
@@ -348,7 +351,7 @@ public final class WatchHub {
     public func compacted(_ revision: Revision, into outputs: inout [WatchOutput]) {
         precondition(
             revision >= compactRevision, "compaction went back from \(compactRevision.rawValue) to \(revision.rawValue)")
-        compactRevision = revision
+        (compactRevision, grace) = (revision, nil)
         if let large, large.next.main <= revision { dropLargeResponse() }
         guard behindCount > 0 else { return }
         var lost: [Watcher] = []
@@ -444,7 +447,7 @@ public final class WatchHub {
     func previousKV(of event: StoreEvent, _ history: some WatchHistorySource) throws(ServiceError) -> [UInt8]? {
         let revision = event.change.main
         // The state is read at revision - 1, which must not be compacted.
-        if event.kind == .put && event.isCreate || revision.rawValue - 1 < compactRevision.rawValue { return nil }
+        if event.kind == .put && event.isCreate || revision.rawValue - 1 < readableRevision.rawValue { return nil }
         return try history.previous(of: event.key, before: revision)
     }
 
@@ -483,7 +486,7 @@ public final class WatchHub {
         enqueueIfReady(watcher.stream)
     }
 
-    private func cancelCompacted(_ watchers: [Watcher], into outputs: inout [WatchOutput]) {
+    func cancelCompacted(_ watchers: [Watcher], into outputs: inout [WatchOutput]) {
         var response = WatchResponse(headerRevision: .zero, watchID: .none)
         response.compactRevision = compactRevision
         end(watchers, with: response, into: &outputs)
