@@ -12,6 +12,22 @@ public protocol Disk: AnyObject, Sendable {
     func rename(_ from: String, to: String) throws(DiskError)
     func remove(_ path: String) throws(DiskError)
     func syncDirectory(_ path: String) throws(DiskError)
+    /// The space of the file system that has this directory. nil, the default: it is not known.
+    func space(of directory: String) -> DiskSpace?
+}
+
+extension Disk {
+    public func space(of directory: String) -> DiskSpace? { nil }
+}
+
+public struct DiskSpace: Hashable, Sendable {
+    /// Without the blocks that are reserved for root.
+    public var freeBytes: Int
+    public var totalBytes: Int
+    public init(freeBytes: Int, totalBytes: Int) {
+        self.freeBytes = freeBytes
+        self.totalBytes = totalBytes
+    }
 }
 
 public enum OpenMode: Sendable {

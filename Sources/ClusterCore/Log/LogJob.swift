@@ -11,6 +11,7 @@ extension WriteAheadLog {
     /// Makes everything that waits durable with one write and one sync. (group commit)
     /// - Returns: the ticket to report; nil when nothing was to be written. All earlier ones are done with it.
     public func write(_ jobs: [LogJob]) throws(LogError) -> PersistTicket? {
+        if options.reserveBytes > 0 { try makeRoom(for: jobs) }
         var last: PersistTicket?
         for case .persist(let batch) in jobs {
             append(batch)
@@ -25,6 +26,6 @@ extension WriteAheadLog {
     public func release(_ jobs: [LogJob]) throws(LogError) -> [String] {
         var paths: [String] = []
         for case .compact(let index) in jobs { paths += try releaseSegments(upTo: index) }
-        return paths
+        return removeIfUrgent(paths)
     }
 }

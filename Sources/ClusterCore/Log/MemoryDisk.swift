@@ -56,6 +56,9 @@ public final class MemoryDisk: Disk, @unchecked Sendable {
     public var beforeCall: ((Operation, _ path: String) -> Void)?
     /// All files together may grow to this many bytes; nil is endless.
     public var capacityBytes: Int?
+    /// The same limit, for an owner that uses `capacityBytes` for faults. A crash does not carry it over.
+    package var sizeBytes: Int?
+    private var limitBytes: Int? { [capacityBytes, sizeBytes].compactMap { $0 }.min() }
 
     let root: Directory
 
@@ -207,6 +210,10 @@ public final class MemoryDisk: Disk, @unchecked Sendable {
         syncs += 1
     }
 
+    public func space(of directory: String) -> DiskSpace? {
+        limitBytes.map { DiskSpace(freeBytes: max(0, $0 - usedBytes), totalBytes: $0) }
+    }
+
     // MARK: Faults
 
     /// A call of something else that shares this disk and its faults: counted like any other, and fails when a fault is due.
@@ -229,8 +236,8 @@ public final class MemoryDisk: Disk, @unchecked Sendable {
     }
 
     func checkRoom(for more: Int, _ path: String) throws(DiskError) {
-        guard more > 0, let capacityBytes else { return }
-        if Self.bytesUsed(root) + more > capacityBytes { throw Self.error("write", path, Self.noSpace) }
+        guard more > 0, let limitBytes else { return }
+        if Self.bytesUsed(root) + more > limitBytes { throw Self.error("write", path, Self.noSpace) }
     }
 
     /// What all files take together.

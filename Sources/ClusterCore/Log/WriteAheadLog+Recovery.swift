@@ -271,8 +271,9 @@ private struct Recovery {
         }
         file.close()
         let shape = replay.shape!
+        let capacity = WriteAheadLog.capacity(toHold: 0, options, in: directory, on: disk)
         let header = SegmentHeader(identity: identity!, number: number + 1, hardState: shape.hardState, start: shape.start, last: shape.last,
-                                   capacityBytes: WriteAheadLog.capacity(toHold: 0, options))
+                                   capacityBytes: capacity)
         replay.shape!.segments.append((number + 1, .zero))
         return try WriteAheadLog.startSegment(header, after: end.batch, previous: end.chain.previous, directory: directory, disk: disk)
     }

@@ -28,6 +28,10 @@ public final class WriteAheadLog {
     /// What is durable: what a new segment's header says. `shape` is ahead of it by the buffered records.
     private var durable: SegmentBase
     private var state = State.open
+    /// See `LogChore.storeHolds`.
+    var storeIndex = LogIndex.zero
+    /// See `takeCut`.
+    var cut: LogIndex?
 
     private enum State { case open, failed, closed }
 
@@ -75,6 +79,13 @@ public final class WriteAheadLog {
     /// Bytes that the next `sync` will write.
     public var pendingBytes: Int { buffer.count }
     public var isStopped: Bool { state != .open }
+    var segmentPaths: [String] { shape.segments.map { path(ofSegment: $0.number) } }
+    /// The last entry that counts in the oldest segment. nil if that is the active one.
+    var oldestSealedSegmentEnd: LogIndex? { shape.segments.count > 1 ? shape.segments[0].lastLive : nil }
+
+    func hasRoomInSegment(for bytes: Int) -> Bool {
+        active.offset + UInt64(bytes + RecordFormat.trailerRecordSize) <= active.capacity
+    }
 
     // MARK: Writing
 
@@ -124,7 +135,7 @@ public final class WriteAheadLog {
                 return
             }
             // A fresh segment takes a batch of any size: the file grows.
-            if !active.isFresh, active.offset + UInt64(buffer.count + RecordFormat.trailerRecordSize) > active.capacity {
+            if !active.isFresh, !hasRoomInSegment(for: buffer.count + (pendingLast == nil ? 0 : options.spareBytes)) {
                 try roll(toHold: buffer.count)
             }
             try write(buffer)
@@ -236,17 +247,11 @@ public final class WriteAheadLog {
         try write(frame)
         active.file.close()
         let header = SegmentHeader(identity: identity, number: active.number + 1, hardState: durable.hardState, start: durable.start, last: durable.last,
-                                   capacityBytes: Self.capacity(toHold: bytes, options))
+                                   capacityBytes: Self.capacity(toHold: bytes, options, in: directory, on: disk))
         active = try Self.startSegment(header, after: active.batch, previous: active.chain.previous, directory: directory, disk: disk)
         shape.segments.append((active.number, .zero))
         statistics.segmentsStarted += 1
         statistics.bytesWritten += active.offset
-    }
-
-    /// What a segment must be able to hold: header, the batch, trailer; in whole pages.
-    static func capacity(toHold bytes: Int, _ options: LogOptions) -> UInt64 {
-        let needed = max(options.segmentSizeBytes, RecordFormat.segmentRecordSize + bytes + RecordFormat.trailerRecordSize)
-        return (UInt64(needed) + 4095) & ~4095
     }
 
     /// Creates a segment that holds its header. It appears under its name only when complete: written and synced
@@ -313,7 +318,8 @@ public final class WriteAheadLog {
         if try exists(directory: directory, disk: disk) { throw .alreadyExists(directory: directory) }
         do throws(DiskError) {
             try makeDurableDirectory(directory, disk)
-            let header = SegmentHeader(identity: identity, number: 1, hardState: hardState, start: start, last: start, capacityBytes: capacity(toHold: 0, options))
+            let header = SegmentHeader(identity: identity, number: 1, hardState: hardState, start: start, last: start,
+                                       capacityBytes: capacity(toHold: 0, options, in: directory, on: disk))
             let active = try startSegment(header, after: 0, previous: 0, directory: directory, disk: disk)
             var shape = LogShape(hardState: hardState, start: start, last: start)
             shape.segments = [(1, .zero)]

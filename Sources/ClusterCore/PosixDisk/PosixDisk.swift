@@ -96,6 +96,14 @@ public final class PosixDisk: Disk {
             throw .last("sync directory", path)
         }
     }
+
+    public func space(of directory: String) -> DiskSpace? {
+        var info = statvfs()
+        // A tmpfs without a limit and some FUSE file systems report no blocks.
+        guard statvfs(directory, &info) == 0, info.f_blocks > 0 else { return nil }
+        func bytes(_ blocks: some BinaryInteger) -> Int { Int(min(Double(blocks) * Double(info.f_frsize), 1e18)) }
+        return DiskSpace(freeBytes: bytes(info.f_bavail), totalBytes: bytes(info.f_blocks))
+    }
 }
 
 func openDescriptor(_ path: String, _ flags: Int32, _ operation: String) throws(DiskError) -> Int32 {

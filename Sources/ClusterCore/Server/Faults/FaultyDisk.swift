@@ -79,6 +79,7 @@ final class FaultyDisk: Disk {
 
     func list(_ directory: String) throws(DiskError) -> [String] { try base.list(directory) }
     func exists(_ path: String) throws(DiskError) -> Bool { try base.exists(path) }
+    func space(of directory: String) -> DiskSpace? { base.space(of: directory) }
 
     func makeDirectory(_ path: String) throws(DiskError) {
         try faults.pass(.change, life, "create directory", path)
