@@ -26,6 +26,15 @@ enum Held: Sendable {
 }
 
 extension RaftCore {
+    /// The write that makes the log durable as it is now. The next flush may have yet to give it out.
+    package var ticketOfWholeLog: PersistTicket {
+        PersistTicket(lastTicket.rawValue + (queued < log.last.index || pendingReset != nil ? 1 : 0))
+    }
+
+    package func isWritten(_ ticket: PersistTicket) -> Bool {
+        ticket <= lastTicket && tickets.first.map { ticket < $0.ticket } ?? true
+    }
+
     /// Holds a message until everything decided so far is durable. Repeated acknowledgements in one batch become one.
     mutating func hold(_ promise: Held) {
         if case .accept(let match, let term, let leader) = promise, case .accept(let earlier, term, leader) = held.last {

@@ -38,6 +38,14 @@ extension RaftCore {
         return oldestPosition.index > .zero ? oldestPosition.index : nil
     }
 
+    /// The shell has dropped the entries up to `index` from the files. The store has them durably.
+    package mutating func forgetStored(through index: LogIndex) {
+        onCompact(upTo: index)
+        stored?.drop(through: index, toFit: 0)
+        // A peer that needed them holds nothing back any more.
+        trimStored()
+    }
+
     /// The entry before the first one that this member can send.
     package var oldestPosition: LogPosition { stored?.start ?? log.start }
 

@@ -26,6 +26,19 @@ extension StoreFiles {
     public func removeLeftovers(of number: UInt64) {}
     public func openForReading(_ number: UInt64) throws -> any Backend { try open(number) }
 
+    /// Removes the stores before `current`, once the log follows that one durably. The caller must never install an
+    /// older store afterwards.
+    ///
+    /// A start accepts a store that is ahead of the log only beside an older one. So the oldest goes last.
+    /// - Throws: a sync has failed, and the node must stop.
+    package func removeStores(before current: UInt64) throws {
+        for number in ((try? numbers()) ?? []).sorted(by: >) where number < current {
+            remove(number)
+            try sync()
+            guard (try? numbers())?.contains(number) == false else { return }
+        }
+    }
+
     /// Makes ready for `Replica.install` what a snapshot stream has put together: loads it, and makes its name as durable as its contents are. Until
     /// then the log must not follow it.
     public func adopt(_ backend: any Backend) throws -> (state: ReplicaState, reader: any BackendReader) {
@@ -235,6 +248,10 @@ public struct MemberFiles {
     private func start(from proven: Proven) throws -> Opened {
         let state = proven.state
         let applied = state.applied
+        let store = proven.survey.current!
+        // These go first, because the log may need their space.
+        for number in proven.survey.incomplete { stores.remove(number) }
+        stores.removeLeftovers(of: store.number)
         var (log, recovered) = try proven.log?.open() ?? createLog(proven.identity)
         // Nothing was promised yet: this directory's log may still be taken for one that never was.
         try noteLogDirectory()
@@ -246,15 +263,14 @@ public struct MemberFiles {
             recovered.start = applied
             recovered.entries = []
         }
+        _ = try log.perform(.storeHolds(applied.index))
         var restart = RaftRestart(
             hardState: recovered.hardState, configuration: state.configuration, start: recovered.start,
             entries: recovered.entries, applied: applied.index, appliedTerm: applied.term)
         if servesFollowersFromLog { restart.stored = log.storedLog(through: restart.start.index) }
         if proven.standsAlone { try standAlone(proven.identity.member, &log, &restart) }
         // An older store is the only sign that the log has yet to follow a snapshot, so it goes last.
-        let store = proven.survey.current!
-        for number in proven.survey.needless { stores.remove(number) }
-        stores.removeLeftovers(of: store.number)
+        for number in proven.survey.superseded + proven.survey.unreadable { stores.remove(number) }
         return Opened(
             log: log, backend: store.backend, storeNumber: store.number, state: state, restart: restart,
             repair: recovered.repair, isNew: proven.log == nil)

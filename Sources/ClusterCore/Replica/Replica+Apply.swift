@@ -69,7 +69,7 @@ extension Replica {
                      "entry \(entry.index.rawValue) does not follow applied \(applied.index.rawValue)")
         let (startsTerm, promotes) = (entry.term != applied.term, promotes(entry))
         applied = LogPosition(index: entry.index, term: entry.term)
-        disk.logBytesSinceCompaction += entry.cost
+        disk.appliedLogBytes += entry.cost
         guard startsTerm else { return }
         proposeAgain(before: entry.term)
         var promoted: LeaseTable?

@@ -1,4 +1,5 @@
 import Base
+import Log
 import QuarterdeckAuth
 import Raft
 import Store
@@ -47,13 +48,14 @@ extension Replica {
             startBackendCommit(into: &effects)
         }
         let entries = disk.written.rawValue - min(disk.written.rawValue, disk.compactedThrough.rawValue)
-        if entries > 0, entries >= options.snapshotCount || disk.logBytesSinceCompaction >= options.maxLogBytes {
-            disk.compactedThrough = disk.written
-            disk.logBytesSinceCompaction = 0
+        if entries > 0,
+           entries >= options.snapshotCount || disk.appliedLogBytes - disk.compactedLogBytes >= options.maxLogBytes {
+            (disk.compactedThrough, disk.compactedLogBytes) = (disk.written, disk.writtenLogBytes)
             raft.handle(.compact(upTo: disk.written), at: now, wall: .unknown, into: &raftEffects)
         }
         // The files may lose what consensus no longer keeps for slow followers.
         if let index = raft.takeLogRelease() { effects.compactLog = index }
+        keepDiskBudget(at: now, into: &effects)
     }
 
     /// A leader whose store does not take its changes any more would stop all writes. It hands over to a follower.
@@ -84,7 +86,7 @@ extension Replica {
 
     /// Everything applied so far and the index it reflects, in one batch: never one without the other.
     private func startBackendCommit(into effects: inout ReplicaEffects) {
-        disk.bytesInFlight = unwrittenBytes
+        (disk.bytesInFlight, disk.takenLogBytes) = (unwrittenBytes, disk.appliedLogBytes)
         var batch = disk.smallChanges
         disk.smallChanges = BackendBatch()
         let storeToken = store.takeBatch(into: &batch)
@@ -108,7 +110,10 @@ extension Replica {
         guard keyspace != nil else { return jobs.committed = (token, size) }
         (disk.commitInFlight, disk.bytesInFlight) = (nil, 0)
         sizeChanged(to: size)
-        disk.written = inFlight.applied
+        (disk.written, disk.writtenLogBytes) = (inFlight.applied, disk.takenLogBytes)
+        if options.diskBudget != nil, upkeep.snapshotTicket == nil {
+            effects.logChores.append(.storeHolds(disk.written))
+        }
         if let storeToken = inFlight.storeToken { store.batchCommitted(storeToken) }
         if store.hasPendingChanges || !disk.smallChanges.isEmpty || applied.index > disk.written { markDirty(at: now) }
         if !disk.compactions.isEmpty, store.finishedCompactRevision >= store.compactRevision {
@@ -159,7 +164,8 @@ extension Replica {
         checks.dueReport = nil
         disk.written = snapshot.position.index
         disk.compactedThrough = snapshot.position.index
-        disk.logBytesSinceCompaction = 0
+        let logBytes = disk.appliedLogBytes
+        (disk.takenLogBytes, disk.writtenLogBytes, disk.compactedLogBytes) = (logBytes, logBytes, logBytes)
         sizeChanged(to: backend.size)
         (disk.commitInFlight, disk.bytesInFlight) = (nil, 0)
         disk.smallChanges = BackendBatch()
@@ -177,6 +183,7 @@ extension Replica {
             return true
         }
         raft.handle(.snapshotInstalled(snapshot, from: peer), at: now, wall: wall, into: &raftEffects)
+        if options.diskBudget != nil { upkeep.snapshotTicket = raft.ticketOfWholeLog }
         effects.notes.append(.snapshotInstalled(snapshot.position))
         effects.notes.append(.membershipChanged(membership))
         noticeRemoval(into: &effects)

@@ -31,11 +31,23 @@ extension Replica {
 
     /// A transaction of this size takes a tenth of a millisecond to decode and to judge.
     private static let maxTxnBytesOnLoop = 64 << 10
+    /// A write of this size takes some milliseconds to copy.
+    private static let maxWriteBytesOnLoop = 8 << 20
+    /// Decoding or making this many bytes takes as long as a step.
+    private static let bytesPerStep = 4 << 10
     /// Checking or encoding an account takes about as long as this many steps.
     private static let stepsPerAccountChange = 64
 
     /// Applied changes wait for the disk, and memory may not take more of them.
-    var isStoreBehind: Bool { unwrittenBytes > options.maxUnwrittenBytes }
+    var isStoreBehind: Bool { roomForChanges < 0 }
+
+    /// The bytes that the next commit may still take. An entry is atomic, so the last one may go beyond them, and the
+    /// commit after it then gets that much less. Entries count too, because a start loads all that the store lacks.
+    private var roomForChanges: Int {
+        let excess = max(0, disk.bytesInFlight - options.maxUnwrittenBytes)
+        return options.maxUnwrittenBytes - excess - max(unwrittenBytes, disk.appliedLogBytes - disk.takenLogBytes)
+    }
+
     var unwrittenBytes: Int { (jobs.running?.figures.unwrittenBytes ?? store.pendingBytes) + disk.smallChanges.bytes }
 
     /// Entries wait for the next turn only.
@@ -80,7 +92,8 @@ extension Replica {
             applyOther(backlog.entries.removeFirst(), at: now, into: &effects)
             return true
         }
-        guard command.header.kind != .txn || entry.payload.count <= Replica.maxTxnBytesOnLoop else { return false }
+        let maxBytes = command.header.kind == .txn ? Replica.maxTxnBytesOnLoop : Replica.maxWriteBytesOnLoop
+        guard entry.payload.count <= maxBytes else { return false }
         guard let keyspace else { preconditionFailure("a job has the keys") }
         let result: Keyspace.Applied
         var hash = stateHash
@@ -88,10 +101,11 @@ extension Replica {
             let (write, rules) = (try command.decode(), rules)
             let cost = keyspace.cost(of: write, rules)
             guard !cost.readsBackend, cost.steps <= options.stepsPerTurn else { return false }
-            let outputs = effects.watch.count
+            let (outputs, before) = (effects.watch.count, keyspace.store.pendingBytes)
             command.fold(into: &hash)
             result = keyspace.apply(write, rules, stateHash: &hash, into: &effects.watch)
-            backlog.steps += cost.steps + (effects.watch.count - outputs) / 8
+            let bytes = entry.payload.count + keyspace.store.pendingBytes - before
+            backlog.steps += cost.steps + bytes / Replica.bytesPerStep + (effects.watch.count - outputs) / 8
         } catch {
             halt(entry.index, "\(error)", into: &effects)
             return true
@@ -136,17 +150,20 @@ extension Replica {
     /// Applies the first entry, and the small writes behind it: under load, most would need a job of their own.
     private func startWriteJob(at now: Instant, into effects: inout ReplicaEffects) {
         var commands: [KeyCommand] = []
+        let room = roomForChanges
+        var entryBytes = 0
         for entry in backlog.entries.prefix(options.usesJobs ? 256 : 1) {
             guard let command = KeyCommand(entry, by: self) else { break }
             commands.append(command)
-            // The rules change.
-            if command.endsLease { break }
+            entryBytes += entry.cost
+            // The end of a lease changes the rules.
+            if command.endsLease || entryBytes > room { break }
         }
         // The job was for the promotion, and the member has lost leadership since.
         guard !commands.isEmpty else { return }
         let (rules, hash, limit) = (rules, stateHash, options.stepsPerTurn)
         runJob(at: now, into: &effects) { keyspace in
-            WriteRun(commands, on: keyspace, rules, hash: hash, steps: limit)
+            WriteRun(commands, on: keyspace, rules, hash: hash, steps: limit, room: room)
         } then: { replica, run, now, effects in
             effects.watch += run.outputs
             for (command, done) in zip(commands, run.results) where !replica.isHalted {
@@ -161,9 +178,16 @@ extension Replica {
         var results: [(applied: Keyspace.Applied, hash: StateHash)] = []
         var outputs: [WatchOutput] = []
 
-        init(_ commands: [KeyCommand], on keyspace: Keyspace, _ rules: Keyspace.Rules, hash: StateHash, steps: Int) {
+        /// Applies the first command, and further ones until they have taken `steps` or made `room` bytes of changes.
+        init(
+            _ commands: [KeyCommand], on keyspace: Keyspace, _ rules: Keyspace.Rules, hash: StateHash, steps: Int,
+            room: Int
+        ) {
             var (hash, left) = (hash, steps)
+            let before = keyspace.store.pendingBytes
             for command in commands {
+                let made = keyspace.store.pendingBytes - before
+                guard results.isEmpty || made <= room else { return }
                 let write: Keyspace.Write
                 do { write = try command.decode() } catch {
                     results.append((Keyspace.Applied(outcome: .failed("\(error)"), revision: .zero, events: 0), hash))
@@ -171,7 +195,7 @@ extension Replica {
                 }
                 left -= keyspace.cost(of: write, rules).steps
                 // The answers so far must not wait for a long write.
-                guard results.isEmpty || left >= outputs.count / 8 else { return }
+                guard results.isEmpty || left >= made / Replica.bytesPerStep + outputs.count / 8 else { return }
                 command.fold(into: &hash)
                 results.append((keyspace.apply(write, rules, stateHash: &hash, into: &outputs), hash))
                 if case .failed = results[results.count - 1].applied.outcome { return }

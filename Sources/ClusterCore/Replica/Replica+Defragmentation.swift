@@ -14,6 +14,9 @@ extension Replica {
     package func backendWasDefragmented(at now: Instant) {
         guard !isHalted else { return }
         sizeChanged(to: backend.size)
+        if let budget = options.diskBudget, disk.size.allocatedBytes <= budget.storeLimit(for: disk.size) {
+            upkeep.nextDefragmentation = .zero
+        }
         // If the store cannot continue, this commit stops the node.
         markDirty(at: now)
     }

@@ -92,7 +92,7 @@ extension Replica {
                 raiseNoSpace(at: now)
                 return effects.answers.append((token, .failed(.noSpace)))
             }
-            let isBlocked = backlog.blockedSince.map { now - $0 > options.raft.electionTimeout } ?? false
+            let isBlocked = backlog.blockedSince.map { now - $0 > options.requestTimeout } ?? false
             let reserve = body.count <= Command.smallBytes ? options.maxWaitingBytes / 2 : 0
             if isBlocked || proposals.unproposedBytes - reserve > options.maxWaitingBytes {
                 return effects.answers.append((token, .failed(.requestTooManyRequests)))

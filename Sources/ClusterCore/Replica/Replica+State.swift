@@ -133,7 +133,12 @@ extension Replica {
         var smallChanges = BackendBatch()
         /// Compactions whose client waits until they are done on disk.
         var compactions: [(token: RequestToken, answer: [UInt8])] = []
-        var logBytesSinceCompaction = 0
+        /// The cost of all entries that this process has applied, and its values at `written`, at the start of the
+        /// latest commit, and at `compactedThrough`.
+        var appliedLogBytes = 0
+        var writtenLogBytes = 0
+        var takenLogBytes = 0
+        var compactedLogBytes = 0
         var compactedThrough: LogIndex
     }
 

@@ -52,6 +52,7 @@ public final class Replica {
     var leaseKeyLists = LeaseKeyLists()
     var changes = MembershipChanges()
     var disk: DiskState
+    var upkeep: Upkeep
     var spaceAlarm = SpaceAlarm()
     var checks: StateChecks
 
@@ -94,8 +95,11 @@ public final class Replica {
         applied = state.applied
         stateHash = state.stateHash
         checks = StateChecks(comparison: StateComparison(at: state.applied.index, state.stateHash))
+        let appliedBytes = restart.entries.reduce(0) { $1.index <= state.applied.index ? $0 + $1.cost : $0 }
         disk = DiskState(
-            written: state.applied.index, size: backend.size, logBytesSinceCompaction: restart.entries.reduce(0) { $0 + $1.cost }, compactedThrough: restart.start.index)
+            written: state.applied.index, size: backend.size, compactedLogBytes: -appliedBytes,
+            compactedThrough: restart.start.index)
+        upkeep = Upkeep(nextReview: options.diskBudget.map { now + $0.interval } ?? .distantFuture)
         let hub = WatchHub(
             currentRevision: state.store.revision, compactRevision: state.store.compactRevision,
             limits: options.watchLimits, progressInterval: options.effectiveWatchProgressInterval,

@@ -1,4 +1,5 @@
 import Base
+import Log
 import QuarterdeckAuth
 import Raft
 import Store
@@ -261,6 +262,13 @@ public struct ReplicaEffects: Sendable {
     package var discarded: [Discarded] = []
     /// Watch streams that end with "too many requests": their requests come faster than the member takes them.
     package var overloadedStreams: [WatchStreamID] = []
+    // Only with `ReplicaOptions.diskBudget`:
+    /// For the log's writer, after `persist`.
+    package var logChores: [LogChore] = []
+    /// Defragment the backend, and then call `Replica.backendWasDefragmented`.
+    package var defragments = false
+    /// The log follows the latest snapshot durably, so the stores before it can go.
+    package var removesOlderStores = false
     public init() {}
 
     public mutating func removeAll() {
@@ -279,6 +287,8 @@ public struct ReplicaEffects: Sendable {
         unreadAnswers.clear()
         discarded.clear()
         overloadedStreams.clear()
+        logChores.clear()
+        (defragments, removesOlderStores) = (false, false)
     }
 }
 
@@ -323,8 +333,8 @@ public struct ReplicaOptions: Sendable {
     public var compactionCommitInterval: TimeSpan = .milliseconds(40)
     /// A batch this large is written at once. Until it is durable, memory holds it about three times.
     public var backendCommitBytes = 1 << 20
-    /// Applied changes that wait for the next commit of the backend. Beyond it the member applies nothing. After an
-    /// election timeout of that, it refuses writes with "too many requests".
+    /// Applied changes that wait for the next commit of the backend, and the same for their entries. Beyond it the
+    /// member applies nothing. After a request timeout of that, it refuses writes with "too many requests".
     public var maxUnwrittenBytes = 256 << 20
     /// Writes that wait for a leader to appear, in bytes; more is refused.
     public var maxWaitingBytes = 64 << 20
@@ -336,6 +346,8 @@ public struct ReplicaOptions: Sendable {
     package var maxPendingBytes = 512 << 20
     /// The owner runs `ReplicaEffects.job` and reads `unreadAnswers`. Otherwise the member does both on its loop.
     package var usesJobs = false
+    /// nil: the owner does not carry out the effects that make files smaller.
+    package var diskBudget: DiskBudget?
     /// The work of a turn on the loop, for entries, watch requests and lease requests each.
     /// A step is one key, and takes up to a microsecond.
     package var stepsPerTurn = 4_096

@@ -51,8 +51,9 @@ public struct StoreDirectory: StoreFiles, Sendable {
     public func openForReading(_ number: UInt64) throws -> any Backend { try openFileForReading(path(number)) }
 
     public func remove(_ number: UInt64) {
-        try? disk.remove(path(number))
+        // Without their store, no start would find them. And a defragmentation could rename its copy to the store.
         removeLeftovers(of: number)
+        try? disk.remove(path(number))
         try? disk.syncDirectory(directory)
     }
 

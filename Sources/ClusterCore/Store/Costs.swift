@@ -66,10 +66,8 @@ package struct WriteCost {
 }
 
 extension KeyValueStore {
-    /// Copying this many bytes takes as long as a step.
-    private static let bytesPerStep = 2 << 10
-
-    /// The most that `apply` and the watchers' events can take, whichever branches a transaction takes.
+    /// The most steps that `apply` and the watchers' events can take, whichever branches a transaction takes. Bytes are
+    /// not predicted: `pendingBytes` counts them as they are made.
     package func cost(of request: WriteRequest, watchers hub: WatchHub) -> WriteCost {
         var cost = WriteCost()
         switch request {
@@ -81,7 +79,7 @@ extension KeyValueStore {
     }
 
     private func add(_ put: PutRequest, _ hub: WatchHub, to cost: inout WriteCost) {
-        cost.steps += 1 + (put.key.count + put.value.count) / KeyValueStore.bytesPerStep
+        cost.steps += 1
         if put.ignoreValue || needsPrevious(of: put.key, hub) { cost.readsBackend = true }
     }
 

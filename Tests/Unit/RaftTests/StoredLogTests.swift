@@ -68,6 +68,15 @@ extension RaftRestart {
         leader.receive(.appendAccepted(match: index(10)), from: 3, term: 4)
     }
 
+    @Test func aFollowerWhoseEntriesTheDiskDroppedHoldsNothingBack() {
+        let (leader, _) = restartedLeader()
+        write(100, on: leader)
+        #expect(leader.core.oldestPosition == .zero)
+        leader.core.forgetStored(through: index(70))
+        #expect(leader.core.oldestPosition.index > index(100))
+        #expect(leader.core.brokenInvariant == nil)
+    }
+
     @Test func aRestartedLeaderServesAFollowerFromItsFiles() {
         let (leader, disk) = restartedLeader()
         findPosition(of: leader)
