@@ -36,6 +36,14 @@ struct MemberMemory {
         largeResponse.set(memory.largeWatchResponse)
     }
 
+    /// Makes the budget's figures exact. Otherwise they follow in steps.
+    mutating func publish() {
+        unwritten.publish()
+        watchers.publish()
+        log.publish()
+        largeResponse.publish()
+    }
+
     /// Consensus limits these bytes itself, so the figure is only for display and need not be fresh.
     mutating func countLog(_ bytes: Int) { log.set(bytes) }
 

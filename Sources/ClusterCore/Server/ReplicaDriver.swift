@@ -349,6 +349,11 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     /// Between two pictures, unless something changed that people wait for: taking one costs a few microseconds.
     private static let publishInterval = TimeSpan.milliseconds(20)
 
+    func publishNow() {
+        publishesAtOnce = true
+        publish(at: clock.now())
+    }
+
     private func publish(at now: Instant) {
         guard publishesAtOnce || now - lastPublished >= ReplicaDriver.publishInterval else {
             isPublishDue = true
@@ -425,8 +430,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
 
     func backendWasDefragmented() {
         replica.backendWasDefragmented(at: clock.now())
-        publishesAtOnce = true
-        publish(at: clock.now())
+        publishNow()
         scheduleTurn()
     }
 }

@@ -93,13 +93,26 @@ extension HTTPCall {
     // MARK: Metrics
 
     func metrics() {
-        let loops = loop.siblings.isEmpty ? [loop] : loop.siblings
-        let counters = loops.map { sibling in sibling.eventLoop.submit { sibling.currentCounters } }
+        guard let member = loop.port as? any MetricsPort else {
+            return metrics(of: loop.port.published, loop.siblings.isEmpty ? [loop] : loop.siblings)
+        }
+        member.currentFigures().hop(to: loop.eventLoop).assumeIsolated().whenSuccess { [self] figures in
+            metrics(of: figures.status, figures.loops)
+        }
+    }
+
+    private func metrics(of status: ReplicaStatus?, _ loops: [ClientLoop]) {
+        let counters = loops.map { sibling in
+            sibling.eventLoop.submit {
+                sibling.reportTraffic()
+                return sibling.currentCounters
+            }
+        }
         EventLoopFuture.whenAllSucceed(counters, on: loop.eventLoop).assumeIsolated().whenComplete { [self] result in
             guard !isOver, case .success(let parts) = result else { return }
             var sum = CallCounters()
             for part in parts { sum.add(part) }
-            let text = MetricsText.render(identity: loop.identity, status: loop.port.published,
+            let text = MetricsText.render(identity: loop.identity, status: status,
                                           metrics: loop.port.metrics, calls: sum, budget: loop.budget)
             respond(.ok, Array(text.utf8), [("Content-Type", "text/plain; version=0.0.4; charset=utf-8")])
             // Nobody else does: this comes from the other loops.
@@ -124,5 +137,13 @@ extension HTTPCall {
                 + "\"commit\":\(raft.commit.rawValue),\"lead\":\"\(raft.leader)\",\"raftState\":\"\(role)\",\"applied\":\(status.applied.rawValue)}")
         }
         respond(.ok, Array("{\n\(lines.joined(separator: ",\n"))\n}\n".utf8), [("Content-Type", "application/json; charset=utf-8")])
+    }
+}
+
+extension ClientLoop {
+    /// The loop otherwise reports these bytes with its next batch.
+    fileprivate func reportTraffic() {
+        port.metrics.clientReceivedBytes.add(exchange(&traffic.received, with: 0), ordering: .relaxed)
+        port.metrics.clientSentBytes.add(exchange(&traffic.sent, with: 0), ordering: .relaxed)
     }
 }
