@@ -27,11 +27,14 @@ final class MemberThreads: Sendable {
                 ending.fail("the log stopped: \(error)")
             }
         }
-        disk = DiskThread(
-            name: "\(name)-disk", log: member.files.log, clock: environment.clock, metrics: metrics,
+        let reports = DiskThread.Reports(
             persisted: { mailbox.post(.persisted($0)) },
             released: { [backend] paths in backend.submit(.run { remove(paths) }) },
+            cut: { index in mailbox.loop.execute { mailbox.driver?.logWasCut(through: index) } },
             failed: { ending.fail("the log stopped: \($0)") })
+        disk = DiskThread(
+            name: "\(name)-disk", log: member.files.log, clock: environment.clock, metrics: metrics, reports: reports)
+        member.room.connect(to: disk)
     }
 
     /// Blocks until all threads have ended.

@@ -88,25 +88,17 @@ extension Node {
     private static func snapshotIntake(_ member: OpenedMember, on thread: BackendThread, mailbox: ReplicaMailbox)
         -> SnapshotIntakeFactory
     {
-        let (identity, stores, logger) = (member.identity, member.stores, member.logger)
-        let lastNumber = NIOLockedValueBox(member.files.storeNumber)
+        let (identity, succession, logger) = (member.identity, member.succession, member.logger)
         return { channel, peer in
             SnapshotIntake(
                 channel: channel, identity: identity, peer: peer, onBackendThread: { thread.submit(.run($0)) },
-                logger: logger,
-                makeBackend: {
-                    let number = lastNumber.withLockedValue { (number: inout UInt64) -> UInt64 in
-                        number += 1
-                        return number
-                    }
-                    return (try stores.open(number), { stores.remove(number) })
-                },
+                logger: logger, makeBackend: succession.begin,
                 completed: { received, answer in
                     guard let driver = mailbox.driver else {
                         received.discard()
                         return answer(false)
                     }
-                    driver.install(received, from: stores, answer: answer)
+                    driver.install(received, answer: answer)
                 })
         }
     }

@@ -22,7 +22,8 @@ struct OpenedMember {
     let ports: ClaimedPorts
     let tls: NodePorts
     let locks: [DirectoryLock]
-    let stores: StoreDirectory
+    let room: DiskRoom
+    let succession: StoreSuccession
     let files: MemberFiles.Opened
     private let joins: Bool
 
@@ -42,15 +43,19 @@ struct OpenedMember {
         ports = try await onOwnThread("\(name)-ports") { try ClaimedPorts(asked) }
         let configuration = ports.resolved(asked)
         self.configuration = configuration
-        let options: ReplicaOptions
-        (options, budget) = Self.limits(of: configuration)
         locks = try Self.lock(configuration, leavingNoTrace: false)
-        stores = Self.stores(configuration, options, metrics: metrics, in: environment, ending: ending)
+        let options: ReplicaOptions
+        (options, budget) = Self.limits(of: configuration, disk: environment.disk)
+        let logDirectory =
+            configuration.separateLogDirectory ?? MemberFiles.logDirectory(in: configuration.effectiveDataDirectory)
+        room = DiskRoom(logDirectory: logDirectory, disk: environment.disk)
+        let stores = Self.stores(configuration, options, metrics: metrics, room: room, in: environment, ending: ending)
 
         var directory = MemberFiles(
             dataDirectory: configuration.effectiveDataDirectory, logDirectory: configuration.separateLogDirectory,
             disk: environment.disk, stores: stores)
         directory.servesFollowersFromLog = true
+        directory.logOptions = room.logOptions
         directory.doBoth = doAtOnce
         directory.relay = relayAtOnce
         let unchecked = UncheckedBox(directory)
@@ -65,6 +70,7 @@ struct OpenedMember {
         files = try await onOwnThread("\(name)-start") {
             UncheckedBox(try Self.open(unchecked.value, as: role, forcesNewCluster: configuration.forcesNewCluster))
         }.value
+        succession = StoreSuccession(stores, current: files.storeNumber)
 
         var logger = environment.logger
         logger[metadataKey: "member"] = "\(name)"
@@ -102,20 +108,25 @@ struct OpenedMember {
         }
     }
 
-    private static func limits(of configuration: NodeConfiguration) -> (ReplicaOptions, MemoryBudget) {
+    private static func limits(of configuration: NodeConfiguration, disk: any Disk) -> (ReplicaOptions, MemoryBudget) {
         var options = configuration.options
         options.name = configuration.name
         options.clientURLs = configuration.advertiseClientURLs.map(\.description)
         options.usesJobs = true
+        options.diskBudget = options.diskBudget ?? DiskBudget()
+        options.raft.shortensFirstTimeout = configuration.advancesFirstElection
         let budget = MemoryBudget(
             bytes: configuration.memoryBudgetBytes > 0 ? configuration.memoryBudgetBytes : MemoryBudget.automaticBytes,
             bounds: configuration.clientBounds, maxRequestBytes: options.maxRequestBytes)
         budget.limit(&options)
+        if let space = disk.space(of: configuration.separateLogDirectory ?? configuration.effectiveDataDirectory) {
+            DiskRoom.limit(&options, to: space)
+        }
         return (options, budget)
     }
 
     private static func stores(
-        _ configuration: NodeConfiguration, _ options: ReplicaOptions, metrics: NodeMetrics,
+        _ configuration: NodeConfiguration, _ options: ReplicaOptions, metrics: NodeMetrics, room: DiskRoom,
         in environment: NodeEnvironment, ending: NodeEnding
     ) -> StoreDirectory {
         StoreDirectory.lmdb(
@@ -124,7 +135,7 @@ struct OpenedMember {
             syncs: configuration.syncsStore, damageMet: { ending.fail("\($0.message). \(MemberInspection.remedy)") },
             wrapBackend: { [wrap = environment.wrapBackend] backend in
                 if let backend = backend as? LMDBBackend { metrics.opened(backend) }
-                return wrap(backend)
+                return wrap(room.wrap(backend))
             })
     }
 

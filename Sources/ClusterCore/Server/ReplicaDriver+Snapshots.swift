@@ -16,7 +16,7 @@ extension ReplicaDriver {
 
     /// Loads a snapshot that has arrived whole, and switches to it if the member still wants it.
     /// - Parameter answer: gets whether the snapshot was installed.
-    func install(_ received: SnapshotIntake.Received, from stores: StoreDirectory, answer: @escaping (Bool) -> Void) {
+    func install(_ received: SnapshotIntake.Received, answer: @escaping (Bool) -> Void) {
         guard replica.wants(received.metadata) else {
             received.discard()
             return answer(false)
@@ -24,10 +24,12 @@ extension ReplicaDriver {
         let answer = UncheckedBox(answer)
         outlets.threads.backend.submit(
             .run {
-                let loaded = self.load(received, from: stores)
+                let loaded = self.load(received)
                 self.loop.execute {
                     self.whenAtRest { driver in
-                        guard let (state, reader) = loaded?.value, driver.replica.wants(received.metadata) else {
+                        guard let (state, reader) = loaded?.value, driver.replica.wants(received.metadata),
+                            driver.succession.succeed(by: received.backend)
+                        else {
                             received.discard()
                             return answer.value(false)
                         }
@@ -38,12 +40,17 @@ extension ReplicaDriver {
             })
     }
 
+    func removeOlderStores() {
+        outlets.threads.backend.submit(
+            .run { [stores = succession.stores, current = succession.current, ending = outlets.ending] in
+                do { try stores.removeStores(before: current) } catch { ending.fail("the store stopped: \(error)") }
+            })
+    }
+
     /// On the backend thread.
-    private func load(_ received: SnapshotIntake.Received, from stores: StoreDirectory) -> UncheckedBox<
-        (ReplicaState, any BackendReader)
-    >? {
+    private func load(_ received: SnapshotIntake.Received) -> UncheckedBox<(ReplicaState, any BackendReader)>? {
         do {
-            return UncheckedBox(try stores.adopt(received.backend))
+            return UncheckedBox(try succession.stores.adopt(received.backend))
         } catch {
             logger.error("snapshot cannot be used", metadata: ["reason": "\(error)"])
             return nil

@@ -25,6 +25,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     let metrics: NodeMetrics
     let snapshotDesk: SnapshotDesk?
     let defragmenter: Defragmenter
+    let succession: StoreSuccession
     let loop: any EventLoop
     let mailbox: ReplicaMailbox
     let outlets: Outlets
@@ -85,7 +86,9 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         slowApply = member.configuration.slowApply
         firstElection = member.firstElection
         snapshotDesk = SnapshotDesk(
-            directory: member.configuration.effectiveDataDirectory + "/member", disk: environment.disk, logger: logger)
+            directory: member.configuration.effectiveDataDirectory + "/member", disk: environment.disk,
+            room: member.room, logger: logger)
+        succession = member.succession
         defragmenter = Defragmenter(loop: loop, logger: logger)
         publisher = ObserverPublisher(life: life, membership: replica.memberList)
         memory = MemberMemory(member.budget)
@@ -232,6 +235,12 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         scheduleTurn()
     }
 
+    func logWasCut(through index: LogIndex) {
+        logger.debug("the log dropped old entries to free space", metadata: ["index": "\(index.rawValue)"])
+        replica.logWasCut(through: index)
+        scheduleTurn()
+    }
+
     func scheduleTurn() { mailbox.fill { _ in } }
 
     private func carryOut(at now: Instant, wall: WallTime) {
@@ -253,6 +262,10 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         if !answersFirst { sendMessages(at: now) }
         for commit in effects.backendCommits { threads.backend.submit(.commit(commit, backend)) }
         if let index = effects.compactLog { threads.disk.submit(.compact(upTo: index)) }
+        for chore in effects.logChores { threads.disk.submit(chore) }
+        if effects.removesOlderStores { removeOlderStores() }
+        // The defragmenter logs a failure.
+        if effects.defragments { defragmenter.request(on: self) { _ in } }
         for read in replica.takeLogReads() { threads.logReads.submit(read) }
         for peer in effects.snapshots { sendSnapshot(to: peer) }
         // Whoever has the answer may ask for `/health` next, which goes by what is published.

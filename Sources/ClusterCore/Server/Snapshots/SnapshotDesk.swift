@@ -18,6 +18,7 @@ public final class SnapshotDesk: @unchecked Sendable {
 
     private let directory: String
     private let disk: any Disk
+    private let room: DiskRoom
     private let logger: Logger
     private let condition = ThreadCondition()
     private var taken = 0
@@ -26,9 +27,10 @@ public final class SnapshotDesk: @unchecked Sendable {
     private var hasEnded = false
 
     /// - Parameter directory: the member's; must exist. What a crash left there is removed.
-    init(directory: String, disk: any Disk, logger: Logger) {
+    init(directory: String, disk: any Disk, room: DiskRoom, logger: Logger) {
         self.directory = directory
         self.disk = disk
+        self.room = room
         self.logger = logger
         for name in (try? disk.list(directory)) ?? [] where name.hasPrefix("snapshot-") && name.hasSuffix(".spool") { try? disk.remove(directory + "/" + name) }
     }
@@ -87,6 +89,7 @@ public final class SnapshotDesk: @unchecked Sendable {
     private func make(_ backend: any Backend, _ place: Place, _ path: String, isCancelled: () -> Bool) -> Result<SnapshotSpool, ServiceError> {
         do {
             let used = UInt64(max(0, backend.size.usedBytes))
+            room.make(for: Int(used + used / 8 + SnapshotDesk.reservedBytes))
             if let free = SnapshotDesk.freeBytes(directory), free < used + used / 8 + SnapshotDesk.reservedBytes {
                 throw ServiceError(.resourceExhausted, "etcdserver: no space for a snapshot: the data directory's disk has \(free >> 20) MiB left, \((used + used / 8 + SnapshotDesk.reservedBytes) >> 20) are needed")
             }
