@@ -96,6 +96,7 @@ extension RunResult {
             "calls": statistics.calls, "acknowledged": statistics.acknowledged, "unknown": statistics.unknown, "revisions": statistics.revisions,
             "faults": statistics.faults, "deaths": statistics.deaths, "snapshots": statistics.snapshots, "watch_events": statistics.watchEvents,
             "rests": statistics.rests, "entries_read": statistics.entriesRead, "jobs": statistics.jobs,
+            "log_cuts": statistics.logCuts, "defragmentations": statistics.defragmentations,
         ]
         return "{" + object.sorted { $0.key < $1.key }.map { "\"\($0.key)\":\($0.value)" }.joined(separator: ",") + "}"
     }

@@ -98,6 +98,8 @@ public struct Dials: Sendable {
     var servesFollowersFromLog = false
     /// Jobs that take up to three election timeouts.
     var longJobsPerMille = 0
+    /// The size of each member's disk at first. nil: it is endless.
+    var diskBytes: Int?
 
     /// Per million, each node its own.
     public var maxDriftPPM: Int64 = 0
@@ -310,6 +312,7 @@ public struct Dials: Sendable {
         dials.options.raft.comparesDiskWithHeirs = profile != .ambush
         if profile != .ambush { dials.drawLogLimits(using: &generator) }
         if profile != .ambush { dials.drawJobs(using: &generator) }
+        if profile != .ambush { dials.drawDiskBudget(using: &generator) }
         return dials
     }
 

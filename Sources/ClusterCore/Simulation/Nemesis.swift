@@ -288,6 +288,7 @@ final class Nemesis {
             ask(.propose(.compaction, body: body.bytes, cost: 0), of: node, simulation)
         case .leaseStorm:
             for _ in 0..<200 { ask(.leaseGrant(lease: .none, ttlSeconds: 1), of: node, simulation) }
+            copyValues(at: node, simulation)
         case .bitRot, .wipe, .oldImage: damage(kind, node, simulation)
         case .membership: changeMembers(node, simulation)
         case .usurper: usurp(simulation)

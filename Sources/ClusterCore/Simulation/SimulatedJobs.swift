@@ -9,7 +9,8 @@ extension Dials {
         options.usesJobs = among([0, 1, 1, 1, 1, 1]) == 1 || profile == .heavy
         guard options.usesJobs else { return }
         options.stepsPerTurn = among(profile == .heavy ? [1, 4] : [1, 4, 16, options.stepsPerTurn])
-        options.maxUnwrittenBytes = among([256 << 10, options.maxUnwrittenBytes])
+        let isStoreFast = commitTime.upperBound <= 8_000_000
+        options.maxUnwrittenBytes = among([isStoreFast ? 32 << 10 : 256 << 10, 256 << 10, options.maxUnwrittenBytes])
         options.watchLimits.eventsPerRevision = among([1, 3, options.watchLimits.eventsPerRevision])
         options.watchLimits.largeRevisionBytes = among([512, options.watchLimits.largeRevisionBytes])
         options.raft.reserveForSmallCommandsBytes = options.raft.maxUncommittedBytes / 8

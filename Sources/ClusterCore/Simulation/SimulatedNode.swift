@@ -41,6 +41,8 @@ final class SimulatedNode {
     let number: Int
     var disk = MemoryDisk()
     var stores: SimulatedStores
+    /// The size of its disk, once it has outgrown that of the dials.
+    var diskBytes: Int?
     var clock = SimulatedClock()
     /// Counts processes; what belongs to an earlier one is dropped.
     var life = 0
@@ -135,6 +137,10 @@ final class SimulatedNode {
         var overdueTurns = 0
         var logJobs: [LogJob] = []
         var logInFlight: [LogJob] = []
+        var writtenJobs = 0
+        /// Each is due when so many jobs are written.
+        var logChores: [(due: Int, chore: LogChore)] = []
+        var isDefragmenting = false
         var commitInFlight: BackendCommit?
         /// The revision that the commit in flight has at least.
         var commitRevision: Int64 = 1

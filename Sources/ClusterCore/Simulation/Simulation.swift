@@ -21,6 +21,7 @@ public final class Simulation {
         case sideJob(SimulatedNode, life: Int, ApplyJob)
         case readAnswer(SimulatedNode, life: Int, UnreadAnswer)
         case remove(SimulatedNode, life: Int, paths: [String])
+        case upkeep(SimulatedNode, life: Int, Upkeep)
         case start(SimulatedNode)
         case firstCampaign(SimulatedNode, life: Int)
         case firstLeaderDue
@@ -150,6 +151,8 @@ public final class Simulation {
             if node.life == life { read(unread, on: node) }
         case .remove(let node, let life, let paths):
             if node.life == life { removeSegments(paths, of: node) }
+        case .upkeep(let node, let life, let upkeep):
+            if node.life == life { perform(upkeep, on: node) }
         case .firstCampaign(let node, let life):
             if node.life == life { campaignFirst(node) }
         case .firstLeaderDue: checkFirstLeader()
@@ -191,7 +194,8 @@ public final class Simulation {
         precondition(node.process == nil)
         let identity = LogIdentity(cluster: cluster, member: node.id)
         var files = MemberFiles(dataDirectory: node.dataDirectory, disk: node.disk, stores: node.stores)
-        files.logOptions = LogOptions(segmentSizeBytes: dials.segmentBytes)
+        files.logOptions = dials.logOptions
+        node.disk.sizeBytes = node.diskBytes ?? dials.diskBytes
         files.servesFollowersFromLog = dials.servesFollowersFromLog
         let opened: MemberFiles.Opened
         let reader: any BackendReader
@@ -205,6 +209,8 @@ public final class Simulation {
             trace?.add(self, "n\(node.number) cannot start: \(error)")
             if node.disk.isOff || !node.disk.faults.isEmpty || node.disk.capacityBytes != nil {
                 // The disk's fault of the moment; the operator tries again.
+                nemesis.couldNotStart(node, self)
+            } else if outgrewDisk(error, node) {
                 nemesis.couldNotStart(node, self)
             } else if node.mayRefuse {
                 node.isLost = true
@@ -394,7 +400,7 @@ public final class Simulation {
             world.setStable(since: nil)
             nemesis.elected(node, self)
         }
-        fail(checkSteadiness(node, process), node)
+        fail(checkSteadiness(node, process) ?? checkBudget(process), node)
         if dials.users > 0 { fail(world.compareAccounts(of: node, process), node) }
         while let removed = removals.popLast() { left(removed) }
         guard node.process === process else { return }
@@ -444,6 +450,7 @@ public final class Simulation {
         }
         if let index = effects.compactLog { process.logJobs.append(.compact(upTo: index)) }
         writeLog(node, process)
+        startUpkeep(effects, node, process)
         startLogReads(node, process)
         if let job = effects.job { start(job, on: node) }
         if let job = effects.sideJob { startSideJob(job, on: node) }
@@ -497,19 +504,19 @@ public final class Simulation {
             for case .persist(let batch) in jobs { node.durable.take(batch) }
             let paths = try process.log.release(jobs)
             process.logInFlight = []
+            process.writtenJobs += jobs.count
             if let ticket { post(.persisted(ticket), to: node) }
             if !paths.isEmpty { schedule(.remove(node, life: node.life, paths: paths), after: Int64(diskChance.next() % 50_000_000)) }
             statistics.syncs += 1
             writeLog(node, process)
+            perform(.logChores, on: node)
         } catch {
             // Some of it may have arrived; nothing more is written by this process.
             var after = node.durable
             for case .persist(let batch) in jobs { after.take(batch) }
             node.durableAfterWrite = after
             process.logInFlight = []
-            statistics.diskFailures += 1
-            stop(node, .failed("\(error)"))
-            nemesis.ended(node, self)
+            diskFailed(error, node, process)
         }
     }
 
@@ -523,9 +530,7 @@ public final class Simulation {
             post(.backendCommitted(commit.token, process.backend.size), to: node)
         } catch {
             process.commitInFlight = nil
-            statistics.diskFailures += 1
-            stop(node, .failed("\(error)"))
-            nemesis.ended(node, self)
+            diskFailed(error, node, process)
         }
     }
 }
@@ -591,6 +596,6 @@ extension Simulation {
         for node in members where node.process?.seen.revision != world.truth.revision {
             return "n\(node.number) is at revision \(node.process?.seen.revision ?? 0) of \(world.truth.revision)"
         }
-        return world.lacking
+        return world.lacking ?? members.lazy.compactMap(excess).first
     }
 }

@@ -16,6 +16,9 @@ public struct Statistics: Sendable {
     public var entriesRead = 0
     /// Work that members did beside their loop.
     public var jobs = 0
+    /// Times that a log dropped entries for the disk's sake.
+    public var logCuts = 0
+    public var defragmentations = 0
     public var failedTransfers = 0
     public var calls = 0
     public var acknowledged = 0
@@ -85,8 +88,18 @@ extension Simulation {
         simulation.trace = trace
         simulation.span = span
         simulation.run(until: span.nanoseconds, events: events)
+        if profile == .swarm { simulation.runUntilEnoughIsWritten(events: events) }
         if simulation.violation == nil, events == .max { simulation.finish() }
         return simulation.result
+    }
+
+    /// Slow timers, few clients or missing rights make a run with few writes, which proves little and costs little. It
+    /// continues for up to twenty times its span.
+    private func runUntilEnoughIsWritten(events limit: UInt64) {
+        let wanted = min(100, span.milliseconds / 250)
+        while violation == nil, events < limit, world.truth.revision < wanted, time / 20 < span.nanoseconds {
+            run(until: time + 1_000_000_000, events: limit)
+        }
     }
 
     public var result: RunResult {

@@ -46,10 +46,11 @@ public struct TrueHistory: Sendable {
     }
 
     /// One change of the revision that `finish` will add; reads at that revision see it already.
-    mutating func record(_ event: WatchRecord.Event, at main: Int64) {
+    /// - Parameter isCopy: a put with `ignore_value`, which is not a second write of its value.
+    mutating func record(_ event: WatchRecord.Event, at main: Int64, isCopy: Bool = false) {
         precondition(main == revision + 1, "revision \(main) behind \(revision)")
         keys.append(event.kv.key, KeyVersion(main: main, kv: event.isDelete ? nil : event.kv))
-        guard !event.isDelete else { return }
+        guard !event.isDelete, !isCopy else { return }
         let value = Key(event.kv.value)
         // One hash for the usual case, that the value is new.
         guard var use = revisionsOfValue.updateValue(ValueUse(first: main), forKey: value) else { return }

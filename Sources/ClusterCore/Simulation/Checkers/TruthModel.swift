@@ -210,7 +210,7 @@ public struct TruthModel: Sendable {
             key: request.key, value: request.ignoresValue ? old?.value ?? [] : request.value, createRevision: old?.createRevision ?? main,
             modRevision: main, version: (old?.version ?? 0) + 1, lease: request.ignoresLease ? old?.lease ?? 0 : request.lease)
         hang(request.key, from: old?.lease ?? 0, on: new.lease)
-        record(WatchRecord.Event(isDelete: false, kv: new), before: old)
+        record(WatchRecord.Event(isDelete: false, kv: new), before: old, isCopy: request.ignoresValue)
         return old
     }
 
@@ -228,12 +228,12 @@ public struct TruthModel: Sendable {
     }
 
     /// `before`: the state just before, which may be of the same transaction; a watch shows the one before the revision.
-    private mutating func record(_ event: WatchRecord.Event, before: SeenKeyValue?) {
+    private mutating func record(_ event: WatchRecord.Event, before: SeenKeyValue?, isCopy: Bool = false) {
         var event = event
         let main = revision + 1
         let isCreation = !event.isDelete && event.kv.createRevision == main
         if !isCreation { event.previous = before?.modRevision == main ? history.value(of: event.kv.key, at: revision) : before }
-        history.record(event, at: main)
+        history.record(event, at: main, isCopy: isCopy)
         events.append(event)
     }
 
