@@ -138,6 +138,8 @@ public struct TrueRevision: Sendable {
     public enum Cause: Hashable, Sendable {
         case unknown
         case write
+        /// Only puts with `ignore_value`. The nemesis sends them, and does not record its calls.
+        case copies
         case leaseRevoked(Int64)
         case leaseExpired(Int64)
     }

@@ -106,6 +106,17 @@ extension Simulation {
         return true
     }
 
+    /// In half of the runs the data shrink at the end, so that the members' files must follow.
+    func compactAtEnd() {
+        guard dials.options.diskBudget != nil, diskChance.next() % 2 == 0,
+            let node = nodes.first(where: { $0.process?.replica.isLeader == true })
+        else { return }
+        var body = ByteWriter()
+        CompactionRequest(revision: Revision(world.truth.revision), physical: false).encode(into: &body)
+        nemesis.ask(.propose(.compaction, body: body.bytes, cost: 0), of: node, self)
+        run(until: time + dials.options.raft.electionTimeout.nanoseconds + 2 * dials.commitTime.upperBound)
+    }
+
     /// A file that a quiet member should not have, or that is too large.
     func excess(on node: SimulatedNode) -> String? {
         // A file whose removal has failed stays until the next start.

@@ -574,6 +574,7 @@ extension Simulation {
         let end = time + 900_000_000_000
         while violation == nil, !nemesis.isFinished, time < end { run(until: time + 50_000_000) }
         world.quiesce()
+        compactAtEnd()
         let patience = time + nemesis.patience
         while violation == nil, let open = unfinished {
             guard time < max(patience, world.lastArrival + 1_000_000_000) else { return fail(Violation("liveness", "at the end \(open)")) }

@@ -210,13 +210,14 @@ public struct ClientHistoryChecker: Sendable {
 
     /// Whether an unclaimed revision may be an unknown delete or the end of a lease. Unknown puts were claimed when they came.
     private func isExplained(_ revision: TrueRevision, _ truth: TrueHistory) -> Bool {
+        if revision.cause == .copies { return true }
         guard revision.events.allSatisfy({ $0.isDelete }), let first = revision.events.first else { return false }
         switch revision.cause {
         case .leaseExpired: return true
         case .leaseRevoked(let lease): return openRevokes[lease].map { isPossible($0, revision.at) } ?? false
         case .unknown:
             if let lease = first.previous?.lease, lease != 0, revision.events.allSatisfy({ $0.previous?.lease == lease }) { return true }
-        case .write: break
+        case .write, .copies: break
         }
         if revision.events.count == 1, let start = openKeyDeletes[Key(first.kv.key)], isPossible(start, revision.at) { return true }
         return openRangeDeletes.contains { open in

@@ -26,6 +26,8 @@ public struct TruthModel: Sendable {
 
     /// The changes of the revision being made.
     private var events: [WatchRecord.Event] = []
+    /// Of them, the puts with `ignore_value`.
+    private var copies = 0
 
     public init() {}
 
@@ -235,12 +237,14 @@ public struct TruthModel: Sendable {
         if !isCreation { event.previous = before?.modRevision == main ? history.value(of: event.kv.key, at: revision) : before }
         history.record(event, at: main, isCopy: isCopy)
         events.append(event)
+        if isCopy { copies += 1 }
     }
 
     private mutating func finishRevision(at: Moment, cause: TrueRevision.Cause) {
         guard !events.isEmpty else { return }
+        let cause = copies == events.count ? .copies : cause
         history.finish(TrueRevision(revision: revision + 1, events: events, at: at, cause: cause))
-        events = []
+        (events, copies) = ([], 0)
     }
 
     // MARK: Leases
