@@ -13,7 +13,7 @@ public enum ViewID: Int, CaseIterable, Hashable, Sendable {
         default: String(rawValue % 10)
         }
     }
-    /// Always among the tabs. Others are there while they are shown, if there is room.
+    /// Always among the tabs. Others are there while they are shown.
     package var hasTab: Bool { rawValue <= 10 }
 
     package var title: String {

@@ -71,6 +71,7 @@ extension Model {
         }
         if !faults.isEmpty { left += [Span(isWide ? "   " : " ", ink(.faint)), Span(isNarrow ? "▲\(faults.count)" : "CHAOS \(faults.count) on", ink(.warn, .bold))] }
         left += renewingSpans.map { Span($0.text, $0.style.on(background)) }
+        if let tab = loneTab(room: rect.columns - left.cellWidth - 12) { left[0] = Span(tab, left[0].style) }
         let end = canvas.spans(left, rect.column, rect.row, width: rect.columns)
 
         // Right: items with a priority; the least important are shed first.
@@ -125,38 +126,6 @@ extension Model {
         for item in items {
             x += canvas.spans(item.spans, x, rect.row)
             x += gap
-        }
-    }
-
-    /// Every tab with its place: drawing and mouse use the same.
-    func tabPlaces(_ rect: Rect) -> [(view: ViewID, text: String, rect: Rect)] {
-        let isWide = rect.columns >= 110
-        let hasTitles = rect.columns >= ViewID.allCases.filter(\.hasTab).reduce(1) { $0 + $1.title.cellWidth + 3 } + 1
-        // The bracket of the first one is in the margin.
-        var x = rect.column + (isWide ? 1 : 0)
-        // Clients gets a tab when there is a program to look at.
-        let extra = !screen.hasTab ? screen : clients.programs.contains { !$0.report.isConsole } ? .clients : screen
-        let hasRoom = extra == screen ? isWide : rect.columns >= 118
-        return ViewID.allCases.filter { $0.hasTab || $0 == extra && hasRoom }.map { view in
-            let text = "\(view.keyLabel) \(hasTitles ? view.title : view.shortTitle)"
-            let width = text.cellWidth + 2
-            // Narrow screens have one blank between tabs; the open one's brackets take a cell more.
-            defer { x += width - (isWide || view == screen ? 0 : 1) }
-            return (view, text, Rect(column: x, row: rect.row, columns: width, rows: 1))
-        }
-    }
-
-    func drawTabs(_ canvas: inout Canvas, _ rect: Rect) {
-        for tab in tabPlaces(rect) {
-            if tab.view == screen {
-                canvas.text("[", tab.rect.column, rect.row, .ink(.accent))
-                canvas.text(tab.text, tab.rect.column + 1, rect.row, .ink(.text, .bold))
-                canvas.text("]", tab.rect.endColumn - 1, rect.row, .ink(.accent))
-            } else {
-                let isOff = obstacle(toSeeing: tab.view) != nil
-                canvas.text(tab.view.keyLabel, tab.rect.column + 1, rect.row, .ink(isOff ? .faint : .key))
-                canvas.text(String(tab.text.dropFirst()), tab.rect.column + 2, rect.row, .ink(isOff ? .faint : .dim))
-            }
         }
     }
 
