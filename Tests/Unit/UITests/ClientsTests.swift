@@ -42,7 +42,7 @@ import Testing
         let program = cluster.connect("api", process: 1)
         program.watch(prefix: "/a/")
         program.close(byClient: false)
-        #expect(troubles(afterSeconds: 10) == [.lostWatch])
+        #expect(troubles(afterSeconds: 10) == [.lostConnection, .lostWatch])
         cluster.endedProcesses = [1]
         #expect(troubles(afterSeconds: 1).isEmpty)
     }
@@ -58,6 +58,19 @@ import Testing
         program.renew(2, seconds: 0)
         #expect(troubles(afterSeconds: 1) == [.lostLease])
         program.grant(3, seconds: 5)
+        #expect(troubles(afterSeconds: 1).isEmpty)
+    }
+
+    @Test func aLeaseWithKeysIsReplacedOnlyByOneWithKeys() {
+        let program = cluster.connect("agent", process: 1)
+        program.grant(1, seconds: 5)
+        program.put("/members/a", lease: 1)
+        cluster.now += 6_000_000
+        program.renew(1, seconds: 0)
+        #expect(troubles(afterSeconds: 1) == [.lostLease], "it expired before its first renewal")
+        program.grant(2, seconds: 5)
+        #expect(troubles(afterSeconds: 1) == [.lostLease])
+        program.put("/members/a", lease: 2)
         #expect(troubles(afterSeconds: 1).isEmpty)
     }
 
@@ -129,7 +142,8 @@ import Testing
 
     @Test func anElectionNamesTheProgramsAndTheFateOfTheirWrites() {
         let screen = Scene.play(.electionsPrograms, Self.size).screen
-        #expect(screen.contains("orders-api waited 1,130 ms, and 2 calls failed. No call of billing waited or failed."))
+        #expect(screen.contains("orders-api waited 1,130 ms, and 2 calls failed."))
+        #expect(screen.contains("calls of billing were answered after the fault."))
         #expect(screen.contains("failed, written") && screen.contains("canary waited"))
     }
 

@@ -48,6 +48,6 @@ package struct CallFigures: Hashable, Sendable {
     /// Whether a pause between two calls has room for a call that is missing.
     /// - Parameter usual: the longest pause that the program makes when nothing is wrong.
     package static func isSilence(_ pauseMicroseconds: Int64, usual: Int64) -> Bool {
-        pauseMicroseconds > usual + max(usual * 3 / 4, slackMicroseconds)
+        pauseMicroseconds > usual + max(usual / 2, slackMicroseconds)
     }
 }

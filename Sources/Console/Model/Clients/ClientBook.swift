@@ -12,11 +12,17 @@ package struct ClientBook: Sendable {
         static let authors = 4_096
     }
 
+    /// A console reads the ledger of a playground twice a second, and those of other nodes at least every 3 s.
+    private static let sharedLagMicroseconds: Int64 = 1_000_000
+    private static let lagMicroseconds: Int64 = 4_000_000
+
     private struct Ledger: Sendable {
         var life: String
         var machine = ""
         var sequence = 0
         var since: Int64 = 0
+        var at: Int64 = 0
+        var isShared = false
         var programs: [Int: ProgramReport] = [:]
         var isLost = false
     }
@@ -85,6 +91,7 @@ package struct ClientBook: Sendable {
         let known = ledgers[index].sequence
         guard report.sequence > known else { return }
         (ledgers[index].machine, ledgers[index].since) = (report.machine, report.since)
+        (ledgers[index].at, ledgers[index].isShared) = (report.at, report.isShared)
         ledgers[index].sequence = report.sequence
         let numbers = Set(report.numbers.prefix(2 * ClientLedger.programLimit))
         for var program in report.programs where numbers.contains(program.number) {
@@ -107,11 +114,12 @@ package struct ClientBook: Sendable {
 
     private mutating func join() {
         var places: [[String]: Int] = [:]
+        var rhythms = Dictionary(programs.map { ($0.id, $0.rhythm) }) { first, _ in first }
         programs = []
         for ledger in ledgers {
             for (number, report) in ledger.programs.sorted(by: { $0.key < $1.key }) {
                 let source = ProgramSource(life: ledger.life, number: number)
-                let program = ClientProgram(report, source: source, isOld: ledger.isLost)
+                let program = ClientProgram(report, source: source, lostAt: ledger.isLost ? ledger.at : nil)
                 // Within one ledger, a process number may have been used twice.
                 let key = report.isConsole ? [] : report.identity.key(on: ledger.machine)
                 if let place = places[key], report.isConsole || programs[place].sources.last?.life != ledger.life {
@@ -123,6 +131,14 @@ package struct ClientBook: Sendable {
             }
         }
         programs.sort { ($0.report.firstAt, $0.id.number) < ($1.report.firstAt, $1.id.number) }
+        let live = ledgers.filter { !$0.isLost }
+        let lag = live.isEmpty ? nil : live.allSatisfy(\.isShared) ? Self.sharedLagMicroseconds : Self.lagMicroseconds
+        let now = ledgers.map(\.at).max() ?? 0
+        for index in programs.indices where !programs[index].report.isConsole {
+            var rhythm = rhythms.removeValue(forKey: programs[index].id) ?? CallRhythm()
+            rhythm.add(programs[index].report, at: now)
+            (programs[index].rhythm, programs[index].reportLagMicroseconds) = (rhythm, lag)
+        }
         let running = programs.indices.filter {
             programs[$0].report.identity.process != 0 && !programs[$0].report.hasEnded
         }

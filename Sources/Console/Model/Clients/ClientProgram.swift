@@ -14,12 +14,19 @@ package struct ClientProgram: Sendable {
     package private(set) var isOld: Bool
     /// Another program that runs has the same name.
     var hasNamesake = false
+    var rhythm = CallRhythm()
+    /// The longest time until the report of a call arrives. nil: no ledger answers, so nothing is known.
+    var reportLagMicroseconds: Int64?
+    /// The last sign of a connection that it had to a ledger that is lost. 0: it had none.
+    private var lastConnectedAt: Int64 = 0
 
-    init(_ report: ProgramReport, source: ProgramSource, isOld: Bool) {
+    /// - Parameter lostAt: the time of the last report of a ledger that is lost.
+    init(_ report: ProgramReport, source: ProgramSource, lostAt: Int64?) {
         self.report = report
         sources = [source]
-        self.isOld = isOld
-        guard isOld else { return }
+        isOld = lostAt != nil
+        guard let lostAt else { return }
+        if report.connections > 0 { lastConnectedAt = lostAt }
         (self.report.connections, self.report.watchCount) = (0, 0)
         (self.report.waitingSince, self.report.disconnectedAt) = (0, 0)
         (self.report.members, self.report.latency, self.report.watches) = ([], [], [])
@@ -38,6 +45,12 @@ package struct ClientProgram: Sendable {
     package func isPresent(at now: Int64) -> Bool {
         guard !isOld, !report.hasEnded else { return false }
         return report.identity.process != 0 || report.connections > 0 || now - report.lastAt < Self.presenceMicroseconds
+    }
+
+    /// The time since which it has no connection, unless it closed the last one itself.
+    var disconnectedAt: Int64? {
+        let since = isOld ? lastConnectedAt : report.disconnectedAt
+        return since > 0 && !report.hasEnded ? since : nil
     }
 
     // MARK: Figures
@@ -92,6 +105,7 @@ package struct ClientProgram: Sendable {
         sources += program.sources
         report.hasEnded = isOld ? other.hasEnded : program.isOld ? report.hasEnded : report.hasEnded && other.hasEnded
         isOld = isOld && program.isOld
+        lastConnectedAt = max(lastConnectedAt, program.lastConnectedAt)
         let counts: [WritableKeyPath<ProgramReport, Int>] = [
             \.connections, \.connects, \.callCount, \.failedCount, \.receivedBytes, \.sentBytes, \.watchCount,
             \.summedPrograms, \.refusedLogins,

@@ -1,12 +1,15 @@
 import Base
 import QuarterdeckLedger
 
-/// A sign that a program does not work as its author meant. Only programs that are still present have any.
+/// A sign that a program does not work as its author meant. A program that has ended has none.
 package struct ClientTrouble: Hashable, Sendable {
     /// The worst first.
     package enum Kind: String, CaseIterable, Hashable, Sendable {
+        case lostConnection = "lost-connection"
         case lostWatch = "lost-watch"
         case lostLease = "lost-lease"
+        case silent
+        case failing
         case laggingWatch = "lagging-watch"
         case refusedLogins = "refused-logins"
         case relisting
@@ -14,9 +17,12 @@ package struct ClientTrouble: Hashable, Sendable {
 
     package var kind: Kind
     package var program: ProgramSource
-    package var text: String
-    /// For narrow windows.
-    package var shortText: String
+    /// From the longest to the shortest.
+    package var texts: [String]
+
+    package var text: String { texts[0] }
+    /// Its calls do not reach the cluster.
+    package var isAbsence: Bool { kind == .lostConnection || kind == .silent }
 }
 
 extension ClientProgram {
@@ -26,12 +32,13 @@ extension ClientProgram {
     /// A lost watch or lease stays in the headline for this long.
     private static let memoryMicroseconds: Int64 = 600_000_000
 
-    package func troubles(at now: Int64) -> [ClientTrouble] {
-        guard !report.isConsole, report.summedPrograms == 0, isPresent(at: now) else { return [] }
-        var troubles: [ClientTrouble] = []
+    package func troubles(at now: Int64, in cluster: ClientSurroundings = ClientSurroundings()) -> [ClientTrouble] {
+        let outage = absenceTrouble(at: now, in: cluster) ?? failureTrouble(at: now, in: cluster)
+        var troubles = outage.map { [$0] } ?? []
+        guard !report.isConsole, report.summedPrograms == 0, isPresent(at: now) else { return troubles }
         func add(_ kind: ClientTrouble.Kind, _ fact: String, _ detail: String) {
             let start = "\(label) \(fact)"
-            troubles.append(ClientTrouble(kind: kind, program: id, text: start + detail + ".", shortText: start + "."))
+            troubles.append(ClientTrouble(kind: kind, program: id, texts: [start + detail + ".", start + "."]))
         }
         func age(_ since: Int64) -> String { Format.age(milliseconds: (now - since) / 1_000) }
         let recent = Self.watchGraceMicroseconds...Self.memoryMicroseconds
@@ -70,15 +77,55 @@ extension ClientProgram {
         return troubles
     }
 
-    /// A lease that it kept alive, and that no later one has replaced. Leases that were never renewed only limit the
-    /// life of a key.
+    /// A program may just have run out of work. So its silence must be longer, and leaves the headline sooner, unless
+    /// the nodes that it used have failed.
+    private func absenceTrouble(at now: Int64, in cluster: ClientSurroundings) -> ClientTrouble? {
+        guard !report.hasEnded, let absence = absence(at: now) else { return nil }
+        let usual = rhythm.usualPause ?? 0
+        let isExplained = cluster.hasFailedNode(of: self, by: absence.time.lowerBound + 2 * usual + 5_000_000)
+        let idle = max(5_000_000, 4 * usual)
+        let shortest = isExplained || absence.hasLostConnection ? 1_000_000 : idle
+        let longest = isExplained ? Self.memoryMicroseconds : shortest + 60_000_000
+        // Many programs read for some seconds when they start, and only watch afterwards.
+        let hasHabit = isPresent(at: now) && rhythm.ageMicroseconds >= 10_000_000
+        guard isExplained || absence.hasLostConnection || hasHabit,
+            absence.microseconds >= shortest, absence.microseconds <= longest
+        else { return nil }
+        let kind: ClientTrouble.Kind = absence.hasLostConnection ? .lostConnection : .silent
+        return ClientTrouble(kind: kind, program: id, texts: sentences(about: absence, in: cluster))
+    }
+
+    /// Its calls still go to a node that has failed, and wait or fail there.
+    private func failureTrouble(at now: Int64, in cluster: ClientSurroundings) -> ClientTrouble? {
+        guard !report.isConsole, isPresent(at: now), cluster.hasFailedNode(of: self, by: now) else { return nil }
+        let failed = report.failedCalls.filter { now - $0.end < 5_000_000 && cluster.failures[$0.member] != nil }
+        let fact: String
+        // The failure itself ends the calls that are open, so one moment of failures is not a trouble.
+        if let last = failed.last, failed.count > 1 && last.end - failed[0].end > 500_000,
+            let name = cluster.names[last.member], let state = cluster.failures[last.member]
+        {
+            fact = "Calls of \(label) still go to \(name), which \(state), and fail."
+        } else if report.waitingSince > 0, now - report.waitingSince >= 1_000_000 {
+            fact = "A call of \(label) has waited \(Format.age(milliseconds: (now - report.waitingSince) / 1_000))."
+        } else {
+            return nil
+        }
+        let advised = cluster.advice(for: self).map { ["\(fact) \($0.remedy)"] } ?? []
+        return ClientTrouble(kind: .failing, program: id, texts: advised + [fact])
+    }
+
+    /// A lease that it kept alive, and that no later one has replaced, with keys if it had some. A lease that the
+    /// program never tried to renew only limits the life of a key.
     private func lostLease(at now: Int64) -> LeaseReport? {
-        report.leases.last { lease in
+        let hasRenewedLostLease = report.failures.contains { $0.message == LedgerConnection.Failure.leaseGone }
+        return report.leases.last { lease in
             let isLost = lease.state == .gone || lease.state == .granted && lease.isOverdue(at: now - 1_000_000)
-            guard isLost, lease.renewals > 0, now - lease.renewedAt < Self.memoryMicroseconds else { return false }
+            let isKept = lease.renewals > 0 || lease.state == .gone && hasRenewedLostLease
+            guard isLost, isKept, now - lease.renewedAt < Self.memoryMicroseconds else { return false }
             return !report.leases.contains { other in
                 other.grantedAt > lease.renewedAt && other.id != lease.id
                     && (other.renewals > 0 || !other.isOverdue(at: now))
+                    && (lease.keys.isEmpty || !other.keys.isEmpty)
             }
         }
     }
@@ -86,8 +133,8 @@ extension ClientProgram {
 
 extension ClientBook {
     /// The worst first.
-    package func troubles(at now: Int64) -> [ClientTrouble] {
-        let all = programs.flatMap { $0.troubles(at: now) }
+    package func troubles(at now: Int64, in cluster: ClientSurroundings = ClientSurroundings()) -> [ClientTrouble] {
+        let all = programs.flatMap { $0.troubles(at: now, in: cluster) }
         return all.isEmpty ? [] : ClientTrouble.Kind.allCases.flatMap { kind in all.filter { $0.kind == kind } }
     }
 

@@ -63,7 +63,7 @@ struct ClientsScreen: Screen {
         let time = now.microseconds
         if program.report.isConsole { return (3, 0) }
         return switch state.order {
-        case .arrival: (!program.isPresent(at: time) ? 2 : program.troubles(at: time).isEmpty ? 1 : 0, 0)
+        case .arrival: (!troubles(of: program).isEmpty ? 0 : program.isPresent(at: time) ? 1 : 2, 0)
         case .calls: (0, program.rate(at: time, \.calls))
         case .failures: (0, Double(program.report.failedCount))
         case .latency: (0, Double(program.latencyMicroseconds(0.99) ?? 0))

@@ -12,7 +12,7 @@ extension ClientsScreen {
     /// A problem of the cluster that stops writes comes before the trouble of a client.
     var sentence: Sentence {
         let members = membersSentence
-        let troubles = clients.troubles(at: now.microseconds).map(Self.line(of:))
+        let troubles = clientTroubles.map(Self.line(of:))
         let hasProblem = members.tone == .bad || members.tone == .warning
         guard let worst = troubles.first else {
             return hasProblem ? Sentence(line: members.line, facts: members.facts, next: summary.line) : summary
@@ -41,7 +41,23 @@ extension ClientsScreen {
             $0 + $1.series(60, at: now.microseconds + 1_000_000, \.failed).reduce(0) { $0 + ($1 ?? 0) }
         }
         let failures = failed == 0 ? "None" : Format.count(failed)
-        return Sentence(.neutral, "\(fact) \(failures) failed in the last minute.", fact, next: shopBugTip)
+        let whole = "\(fact) \(failures) failed at a node in the last minute."
+        return Sentence(.neutral, whole, fact, next: pastAbsence ?? shopBugTip)
+    }
+
+    /// The longest absence of the last minute. The calls that failed in it are in no count.
+    private var pastAbsence: Sentence.Line? {
+        let time = now.microseconds
+        let all = clients.userPrograms.flatMap { program in
+            program.absences(at: time).filter { $0.isOver && time - $0.time.upperBound < 60_000_000 }
+                .filter { $0.microseconds >= ($0.hasLostConnection ? 1_000_000 : 3_000_000) }.map { (program, $0) }
+        }
+        guard let (program, absence) = all.max(by: { $0.1.microseconds < $1.1.microseconds }) else { return nil }
+        return Sentence.Line(tone: .neutral, texts: program.sentences(about: absence, in: clientSurroundings))
+    }
+
+    func troubles(of program: ClientProgram) -> [ClientTrouble] {
+        program.troubles(at: now.microseconds, in: clientSurroundings)
     }
 
     private func callRate(_ program: ClientProgram) -> Double { program.rate(at: now.microseconds, \.calls) }
@@ -144,7 +160,7 @@ extension ClientsScreen {
         let report = program.report
         let isPresent = program.isPresent(at: now.microseconds)
         var marks: [Span] = []
-        if !program.troubles(at: now.microseconds).isEmpty { marks.append(Span(" !", .warn, .bold)) }
+        if !troubles(of: program).isEmpty { marks.append(Span(" !", .warn, .bold)) }
         if !faults(of: program).isEmpty { marks.append(Span(" ▲", .warn, .bold)) }
         var detail = report.isConsole || report.identity.process == 0 ? "" : " \(report.identity.process)"
         if report.summedPrograms > 0 { detail = " (\(Format.count(report.summedPrograms)))" }
@@ -199,6 +215,8 @@ extension ClientsScreen {
         var details = ClientText.details(of: program, in: clients, at: now.microseconds, name: name(of:))
         details =
             faults(of: program).map { ClientText.Detail(topic: "fault", text: faultLine($0.fault), isTrouble: true) }
+            + troubles(of: program).filter(\.isAbsence)
+            .map { ClientText.Detail(topic: "silent", text: $0.text, isTrouble: true) }
             + details
         let lines = details.flatMap { detail in
             [Span(detail.text, detail.isTrouble ? .warn : .text)].wrapped(max(10, width - Self.topicWidth)).enumerated()
@@ -206,10 +224,9 @@ extension ClientsScreen {
                     [Span(($0 == 0 ? detail.topic : "").padded(Self.topicWidth), .dim)] + $1
                 }
         }
-        guard clients.userPrograms.isEmpty, replay == nil, let endpoint = cluster.members.first?.endpoint else {
-            return lines
-        }
-        return lines + [[], [Span("Point your program at \(endpoint), and it appears here.", .dim)]]
+        let endpoints = cluster.members.map(\.endpoint).filter { !$0.isEmpty }.joined(separator: ",")
+        guard clients.userPrograms.isEmpty, replay == nil, !endpoints.isEmpty else { return lines }
+        return lines + [[]] + [Span("Point your program at \(endpoints), and it appears here.", .dim)].wrapped(width)
     }
 
     private func drawFacts(_ canvas: inout Canvas, _ rect: Rect) {

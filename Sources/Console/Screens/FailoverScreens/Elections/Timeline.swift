@@ -12,7 +12,7 @@ extension ElectionsScreen {
     // MARK: Time and columns
 
     private var labelWidth: Int {
-        let names = elections.lanes.map(\.name) + programLanes.map(\.program.label)
+        let names = elections.lanes.map(\.name) + programLanes.map(\.label)
         return max(bodyRect.columns >= 110 ? 12 : 9, min(16, names.map(\.cellWidth).max() ?? 0) + 2)
     }
 
@@ -71,7 +71,7 @@ extension ElectionsScreen {
             draw(&canvas, row)
             row += 1
         }
-        for impact in programLanes { next(impact.program.label) { drawLane(of: impact, &$0, axis, $1) } }
+        for lane in programLanes { next(lane.label) { drawLane(of: lane, &$0, axis, $1) } }
         if programLanes.isEmpty || isCanaryOn || hasOwnWrites(axis) {
             next(writer(from: axis.start, to: axis.end).label) { drawClients(&$0, axis, $1) }
         }

@@ -5,10 +5,12 @@ extension ClusterReader {
     /// The worst problem of the cluster, or else the worst trouble of a client. The next one is below it.
     package var clusterSentence: Sentence {
         var sentence = membersSentence
-        let troubles = clients.troubles(at: now.microseconds)
+        let troubles = clientTroubles
         guard let worst = troubles.first else { return sentence }
         guard sentence.tone == .good || sentence.tone == .neutral else {
-            sentence.next = sentence.next ?? Self.line(of: worst)
+            // The state of the members does not show that a program is without the cluster.
+            let absence = troubles.first(where: \.isAbsence).map(Self.line(of:))
+            sentence.next = absence ?? sentence.next ?? Self.line(of: worst)
             return sentence
         }
         let label = troubles.count > 1 ? " shows \(troubles.count - 1) more" : " Clients"
@@ -17,8 +19,15 @@ extension ClusterReader {
         return Sentence(line: Self.line(of: worst), facts: [way], next: below)
     }
 
+    package var clientSurroundings: ClientSurroundings { ClientSurroundings(verdict) }
+
+    /// The worst first.
+    package var clientTroubles: [ClientTrouble] {
+        clients.programs.isEmpty ? [] : clients.troubles(at: now.microseconds, in: clientSurroundings)
+    }
+
     package static func line(of trouble: ClientTrouble) -> Sentence.Line {
-        Sentence.Line(tone: .warning, texts: [trouble.text, trouble.shortText])
+        Sentence.Line(tone: .warning, texts: trouble.texts)
     }
 
     /// The state of the cluster in one line. With trouble it is the worst problem, and the next one is below it.

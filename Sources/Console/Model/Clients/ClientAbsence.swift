@@ -1,0 +1,117 @@
+import Base
+import QuarterdeckLedger
+
+/// A time in which no call of a program reached a node, although it had lost its connection or a call was due.
+package struct ClientAbsence: Hashable, Sendable {
+    package var time: ClosedRange<Int64>
+    package var isOver: Bool
+    /// A node or a fault closed its last connection, or the only node that knew it does not answer.
+    package var hasLostConnection: Bool
+
+    package var microseconds: Int64 { time.upperBound - time.lowerBound }
+
+    /// Whole seconds while it grows.
+    var lengthText: String {
+        let milliseconds = microseconds / 1_000
+        return isOver || milliseconds < 1_000
+            ? Format.span(milliseconds: milliseconds) : Format.age(milliseconds: milliseconds)
+    }
+}
+
+/// The members of a cluster, as far as they explain the absence of a program.
+package struct ClientSurroundings: Sendable {
+    package var names: [MemberID: String]
+    /// The members that cannot serve a program, and why: `is down`, `hangs`.
+    package var failures: [MemberID: String]
+    /// The start of each failure, in microseconds, where it is known.
+    private var starts: [MemberID: Int64] = [:]
+
+    package init(names: [MemberID: String] = [:], failures: [MemberID: String] = [:]) {
+        self.names = names
+        self.failures = failures
+    }
+
+    package init(_ verdict: ClusterVerdict) {
+        self.init()
+        for member in verdict.members {
+            names[member.id] = member.name
+            starts[member.id] = member.since?.microseconds
+            failures[member.id] =
+                switch member.state {
+                case .down: "is down"
+                case .cutOff: "is cut off"
+                case .paused: "is paused"
+                case .hung: "hangs"
+                case .unknown: "does not answer"
+                default: nil
+                }
+        }
+    }
+
+    /// Whether a member that the program used has failed, and did so by that time.
+    func hasFailedNode(of program: ClientProgram, by time: Int64) -> Bool {
+        program.rhythm.nodes.contains { failures[$0] != nil && starts[$0] ?? time <= time }
+    }
+
+    /// The remedy for a program that has used only one member, if that one has failed and others could serve it.
+    /// - Parameter suspect: a member that had failed at the time in question.
+    func advice(for program: ClientProgram, suspect: MemberID? = nil) -> (fact: String, remedy: String)? {
+        let nodes = program.rhythm.nodes
+        guard nodes.count == 1, let name = names[nodes[0]], names.count > max(1, failures.count),
+            failures[nodes[0]] != nil || nodes[0] == suspect
+        else { return nil }
+        let words = [2: "both", 3: "all three", 5: "all five", 7: "all seven"]
+        let state = failures[nodes[0]].map { ", which \($0)" } ?? ""
+        return ("It has used only \(name)\(state).", "Give it \(words[names.count] ?? "all") endpoints.")
+    }
+}
+
+extension ClientProgram {
+    /// A program that connects again within this time has only waited for its connection.
+    static let reconnectMicroseconds: Int64 = 100_000
+
+    /// The absence that lasts. A silence counts only when a report of its next call would have arrived.
+    package func absence(at now: Int64) -> ClientAbsence? {
+        guard !report.isConsole, report.summedPrograms == 0, report.waitingSince == 0, let lag = reportLagMicroseconds
+        else { return nil }
+        if let since = disconnectedAt, since < now {
+            return ClientAbsence(time: since...now, isOver: false, hasLostConnection: true)
+        }
+        guard let usual = rhythm.usualPause, !report.locks.contains(where: { $0.state == .waits }),
+            CallFigures.isSilence(now - lag - rhythm.lastAt, usual: usual)
+        else { return nil }
+        return ClientAbsence(time: rhythm.lastAt...now, isOver: false, hasLostConnection: false)
+    }
+
+    /// All absences that are known, oldest first.
+    package func absences(at now: Int64) -> [ClientAbsence] {
+        let cuts = report.stalls.filter { $0.calls == 0 && $0.to - $0.from >= Self.reconnectMicroseconds }
+            .map { ClientAbsence(time: $0.from...$0.to, isOver: true, hasLostConnection: true) }
+        let silences = rhythm.silences.filter { silence in
+            !cuts.contains {
+                $0.time.overlaps(silence) && 2 * $0.microseconds >= silence.upperBound - silence.lowerBound
+            }
+        }
+        let past = cuts + silences.map { ClientAbsence(time: $0, isOver: true, hasLostConnection: false) }
+        return past.sorted { $0.time.lowerBound < $1.time.lowerBound } + (absence(at: now).map { [$0] } ?? [])
+    }
+
+    /// The sentences about an absence, from the longest to the shortest.
+    /// - Parameter suspect: a member that had failed at that time.
+    package func sentences(about absence: ClientAbsence, in cluster: ClientSurroundings, suspect: MemberID? = nil)
+        -> [String]
+    {
+        let silence = "\(absence.isOver ? "was" : "has been") silent for \(absence.lengthText)"
+        var facts = ["\(label) \(silence)."]
+        if absence.hasLostConnection {
+            let connection = rhythm.nodes.count > 1 ? "its connections" : "its only connection"
+            let loss = isOld ? "was last seen on a node that does not answer," : "lost \(connection)"
+            facts.insert("\(label) \(loss) and \(silence).", at: 0)
+        } else if let rate = rhythm.figures(before: absence.time.lowerBound).map({ ClientText.rate($0.rate) }) {
+            facts.insert(
+                "\(label) \(silence); it made \(rate) \(rate == "1" ? "call" : "calls") a second before.", at: 0)
+        }
+        guard let (fact, remedy) = cluster.advice(for: self, suspect: suspect) else { return facts }
+        return ["\(facts[0]) \(fact) \(remedy)"] + facts.map { "\($0) \(remedy)" } + facts.suffix(1)
+    }
+}
