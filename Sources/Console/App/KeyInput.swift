@@ -12,7 +12,7 @@ struct ReadFlags: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "The form of the file with the keys: json, yaml, files, pairs (etcdctl get --prefix) or map (each name is "
-                + "a key). (default: what the file is)"))
+                + "a key). (default: detected from the content)"))
     var format: ReadFormat?
     @Option(
         help: ArgumentHelp(

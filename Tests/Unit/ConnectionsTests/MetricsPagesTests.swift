@@ -3,9 +3,6 @@ import Testing
 @testable import QuarterdeckConnections
 @testable import QuarterdeckModel
 
-/// The model has a `Silence` too, for calls that hang.
-typealias Silence = QuarterdeckConnections.Silence
-
 @Suite struct MetricsPagesTests {
     private static func page(of member: MemberID?, fsyncs: Int) -> String {
         (member.map { "etcd_server_id{server_id=\"\($0)\"} 1\n" } ?? "") + """

@@ -22,7 +22,7 @@ package struct LatencyDiagnosis: Hashable, Sendable {
     /// The last one that ended before `now` did.
     package let earlier: Slowdown?
     /// No call has been measured lately. `now` is then a part of that time.
-    package let silence: Silence?
+    package let silence: Standstill?
     /// The members that got the slower calls. Empty if they are not known.
     package let slowMembers: [String]
     /// In a fixed order.
@@ -43,7 +43,7 @@ package struct LatencyDiagnosis: Hashable, Sendable {
         let all = Slowdown.all(in: history.slots(keys, min(second, now.lowerBound - Self.memorySeconds)..<second))
         slowdown = all.last { $0.seconds.overlaps(now) && (cursor != nil || !$0.isOver) }
         earlier = all.last { $0.isOver && $0.seconds.upperBound <= now.upperBound }
-        silence = cursor == nil ? Silence(history, scope, keys: keys, cluster: cluster, at: second) : nil
+        silence = cursor == nil ? Standstill(history, scope, keys: keys, cluster: cluster, at: second) : nil
         if let silence {
             now = now.clamped(to: silence.seconds)
         } else if let slowdown {
@@ -96,7 +96,7 @@ package struct LatencyDiagnosis: Hashable, Sendable {
             return !isAnyAnswered || one.scope.subject != .ownReads && silence.seconds.count < beforeSeconds
         }
         let latest = hanging.compactMap { $0.silence?.seconds.lowerBound }.max() ?? 0
-        let first = hanging.first { latest - ($0.silence?.seconds.lowerBound ?? 0) <= Silence.leastSeconds }
+        let first = hanging.first { latest - ($0.silence?.seconds.lowerBound ?? 0) <= Standstill.leastSeconds }
         if let first { return first }
         let slower = all.filter(\.isSlower)
         // A part of the calls says less than whole calls, and least without a cause.

@@ -356,7 +356,7 @@ package struct LatencyHistory: Hashable, Sendable {
         let own = waits.values.joined().filter { wait in
             wait.program == scope.program ?? wait.program && scope.node.map(wait.members.contains) != false
         }
-        return own.filter { second - $0.since >= Silence.leastSeconds }
+        return own.filter { second - $0.since >= Standstill.leastSeconds }
             .min { ($0.since, $0.program) < ($1.since, $1.program) }
     }
 
@@ -383,7 +383,7 @@ package struct LatencyHistory: Hashable, Sendable {
         if let counted {
             start = min(start, max(counted, range.lowerBound))
             // The last seconds may not have been reported yet.
-            end = max(end, range.upperBound - Silence.leastSeconds + 1)
+            end = max(end, range.upperBound - Standstill.leastSeconds + 1)
         }
         let seconds = Int(end - start)
         return (slots.reduce(0) { $0 + figure($1) } + seconds / 2) / seconds

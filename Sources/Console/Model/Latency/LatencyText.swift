@@ -51,7 +51,7 @@ package struct LatencyText {
         return ["\(claim): mean \(change).\(whole)", "\(claim): mean \(change).", "\(claim): \(change).", brief]
     }
 
-    private func texts(of silence: Silence) -> [String] {
+    private func texts(of silence: Standstill) -> [String] {
         let (length, since) = (Format.span(seconds: Int64(silence.seconds.count)), clock(silence.seconds.lowerBound))
         let none = diagnosis.scope.subject == .ownReads ? "None of \(subject)" : "No \(subject)"
         let unanswered = "\(none) have been answered for \(length)"
