@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -22,14 +23,21 @@ type neighbour struct {
 	play          func(context.Context, *actor)
 	minDuration   time.Duration
 	disturbsSpare bool
+	// ownDiskMB, if set, makes it the only neighbour, on disks of this size. Its data always fit.
+	ownDiskMB int
 }
 
 // actor is a neighbour in one run. It owns the neighbour's connections and counts its calls.
-// A member may refuse any call of a neighbour, so errors are only counted.
 type actor struct {
 	neighbour
 	cluster *cluster
 	verdict *verdict
+	// timeout limits each call that is not slow on purpose. 0: no limit.
+	timeout time.Duration
+	// burst ends when the neighbour stops starting calls. It is nil during the preparation.
+	burst context.Context
+	// running counts the calls that have a timeout.
+	running atomic.Int64
 
 	mutex           sync.Mutex
 	connections     []io.Closer
@@ -38,7 +46,30 @@ type actor struct {
 	firstRefusal    error
 }
 
-func (a *actor) member(r role) *member { return a.cluster.roles[r] }
+// member keeps the calls of other neighbours away from a spare follower that is disturbed.
+func (a *actor) member(r role) *member {
+	if r == spare && a.cluster.hasDisturbedSpare() && !a.disturbsSpare {
+		r = follower
+	}
+	return a.cluster.roles[r]
+}
+
+// begin starts a call. The caller calls done when it has ended.
+func (a *actor) begin(ctx context.Context) (_ context.Context, done func()) {
+	if a.timeout == 0 {
+		return ctx, func() {}
+	}
+	ctx, cancel := context.WithTimeout(ctx, a.timeout)
+	a.running.Add(1)
+	return ctx, func() {
+		cancel()
+		a.running.Add(-1)
+	}
+}
+
+func (a *actor) mayStartCall(ctx context.Context) bool {
+	return ctx.Err() == nil && (a.burst == nil || a.burst.Err() == nil)
+}
 
 // own closes the connection at the end of the play.
 func (a *actor) own(connection io.Closer) {
@@ -73,12 +104,21 @@ func (a *actor) dial(address string) (net.Conn, error) {
 }
 
 // connect returns a new connection to the member.
-func (a *actor) connect(r role) caller { return newCaller(a.member(r).address, a.dial) }
+func (a *actor) connect(r role) caller {
+	c := newCaller(a.member(r).address, a.dial)
+	c.begin = a.begin
+	return c
+}
 
 // count records the outcome of a call and returns whether it succeeded. Calls that the end interrupts do not count.
 func (a *actor) count(ctx context.Context, err error) bool {
 	if err != nil && ctx.Err() != nil {
 		return false
+	}
+	if err != nil && !isAnswer(err) {
+		call := callError{label: "a call"}
+		errors.As(err, &call)
+		a.verdict.failCall(a.kind+", "+call.label, err)
 	}
 	a.mutex.Lock()
 	defer a.mutex.Unlock()
@@ -117,7 +157,7 @@ func (a *actor) send(ctx context.Context, c clients, total int, build func(n int
 	together(c.connections, func(int) {
 		connection := a.connect(c.at)
 		together(c.perConnection, func(int) {
-			for n := int(next.Add(1)) - 1; n < total && ctx.Err() == nil; n = int(next.Add(1)) - 1 {
+			for n := int(next.Add(1)) - 1; n < total && a.mayStartCall(ctx); n = int(next.Add(1)) - 1 {
 				if !a.count(ctx, connection.call(ctx, build(n))) {
 					// Without this pause, refused calls would take the processors from the members.
 					pause(ctx, pollInterval)
@@ -127,7 +167,7 @@ func (a *actor) send(ctx context.Context, c clients, total int, build func(n int
 	})
 }
 
-// repeat sends one request until the context ends.
+// repeat sends one request until the burst ends.
 func (a *actor) repeat(ctx context.Context, c clients, r request) {
 	a.send(ctx, c, maxCalls, func(int) request { return r })
 }
@@ -141,6 +181,8 @@ func (a *actor) hold(ctx context.Context, c clients, r request) {
 			if ctx.Err() != nil {
 				// The stream was open until the end.
 				err = nil
+			} else if err != nil {
+				err = callError{r.label, err}
 			}
 			a.count(ctx, err)
 		})
@@ -168,12 +210,12 @@ func (t traffic) put(n int) request {
 	return encode("KV/Put", &pb.PutRequest{Key: []byte(key), Value: value(n, t.valueBytes)})
 }
 
-// write sends the traffic until the context ends.
+// write sends the traffic until the burst ends.
 func (a *actor) write(ctx context.Context, t traffic) {
 	const inFlight = 64
 	connection := a.connect(leader)
 	pace(ctx, t.perSecond, inFlight, func(n int, _ time.Time) {
-		if ctx.Err() == nil {
+		if a.mayStartCall(ctx) {
 			a.count(ctx, connection.call(ctx, t.put(n)))
 		}
 	})

@@ -4,7 +4,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math/rand"
 	"net"
 	"strconv"
 	"testing"
@@ -114,7 +116,64 @@ func TestSeedsRepeatAndCoverEveryKind(t *testing.T) {
 			played[n.kind] = true
 		}
 	}
-	if len(played) != len(kinds) {
-		t.Errorf("%d of %d kinds are played", len(played), len(kinds))
+	if len(played) != len(kinds)+1 {
+		t.Errorf("%d of %d kinds are played", len(played), len(kinds)+1)
+	}
+}
+
+func TestEveryFieldOfEveryRequestIsDrawn(t *testing.T) {
+	g := generator{random: rand.New(rand.NewSource(1)), store: storeOf(1000, 100)}
+	drawn := map[string]bool{}
+	draws := map[string]int{}
+	for n := 0; n < 60*len(etcdProtocol.methods); n++ {
+		m := etcdProtocol.methods[n%len(etcdProtocol.methods)]
+		if draws[m.name]++; draws[m.name] > 80 {
+			continue
+		}
+		call := g.drawCall(m, 7)
+		for _, field := range call.fields {
+			drawn[field] = true
+		}
+		if call.name == "KV/Txn" && new(pb.TxnRequest).Unmarshal(call.body[5:]) != nil {
+			t.Fatalf("request %d is not a transaction", n)
+		}
+	}
+	visited := map[string]bool{}
+	var visit func(name string)
+	visit = func(name string) {
+		if m := etcdProtocol.messages[name]; m != nil && !visited[name] {
+			visited[name] = true
+			for _, f := range m.Field {
+				if !drawn[m.GetName()+"."+f.GetName()] {
+					t.Errorf("%s.%s is never drawn", name, f.GetName())
+				}
+				visit(f.GetTypeName())
+			}
+		}
+	}
+	for _, m := range etcdProtocol.methods {
+		visit(m.input)
+	}
+}
+
+func TestAFailedCallIsAFaultOnlyIfEtcdAnswersIt(t *testing.T) {
+	failed, often := tally{errors.New("failed"), 1}, tally{errors.New("failed"), 100}
+	for _, test := range []struct {
+		name     string
+		etcd     result
+		expected fault
+	}{
+		{"etcd answers all", result{}, failedCall},
+		{"etcd fails another call", result{failedCalls: failedCalls{"a": failed, "c": failed}}, failedCall},
+		{"etcd fails far fewer", result{failedCalls: failedCalls{"a": failed, "b": failed}}, failedCall},
+		{"etcd fails both", result{failedCalls: failedCalls{"a": failed, "b": often}}, ""},
+		{"etcd dies", result{failures: []failure{{death, ""}}}, ""},
+		{"etcd does not start", result{failures: []failure{{failedSetup, ""}}}, notJudged},
+	} {
+		ours := result{failedCalls: failedCalls{"a": failed, "b": often}}
+		ruling(&ours, test.etcd)
+		if found := append(ours.failures, failure{})[0].fault; found != test.expected {
+			t.Errorf("%s: the fault is %q", test.name, found)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 
 	pb "go.etcd.io/etcd/etcdserver/etcdserverpb"
 )
@@ -91,7 +93,10 @@ func startCluster(ctx context.Context, e engine, p ports, folder string, proxied
 			address: p.client(n),
 			command: memberCommand(e, p, n, folder, proxied),
 			logPath: filepath.Join(folder, name+".log"),
-			onDeath: func(cause string) { v.fail(death, "%s (%s)", name, cause) },
+			onDeath: func(cause string) {
+				log, _ := os.ReadFile(filepath.Join(folder, name+".log"))
+				v.died(fmt.Sprintf("%s (%s)", name, cause), bytes.Contains(bytes.ToLower(log), []byte("no space")))
+			},
 			control: dialGRPC(p.client(n)),
 		})
 	}
@@ -164,6 +169,46 @@ func (c *cluster) assignRoles(ctx context.Context) error {
 	}
 	c.roles, c.term = append(leaders, followers...), first.RaftTerm
 	return nil
+}
+
+func (c *cluster) hasDisturbedSpare() bool { return len(c.proxies) > 0 }
+
+// awaitQuiet waits until the members together use at most a third of a core. It returns false if the context ends.
+func (c *cluster) awaitQuiet(ctx context.Context) bool {
+	const interval = 300 * time.Millisecond
+	used := func() (sum time.Duration) {
+		for _, m := range c.members {
+			sum += m.processorTime()
+		}
+		return sum
+	}
+	for before := used(); pause(ctx, interval); before = used() {
+		if used()-before <= interval/3 {
+			return true
+		}
+	}
+	return false
+}
+
+// mountDisks gives each member a file system of its own, in memory. The caller unmounts them, also after an error.
+func mountDisks(folder string, megabytes int) (unmount func(), err error) {
+	var mounted []string
+	for n := 0; n < memberCount && err == nil; n++ {
+		path := filepath.Join(folder, "data", fmt.Sprint("n", n))
+		if err = os.MkdirAll(path, 0o700); err != nil {
+			break
+		}
+		if err = syscall.Mount("tmpfs", path, "tmpfs", 0, fmt.Sprintf("size=%d,mode=700", megabytes*mB)); err != nil {
+			err = fmt.Errorf("small disks need root or user namespaces: %w", err)
+		} else {
+			mounted = append(mounted, path)
+		}
+	}
+	return func() {
+		for _, path := range mounted {
+			syscall.Unmount(path, syscall.MNT_DETACH)
+		}
+	}, err
 }
 
 // heal undoes everything that neighbours do to the spare follower.

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,8 @@ import (
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 // dialGRPC connects in the background, and again soon after a member has restarted.
@@ -34,6 +37,8 @@ func dialGRPC(address string, options ...grpc.DialOption) *grpc.ClientConn {
 type request struct {
 	method string
 	body   []byte
+	// label names the request in a report. It is the method, unless a neighbour has several requests for one.
+	label string
 }
 
 type message interface{ Marshal() ([]byte, error) }
@@ -48,7 +53,7 @@ func encode(method string, messages ...message) request {
 		}
 		body = append(binary.BigEndian.AppendUint32(append(body, 0), uint32(len(encoded))), encoded...)
 	}
-	return request{"/etcdserverpb." + method, body}
+	return request{"/etcdserverpb." + method, body, method}
 }
 
 // caller is one connection that makes gRPC calls and discards the answers as they arrive. gRPC's own client would
@@ -56,10 +61,12 @@ func encode(method string, messages ...message) request {
 type caller struct {
 	address   string
 	transport *http2.Transport
+	// begin, if set, gives a call its timeout.
+	begin func(context.Context) (context.Context, func())
 }
 
 func newCaller(address string, dial func(address string) (net.Conn, error)) caller {
-	return caller{address, &http2.Transport{
+	return caller{address: address, transport: &http2.Transport{
 		AllowHTTP:                  true,
 		DisableCompression:         true,
 		StrictMaxConcurrentStreams: true,
@@ -69,7 +76,15 @@ func newCaller(address string, dial func(address string) (net.Conn, error)) call
 
 // call sends the request and reads the whole answer.
 func (c caller) call(ctx context.Context, r request) error {
-	return c.exchange(ctx, r.method, bytes.NewReader(r.body))
+	if c.begin != nil {
+		var done func()
+		ctx, done = c.begin(ctx)
+		defer done()
+	}
+	if err := c.exchange(ctx, r.method, bytes.NewReader(r.body)); err != nil {
+		return callError{r.label, err}
+	}
+	return nil
 }
 
 // stream sends the request, leaves the stream open, and reads until the context or the stream ends.
@@ -107,7 +122,11 @@ func (c caller) exchange(ctx context.Context, method string, body io.Reader) err
 		trailer = response.Header
 	}
 	if code := trailer.Get("Grpc-Status"); code != "0" {
-		return fmt.Errorf("code %s: %s", code, trailer.Get("Grpc-Message"))
+		number, err := strconv.Atoi(code)
+		if err != nil {
+			return fmt.Errorf("the status is %q", code)
+		}
+		return status.Error(codes.Code(number), trailer.Get("Grpc-Message"))
 	}
 	return nil
 }

@@ -45,11 +45,19 @@ var kinds = []kind{
 	{"connections", connectionFlood, false},
 	{"stopped-follower", stoppedFollower, false},
 	{"cut-follower", cutFollower, false},
+	{"slow-readers", slowReaders, true},
+	{"slow-writers", slowWriters, false},
+	{"gateway-readers", gatewayReaders, true},
+	{"parallel-puts", parallelPuts, false},
+	{"absent-follower", absentFollower, false},
 }
 
+// Two seeds in three have this neighbour besides the others.
+var drawnKind = kind{"fields", drawnRequests, true}
+
 const (
-	smallSeedDuration = 2500 * time.Millisecond
-	largeSeedDuration = 8 * time.Second
+	smallSeedBurst = 2500 * time.Millisecond
+	largeSeedBurst = 8 * time.Second
 )
 
 // generator draws the parameters of a neighbour. All are drawn before the run, so timing cannot change them.
@@ -94,11 +102,11 @@ func (g generator) neighbour(k kind, position int) neighbour {
 
 func isLargeSeed(seed int) bool { return seed%25 == 0 }
 
-// seedPlan generates a store and one to three neighbours. Multiples of 100 have 3,000,000 keys, and the other large
+// seedPlan generates a store and one to four neighbours. Multiples of 100 have 3,000,000 keys, and the other large
 // seeds have 600,000. The remaining seeds take their first neighbour from the kinds in turn.
 func seedPlan(seed int) plan {
 	g := generator{random: rand.New(rand.NewSource(int64(seed)))}
-	p := plan{name: fmt.Sprint("seed ", seed), replay: fmt.Sprint("--seeds ", seed), duration: smallSeedDuration}
+	p := plan{name: fmt.Sprint("seed ", seed), replay: fmt.Sprint("--seeds ", seed), burst: smallSeedBurst}
 	switch {
 	case seed%100 == 0:
 		p.store = storeOf(3_000_000, 16)
@@ -106,24 +114,36 @@ func seedPlan(seed int) plan {
 		p.store = storeOf(600_000, 16)
 	default:
 		p.store = pick(g, storeOf(1000, 100), storeOf(10_000, kB), storeOf(10_000, kB), storeOf(20_000, 16),
-			storeOf(20_000, 256), storeOf(50_000, 16), storeOf(100_000, 16), storeOf(400, 50*kB), storeOf(20, mB))
+			storeOf(20_000, 256), storeOf(50_000, 16), storeOf(100_000, 16), storeOf(400, 50*kB), storeOf(20, mB),
+			storeOf(128, 200*kB), storeOf(200, 500*kB))
 	}
 	g.store = p.store
 	count := pick(g, 1, 2, 3)
 	if p.store.isLarge() {
-		count, p.duration = 3, largeSeedDuration
+		count, p.burst = 3, largeSeedBurst
 	} else {
 		p.add(g.neighbour(kinds[(seed-1)%len(kinds)], 0))
+		if p.diskMB = p.neighbours[0].ownDiskMB; p.diskMB > 0 {
+			count, p.store = 1, storeOf(1000, 100)
+		}
 	}
 	for _, index := range g.random.Perm(len(kinds)) {
 		k := kinds[index]
-		if len(p.neighbours) < count && (k.scales || !p.store.isLarge() || len(p.neighbours) == count-1) {
+		isNew := len(p.neighbours) == 0 || p.neighbours[0].kind != k.name
+		if isNew && len(p.neighbours) < count && (k.scales || !p.store.isLarge() || len(p.neighbours) == count-1) {
 			// Two neighbours would undo each other's faults.
-			if n := g.neighbour(k, len(p.neighbours)); !n.disturbsSpare || !p.disturbsSpare() {
+			if n := g.neighbour(k, len(p.neighbours)); n.ownDiskMB == 0 && !(n.disturbsSpare && p.disturbsSpare()) {
 				p.add(n)
 			}
 		}
 	}
+	if p.diskMB == 0 && g.random.Intn(3) > 0 {
+		p.add(g.neighbour(drawnKind, len(p.neighbours)))
+	}
+	if p.diskMB == 0 && !p.store.isLarge() {
+		p.diskMB = pick(g, 0, 0, 0, 0, 400, 1000)
+	}
+	p.duration = p.burst + neighbourTimeout + 500*time.Millisecond
 	roles := []role{leader, follower, spare}
 	if p.disturbsSpare() {
 		roles = roles[:2]

@@ -2,6 +2,7 @@
 //
 // A plan is a store and some neighbours. generate.go draws plans from seeds; cases.go and kubernetes.go have fixed
 // ones. run.go plays a plan on a new cluster beside the clients of small.go, and then makes the checks of checks.go.
+// judge.go lets etcd decide about the calls that failed.
 // To add a kind of neighbour, write its generator and list it in generate.go.
 package main
 
@@ -13,6 +14,8 @@ import (
 	"os/signal"
 	"runtime"
 	"runtime/debug"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -52,7 +55,7 @@ func main() {
 func listSeeds(seeds numbers) {
 	for _, seed := range seeds {
 		p := seedPlan(seed)
-		fmt.Printf("%s: %v for %v\n", p.name, p.store, p.duration)
+		fmt.Printf("%s: %v for %v%s\n", p.name, p.store, p.duration, p.describeDisk())
 		for _, n := range p.neighbours {
 			fmt.Printf("    %s: %s\n", n.kind, n.details)
 		}
@@ -68,11 +71,6 @@ func runModes(o options) (int, error) {
 	debug.SetMemoryLimit(2 << 30)
 	clientv3.SetLogger(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard))
 
-	ports, reservation, err := reservePorts()
-	if err != nil {
-		return 0, err
-	}
-	defer reservation.Close()
 	folder, err := os.MkdirTemp("", "neighbours-")
 	if err != nil {
 		return 0, err
@@ -87,18 +85,30 @@ func runModes(o options) (int, error) {
 			largeSeeds++
 		}
 	}
-	b := &bench{ctx: ctx, folder: folder, ports: ports, keepsData: o.keepsData, reusesStores: largeSeeds > 1}
-	defer os.RemoveAll(b.savedStores())
+	var benches []*bench
+	var processors sync.Mutex
+	for len(benches) < o.jobs {
+		ports, reservation, err := reservePorts()
+		if err != nil {
+			return 0, err
+		}
+		defer reservation.Close()
+		b := &bench{ctx: ctx, folder: folder, ports: ports, keepsData: o.keepsData, processors: &processors}
+		b.reusesStores = largeSeeds > o.jobs
+		defer os.RemoveAll(b.savedStores())
+		benches = append(benches, b)
+	}
+	b := benches[0]
 
 	if o.ci {
 		o.cases, o.seeds, o.timeLimit = ciCases, ciSeeds, ciTimeLimit
 	}
 	r := &reporter{bench: b, options: o, start: time.Now(), faults: map[fault]int{}}
 	for _, number := range o.cases {
-		r.printLines(casePlan(number))
+		r.printLines(b, casePlan(number))
 	}
 	if o.growth {
-		r.printLines(growthPlan())
+		r.printLines(b, growthPlan())
 	}
 	if o.compare {
 		seed := append(o.seeds, 1)[0]
@@ -108,11 +118,14 @@ func runModes(o options) (int, error) {
 		}
 		r.printComparison(plans, neighbourTarget)
 	} else {
-		for n := 0; n < len(o.seeds) && r.skipped == 0; n++ {
-			if r.printLines(seedPlan(o.seeds[n])); r.skipped > 0 {
-				r.skipped += len(o.seeds) - n - 1
+		var next atomic.Int64
+		together(len(benches), func(job int) {
+			for n := int(next.Add(1)) - 1; n < len(o.seeds); n = int(next.Add(1)) - 1 {
+				if r.mayStart() {
+					r.printLines(benches[job], seedPlan(o.seeds[n]))
+				}
 			}
-		}
+		})
 	}
 	if o.kubernetes {
 		r.printComparison([]plan{kubernetesPlan()}, kubernetesTarget)

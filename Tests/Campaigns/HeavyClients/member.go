@@ -113,6 +113,20 @@ func (m *member) anonymousBytes() int {
 	return kibibytes * 1024
 }
 
+// processorTime is 0 if the member is down.
+func (m *member) processorTime() time.Duration {
+	const user, system, tick = 11, 12, 10 * time.Millisecond
+	stat, _ := os.ReadFile(m.procPath("stat"))
+	_, rest, _ := strings.Cut(string(stat), ") ")
+	fields := strings.Fields(rest)
+	if len(fields) <= system {
+		return 0
+	}
+	inUser, _ := strconv.Atoi(fields[user])
+	inSystem, _ := strconv.Atoi(fields[system])
+	return time.Duration(inUser+inSystem) * tick
+}
+
 func (m *member) status(ctx context.Context) (*pb.StatusResponse, error) {
 	return pb.NewMaintenanceClient(m.control).Status(ctx, &pb.StatusRequest{})
 }

@@ -13,7 +13,7 @@ import (
 
 const usage = `Plays heavy neighbours beside a small writer, reader, watcher and lease holder, on three members.
 
-  Tests/Campaigns/neighbours --seeds 1-200   one to three generated neighbours for each seed
+  Tests/Campaigns/neighbours --seeds 1-200   one to four generated neighbours for each seed
   Tests/Campaigns/neighbours --cases 1-5     fixed cases: 1 a write with 127 large reads, 2 watches that never read,
                                               3 a large delete, 4 a slow follower, 5 a restarting follower
   Tests/Campaigns/neighbours --growth        a member's growth with 10,000 watch streams that never read
@@ -22,7 +22,8 @@ const usage = `Plays heavy neighbours beside a small writer, reader, watcher and
   Tests/Campaigns/neighbours --ci            a short slice of the cases and seeds
 
 A run fails on a death, an election, a lost lease, a wrong watch, a stale read, a member that does not catch up, or
-different hashes. The exit status is then 1. Errors that a neighbour gets are not failures.
+different hashes. A seed also fails if a call fails or times out that etcd answers with the same memory and disk: etcd
+plays each seed in which a call has failed. The exit status is then 1.
 
 --compare and --kubernetes run both programs. The other modes run Quarterdeck, or the programs that flags name.
 
@@ -38,6 +39,9 @@ type options struct {
 	isVerbose, keepsData                        bool
 	// engines has the program under test first.
 	engines []engine
+	// judge is set if seeds run on Quarterdeck.
+	judge *engine
+	jobs  int
 }
 
 // numbers is a flag such as "1-5,8".
@@ -81,6 +85,8 @@ func parseOptions() (o options, err error) {
 	memory := flag.Int("memory", defaultMemoryMB, "each member's ulimit -d in `MiB`; 0 is unlimited")
 	ours := flag.String("quarterdeck", "", "the `program` (default $QUARTERDECK_BINARY or .build/release/quarterdeck)")
 	etcd := flag.String("etcd", "", "etcd's `program` (default $QUARTERDECK_ETCD, the one in .tools, or from PATH)")
+	judge := flag.String("judge", "", "the etcd `program` that judges failed calls (default as for --etcd)")
+	flag.IntVar(&o.jobs, "jobs", 1, "play this `number` of seeds side by side; only their quiet parts overlap")
 	flag.Usage = func() {
 		fmt.Fprint(flag.CommandLine.Output(), usage)
 		flag.PrintDefaults()
@@ -93,6 +99,8 @@ func parseOptions() (o options, err error) {
 		return o, fmt.Errorf("unexpected argument %q", flag.Arg(0))
 	case len(o.seeds)+len(o.cases) == 0 && !o.growth && !o.ci && !comparesEngines:
 		return o, errors.New("choose a mode, such as --seeds 1-200")
+	case o.jobs < 1:
+		return o, errors.New("--jobs must be at least 1")
 	case o.compare && len(o.seeds) > 1:
 		return o, errors.New("--compare takes one seed")
 	case *kindNames != "" && !o.compare:
@@ -119,6 +127,16 @@ func parseOptions() (o options, err error) {
 			return o, err
 		}
 		o.engines = append(o.engines, engine{"etcd", []string{path}, *memory})
+	}
+	if (len(o.seeds) > 0 && !o.compare || o.ci) && !o.engines[0].isEtcd() {
+		if *judge == "" {
+			judge = etcd
+		}
+		path, err := findProgram(*judge, "QUARTERDECK_ETCD", "name one with --judge, or let Tests/run --all install it")
+		if err != nil {
+			return o, err
+		}
+		o.judge = &engine{"etcd", []string{path}, *memory}
 	}
 	return o, nil
 }

@@ -2,8 +2,10 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"sort"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -13,7 +15,9 @@ type reporter struct {
 	options options
 	start   time.Time
 
+	mutex                         sync.Mutex
 	runs, failed, skipped, errors int
+	judged                        int
 	faults                        map[fault]int
 	mostKeys, peakBytes           int
 	worstP99                      time.Duration
@@ -24,6 +28,8 @@ type reporter struct {
 func (r *reporter) mayStart() bool {
 	isLate := r.options.timeLimit > 0 && time.Since(r.start) > r.options.timeLimit
 	if r.bench.ctx.Err() != nil || isLate {
+		r.mutex.Lock()
+		defer r.mutex.Unlock()
 		r.skipped++
 		return false
 	}
@@ -31,18 +37,33 @@ func (r *reporter) mayStart() bool {
 }
 
 // run returns false if it was interrupted. Failures of etcd do not count when it is only there for comparison.
-func (r *reporter) run(e engine, p plan) (result, bool) {
-	if r.options.duration > 0 {
+func (r *reporter) run(b *bench, e engine, p plan) (result, bool) {
+	if r.options.duration > 0 && p.burst > 0 {
+		p.burst, p.duration = r.options.duration, r.options.duration+p.duration-p.burst
+	} else if r.options.duration > 0 {
 		p.duration = r.options.duration
 	}
-	outcome := r.bench.run(e, p)
+	outcome := b.run(e, p, nil)
+	if p.burst > 0 && !e.isEtcd() && len(outcome.failures) == 0 && len(outcome.failedCalls) > 0 {
+		etcd := b.run(*r.options.judge, p, outcome.failedCalls)
+		outcome.ruling = fmt.Sprintf("%s (%.1f s)", ruling(&outcome, etcd), etcd.elapsed.Seconds())
+		if len(outcome.failures) == 0 && !b.keepsData {
+			os.RemoveAll(outcome.logs)
+			os.RemoveAll(etcd.logs)
+		}
+	}
 	if r.bench.ctx.Err() != nil {
 		return outcome, false
 	}
 	if e.name != r.options.engines[0].name {
 		return outcome, true
 	}
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
 	r.runs++
+	if outcome.ruling != "" {
+		r.judged++
+	}
 	r.errors += outcome.errors
 	if len(outcome.failures) > 0 {
 		r.failed++
@@ -61,7 +82,7 @@ func (r *reporter) run(e engine, p plan) (result, bool) {
 }
 
 // printLines runs the plan on each engine and prints a line for each run.
-func (r *reporter) printLines(p plan) {
+func (r *reporter) printLines(b *bench, p plan) {
 	if !r.mayStart() {
 		return
 	}
@@ -70,7 +91,7 @@ func (r *reporter) printLines(p plan) {
 		names = append(names, n.kind)
 	}
 	for _, e := range r.options.engines {
-		outcome, isComplete := r.run(e, p)
+		outcome, isComplete := r.run(b, e, p)
 		if !isComplete {
 			return
 		}
@@ -78,14 +99,13 @@ func (r *reporter) printLines(p plan) {
 		if len(outcome.failures) > 0 {
 			state = "FAIL"
 		}
-		line := fmt.Sprintf("%-8s %-4s %s %4.1f s  %v  %s  writer p50/p99/max %s ms, %d errors, peak %d MB (+%d)",
-			p.name, state, e.name, outcome.elapsed.Seconds(), p.store, strings.Join(names, "+"), outcome.writer,
-			outcome.errors, outcome.peakBytes/mB, outcome.growthBytes/mB)
+		line := fmt.Sprintf("%-8s %-4s %s %4.1f s  %v%s  %s  writer p50/p99/max %s ms, %d errors, peak %d MB (+%d)",
+			p.name, state, e.name, outcome.elapsed.Seconds(), p.store, p.describeDisk(), strings.Join(names, "+"),
+			outcome.writer, outcome.errors, outcome.peakBytes/mB, outcome.growthBytes/mB)
 		if outcome.snapshots >= 0 {
 			line += fmt.Sprintf(", %d snapshots", outcome.snapshots)
 		}
-		fmt.Println(line)
-		fmt.Print(r.details(e, p, outcome))
+		fmt.Print(line + "\n" + r.details(e, p, outcome))
 	}
 }
 
@@ -99,6 +119,9 @@ func (r *reporter) details(e engine, p plan, outcome result) string {
 	if outcome.errors > 0 {
 		lines = append(lines, "first error of a small client: "+outcome.firstError)
 	}
+	if outcome.ruling != "" {
+		lines = append(lines, fmt.Sprintf("%s: %v", outcome.ruling, outcome.failedCalls))
+	}
 	if len(outcome.failures) > 0 || r.options.isVerbose {
 		for _, a := range outcome.actors {
 			lines = append(lines, a.summary())
@@ -108,6 +131,9 @@ func (r *reporter) details(e engine, p plan, outcome result) string {
 	}
 	if len(outcome.failures) > 0 {
 		replay := fmt.Sprintf("Tests/Campaigns/neighbours %s --%s %s", p.replay, e.name, e.command[0])
+		if outcome.ruling != "" {
+			replay += " --judge " + r.options.judge.command[0]
+		}
 		if r.options.duration > 0 {
 			replay += fmt.Sprint(" --duration ", r.options.duration)
 		}
@@ -135,7 +161,7 @@ func (r *reporter) printComparison(plans []plan, targetRatio float64) {
 		var outcomes []result
 		var notes []string
 		for _, e := range r.options.engines {
-			outcome, isComplete := r.run(e, p)
+			outcome, isComplete := r.run(r.bench, e, p)
 			if !isComplete {
 				return
 			}
@@ -181,6 +207,9 @@ func (r *reporter) printSummary() {
 		time.Since(r.start).Round(time.Second), r.mostKeys, r.failed, strings.Join(faults, ""))
 	fmt.Printf("highest p99 %.1f ms (%s), %d errors of small clients, highest peak %d MB\n",
 		milliseconds(r.worstP99), r.worstPlan, r.errors, r.peakBytes/mB)
+	if r.options.judge != nil {
+		fmt.Printf("etcd judged %d runs\n", r.judged)
+	}
 	if r.skipped > 0 {
 		fmt.Printf("%d runs were not started\n", r.skipped)
 	}

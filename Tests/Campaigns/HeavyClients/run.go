@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -15,6 +16,8 @@ const (
 	setupTimeout = 5 * time.Minute
 	// settleTimeout is the time in which a healed cluster must catch up, and then again to pass the other checks.
 	settleTimeout = 30 * time.Second
+	// neighbourTimeout is a second more than the 7 s after which both engines give up a write.
+	neighbourTimeout = 8 * time.Second
 )
 
 // plan is everything that one run does. The same plan sends the same requests; their timing is not repeated.
@@ -25,6 +28,11 @@ type plan struct {
 	small      placement
 	neighbours []neighbour
 	duration   time.Duration
+	// burst, if set, is the time in which neighbours start calls. Each call then has a timeout, and etcd judges those
+	// that fail. The play goes on until the last of them has had its time.
+	burst time.Duration
+	// diskMB, if set, is the size of each member's disk.
+	diskMB int
 	// endsEarly makes the duration an upper bound: the play ends when all neighbours are done.
 	endsEarly bool
 	// maxGrowthBytes and maxSnapshots are further checks if they are set.
@@ -41,8 +49,16 @@ func (p plan) disturbsSpare() bool {
 	return false
 }
 
+func (p plan) describeDisk() string {
+	if p.diskMB == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" on disks of %d MB", p.diskMB)
+}
+
 type result struct {
 	failures               []failure
+	failedCalls            failedCalls
 	writer                 latencies
 	errors                 int // of the small clients
 	firstError             string
@@ -51,6 +67,8 @@ type result struct {
 	actors                 []*actor
 	elapsed                time.Duration
 	logs                   string
+	// ruling is what etcd did with the failed calls, if it was asked.
+	ruling string
 }
 
 // bench runs plans, one after another.
@@ -61,26 +79,43 @@ type bench struct {
 	// reusesStores keeps the data directories of large stores for later runs.
 	reusesStores bool
 	keepsData    bool
+	// processors is shared by the benches that run side by side. A run holds it until its play is quiet.
+	processors *sync.Mutex
 }
 
 // run plays the plan on a new cluster. It keeps the members' logs if the run fails.
-func (b *bench) run(e engine, p plan) result {
+// With suspects, the run is etcd's verdict on these calls.
+func (b *bench) run(e engine, p plan, suspects failedCalls) result {
+	b.processors.Lock()
+	var once sync.Once
+	yield := func() { once.Do(b.processors.Unlock) }
+	defer yield()
 	start := time.Now()
 	ctx, cancel := context.WithCancel(b.ctx)
 	defer cancel()
-	v := &verdict{abort: cancel}
+	v := &verdict{abort: cancel, suspects: suspects, failedCalls: failedCalls{}}
+	v.mayRunOutOfSpace = p.diskMB > 0 && p.neighbours[0].ownDiskMB == 0
 	r := result{snapshots: -1, logs: filepath.Join(b.folder, e.name+"-"+strings.ReplaceAll(p.name, " ", "-"))}
-	c, err := b.setUp(ctx, e, p, r.logs, v)
+	unmount := func() {}
+	var c *cluster
+	var err error
+	if p.diskMB > 0 {
+		unmount, err = mountDisks(r.logs, p.diskMB)
+	}
+	if err == nil {
+		c, err = b.setUp(ctx, e, p, r.logs, v)
+	}
 	if v.check(failedSetup, err) {
-		measure(ctx, c, p, v, &r)
+		measure(ctx, c, p, v, &r, yield)
 	}
 	if c != nil {
 		c.stop()
 	}
-	r.failures = v.list()
+	unmount()
+	r.failures, r.failedCalls = v.list(), v.failedCalls
 	if !b.keepsData {
 		os.RemoveAll(filepath.Join(r.logs, "data"))
-		if len(r.failures) == 0 || b.ctx.Err() != nil {
+		if len(r.failures) == 0 && (len(r.failedCalls) == 0 || p.burst == 0) || b.ctx.Err() != nil {
 			os.RemoveAll(r.logs)
 		}
 	}
@@ -135,7 +170,7 @@ func (b *bench) provideLargeStore(ctx context.Context, e engine, s store, folder
 	return copyFolder(data, saved)
 }
 
-func (b *bench) savedStores() string { return filepath.Join(b.folder, "stores") }
+func (b *bench) savedStores() string { return filepath.Join(b.folder, fmt.Sprint("stores-", b.ports)) }
 
 func copyFolder(from, to string) error {
 	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
@@ -149,7 +184,7 @@ func copyFolder(from, to string) error {
 }
 
 // measure runs the small clients from before the neighbours' preparations until the cluster has caught up.
-func measure(ctx context.Context, c *cluster, p plan, v *verdict, r *result) {
+func measure(ctx context.Context, c *cluster, p plan, v *verdict, r *result, yield func()) {
 	stopSampling := sampleMemory(c)
 	small, err := startSmallClients(ctx, c, p.small, v)
 	var from, to time.Time
@@ -157,8 +192,12 @@ func measure(ctx context.Context, c *cluster, p plan, v *verdict, r *result) {
 		for _, n := range p.neighbours {
 			r.actors = append(r.actors, &actor{neighbour: n, cluster: c, verdict: v})
 		}
-		from, to = play(ctx, p, r.actors)
-		judge(ctx, c, small, v)
+		from, to = play(ctx, p, r.actors, yield)
+		if v.suspects == nil {
+			checkAtRest(ctx, c, small, v)
+		} else {
+			small.finishCalls()
+		}
 	}
 	r.peakBytes, r.growthBytes = stopSampling()
 	v.abort()
@@ -179,7 +218,8 @@ func measure(ctx context.Context, c *cluster, p plan, v *verdict, r *result) {
 }
 
 // play prepares the neighbours and then plays them at once. It returns the period in which they played.
-func play(run context.Context, p plan, actors []*actor) (from, to time.Time) {
+// It calls yield when the burst is over and the members have little to do.
+func play(run context.Context, p plan, actors []*actor, yield func()) (from, to time.Time) {
 	preparing, cancel := context.WithTimeout(run, setupTimeout)
 	together(len(actors), func(n int) {
 		if actors[n].prepare != nil {
@@ -190,7 +230,26 @@ func play(run context.Context, p plan, actors []*actor) (from, to time.Time) {
 	from = time.Now()
 	ctx, cancel := context.WithTimeout(run, p.duration)
 	defer cancel()
+	burst := ctx
+	if p.burst > 0 {
+		var endBurst func()
+		burst, endBurst = context.WithTimeout(ctx, p.burst)
+		defer endBurst()
+		for _, a := range actors {
+			a.burst, a.timeout = burst, neighbourTimeout
+		}
+	}
 	concurrently(
+		func() {
+			<-burst.Done()
+			for _, a := range actors {
+				for a.running.Load() > 0 && pause(ctx, pollInterval) {
+				}
+			}
+			if actors[0].cluster.awaitQuiet(ctx) {
+				yield()
+			}
+		},
 		func() {
 			together(len(actors), func(n int) { actors[n].play(ctx, actors[n]) })
 			if p.endsEarly {
@@ -207,8 +266,8 @@ func play(run context.Context, p plan, actors []*actor) (from, to time.Time) {
 	return from, to
 }
 
-// judge heals the cluster and makes the checks that need it at rest.
-func judge(run context.Context, c *cluster, small *smallClients, v *verdict) {
+// checkAtRest heals the cluster and makes the checks that need it at rest.
+func checkAtRest(run context.Context, c *cluster, small *smallClients, v *verdict) {
 	if v.hasFailed() || !v.check(failedSetup, c.heal()) {
 		return
 	}

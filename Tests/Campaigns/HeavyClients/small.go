@@ -16,10 +16,13 @@ const (
 	writesPerSecond = 200
 	writesInFlight  = 32
 	readsPerSecond  = 20
-	callTimeout     = 10 * time.Second
+	listsPerSecond  = 5
+	callTimeout     = 5 * time.Second
 	leaseTTLSeconds = 5
 	writerKey       = "small/written"
 	leasedKey       = "small/leased"
+	listedPrefix    = "small/listed/"
+	mediumKey       = "small/medium"
 )
 
 // placement says which member each small client uses.
@@ -81,9 +84,44 @@ func startSmallClients(ctx context.Context, c *cluster, at placement, v *verdict
 			func() {
 				pace(calling, writesPerSecond, writesInFlight, func(n int, due time.Time) { s.put(ctx, n, due) })
 			},
-			func() { s.read(ctx, calling) })
+			func() { s.read(ctx, calling) },
+			func() { s.list(ctx, calling, c) })
 	}()
 	return s, nil
+}
+
+// list makes calls of modest size at each member, on a connection of its own.
+func (s *smallClients) list(run, calling context.Context, c *cluster) {
+	members := c.roles
+	if c.hasDisturbedSpare() {
+		members = members[:spare]
+	}
+	list, medium := clientv3.OpGet(listedPrefix, clientv3.WithPrefix()), string(value(0, 20*kB))
+	fill := []clientv3.Op{clientv3.OpPut(mediumKey, medium)}
+	for n := 0; n < 20; n++ {
+		fill = append(fill, clientv3.OpPut(fmt.Sprint(listedPrefix, n), "0123456789"))
+	}
+	calls := []struct {
+		name string
+		op   clientv3.Op
+	}{
+		{"21 puts", clientv3.OpTxn(nil, fill, nil)},
+		{"list of 20 keys", list},
+		{"get of 20 kB", clientv3.OpGet(mediumKey)},
+		{"put with a list", clientv3.OpTxn(nil, []clientv3.Op{fill[1], list}, nil)},
+	}
+	together(len(members), func(m int) {
+		client := newClient(members[m])
+		defer client.Close()
+		for n := 0; pause(calling, time.Second/listsPerSecond); n++ {
+			call := calls[n%len(calls)]
+			ctx, cancel := context.WithTimeout(run, callTimeout)
+			if _, err := client.Do(ctx, call.op); err != nil && run.Err() == nil {
+				s.countError(call.name, err)
+			}
+			cancel()
+		}
+	})
 }
 
 func newClient(m *member) *clientv3.Client {
@@ -136,6 +174,7 @@ func (s *smallClients) read(run, calling context.Context) {
 }
 
 // follow watches the writer's key. After a compaction has overtaken it, which is legal, it continues from there.
+// etcd judges whether it was necessary.
 func (s *smallClients) follow(ctx context.Context, from int64) {
 	for {
 		var last clientv3.WatchResponse
@@ -173,6 +212,7 @@ func (s *smallClients) holdLease(ctx context.Context, renewals <-chan *clientv3.
 }
 
 func (s *smallClients) countError(client string, err error) {
+	s.verdict.failCall("small client, "+client, err)
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if s.errors++; s.errors == 1 {

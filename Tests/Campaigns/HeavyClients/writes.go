@@ -27,6 +27,26 @@ func bigValues(g generator) neighbour {
 	}
 }
 
+// parallelPuts uses gRPC's own client, which interleaves the bytes of all its calls.
+func parallelPuts(g generator) neighbour {
+	at, size := g.role(), pick(g, 30*kB, 200*kB, mB)
+	count := clamp(100*mB/size, 1, 2000)
+	return neighbour{
+		details: fmt.Sprintf("%d at once of %d B at the %v", count, size, at),
+		play: func(run context.Context, a *actor) {
+			connection := dialGRPC(a.member(at).address)
+			a.own(connection)
+			together(count, func(n int) {
+				ctx, done := a.begin(run)
+				defer done()
+				put := &pb.PutRequest{Key: []byte(fmt.Sprint(g.prefix, n)), Value: value(n, size)}
+				_, err := pb.NewKVClient(connection).Put(ctx, put)
+				a.count(run, err)
+			})
+		},
+	}
+}
+
 // bigTransactions fills requests to the size limit, either with values or with long keys.
 func bigTransactions(g generator) neighbour {
 	c, count, previous := g.clients(64), pick(g, 1, 16, maxOperations, maxOperations), g.flag()
