@@ -26,6 +26,8 @@ struct MessageAssembler {
     /// Length of the message being collected; -1 while reading a prefix.
     private var expected = -1
     private var collected: [UInt8] = []
+    /// `portion` has passed on a part of the message, and `expected` is the rest.
+    private var isPassing = false
     /// The compressed flag is no fault: the call's encoding is one that is known here.
     var acceptsCompressed = false
     /// The flag of the message that was last handed out.
@@ -35,12 +37,28 @@ struct MessageAssembler {
     var isInsideMessage: Bool { prefixCount > 0 || expected >= 0 }
     /// Bytes held of a message that is not complete.
     var collectedBytes: Int { collected.count }
+    /// Bytes that the message lacks. 0 until its length has arrived.
+    var missingBytes: Int { max(0, expected - collected.count) }
 
     mutating func reset() {
         prefixCount = 0
         expected = -1
         acceptsCompressed = false
         collected.removeAll(keepingCapacity: collected.capacity <= 64 << 10)
+    }
+
+    /// Passes a message of at least `leastBytes` on in the portions in which it arrives. Call it before `step`.
+    /// - Returns: the next portion, and the bytes that follow it. nil: `step` has to continue.
+    mutating func portion(
+        _ input: UnsafeRawBufferPointer, _ offset: inout Int, leastBytes: Int
+    ) -> (bytes: [UInt8], missing: Int)? {
+        guard isPassing || expected >= leastBytes, offset < input.count || !collected.isEmpty else { return nil }
+        let taken = min(expected - collected.count, input.count - offset)
+        let bytes = exchange(&collected, with: []) + UnsafeRawBufferPointer(rebasing: input[offset..<offset + taken])
+        offset += taken
+        let missing = expected - bytes.count
+        (expected, isPassing) = (missing > 0 ? missing : -1, missing > 0)
+        return (bytes, missing)
     }
 
     /// One step: takes bytes from `input` at `offset` and moves `offset`. The outcome says what to do next.
@@ -155,6 +173,12 @@ struct OutputQueue {
         count += 5 + length
     }
 
+    /// Appends the prefix of a message whose bytes follow with `append(plain:)`.
+    mutating func beginMessage(of length: Int) {
+        appendPrefix(length, false)
+        count += 5
+    }
+
     mutating func append(_ message: UnsafeRawBufferPointer, isCompressed: Bool = false) {
         makeRoom()
         appendPrefix(message.count, isCompressed)
@@ -239,6 +263,9 @@ struct OutputQueue {
                 if segmentHead == segments.count {
                     segments.removeAll()
                     segmentHead = 0
+                } else if segmentHead >= 1_024, 2 * segmentHead > segments.count {
+                    // A queue that is refilled before it runs empty.
+                    segments.removeFirst(exchange(&segmentHead, with: 0))
                 }
             }
         }

@@ -46,6 +46,9 @@ public final class GRPCClientSession: HTTP2Session {
     private unowned(unsafe) let delegate: any GRPCClientDelegate
     /// Responses above this end their call with RESOURCE_EXHAUSTED.
     public let maxReceiveMessageBytes: Int
+    /// If set, a message of at least `leastBytes` is not collected. `receive` gets its portions in place of the
+    /// delegate, each with the number of bytes that follow it.
+    package var portions: (leastBytes: Int, receive: ([UInt8], _ missing: Int, StreamID) -> Void)?
     private let authority: [UInt8]
     private let isTLS: Bool
     private let userAgent: [UInt8]
@@ -305,6 +308,10 @@ public final class GRPCClientSession: HTTP2Session {
         guard call.httpStatus == 200, call.isGRPC else { return }
         var offset = 0
         while !call.isOver(in: self) {
+            if let portions, let next = call.input.portion(bytes, &offset, leastBytes: portions.leastBytes) {
+                portions.receive(next.bytes, next.missing, stream)
+                continue
+            }
             switch call.input.step(bytes, &offset, limit: maxReceiveMessageBytes) {
             case .needsMore: return
             case .lent(let range):

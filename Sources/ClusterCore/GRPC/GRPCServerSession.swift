@@ -68,6 +68,13 @@ public final class GRPCServerSession: HTTP2Session {
     /// The bytes of responses that nghttp2 has not taken, without those of streams that are counted apart.
     @exclusivity(unchecked) package private(set) var waitingBytes = 0
 
+    /// An incomplete request that lacks more than this waits for `grantWindow`, as does any while windows are narrow.
+    package var gatedFromBytes = Int.max
+    /// The streams that have begun to wait for `grantWindow`. The owner takes them out.
+    @exclusivity(unchecked) package var gated: [StreamID] = []
+    /// See `setNarrow`.
+    package internal(set) var isNarrow = false
+
     /// Streams whose drain notice is due.
     @exclusivity(unchecked) private var drained: [StreamID] = []
 
@@ -151,6 +158,8 @@ public final class GRPCServerSession: HTTP2Session {
     /// Ends a call after what is queued on it. Without headers or messages before, headers and trailers are one block.
     public func finish(_ stream: StreamID, _ code: StatusCode, _ message: String = "") {
         guard let state = find(stream), !state.pointee.isFinishing else { return }
+        // Trailers cannot follow half a message.
+        if state.pointee.isInsideResponse { return abort(stream, code == .deadlineExceeded ? .cancel : .internalError) }
         finish(state, code, message)
     }
 
@@ -254,7 +263,7 @@ public final class GRPCServerSession: HTTP2Session {
     }
 
     /// Starts the response, or wakes it.
-    private func submit(_ state: UnsafeMutablePointer<ServerStream>) {
+    func submit(_ state: UnsafeMutablePointer<ServerStream>) {
         if state.pointee.hasSubmitted { return wake(state) }
         recount(state)
         state.pointee.hasSubmitted = true
@@ -547,12 +556,16 @@ public final class GRPCServerSession: HTTP2Session {
     override func data(_ stream: StreamID, _ bytes: UnsafeRawBufferPointer, endStream: Bool) {
         consumeConnection(bytes.count)
         guard let state = find(stream) else { return }
-        if endStream { state.pointee.remoteEnded = true } else { consumeStream(stream, bytes.count) }
+        if endStream {
+            state.pointee.remoteEnded = true
+        } else if !state.pointee.isGated {
+            consumeStream(stream, bytes.count)
+        }
         if state.pointee.isPlain { return takeBody(state, bytes) }
         var offset = 0
         while !state.pointee.ignoresInput {
             switch state.pointee.input.step(bytes, &offset, limit: maxReceiveMessageBytes) {
-            case .needsMore: return
+            case .needsMore: return gate(state)
             case .lent(let range):
                 deliver(state, UnsafeRawBufferPointer(rebasing: bytes[range]))
             case .collected(let message):
@@ -573,6 +586,7 @@ public final class GRPCServerSession: HTTP2Session {
         if state.pointee.missingBody >= 0 {
             guard bytes.count <= state.pointee.missingBody else { return cut(state, .protocolError) }
             state.pointee.missingBody -= bytes.count
+            gate(state)
         }
         plainDelegate?.session(self, body: bytes, of: state.pointee.id)
     }

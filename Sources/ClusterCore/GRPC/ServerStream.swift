@@ -41,6 +41,10 @@ struct ServerStream {
     var isCountedApart = false
     /// The looks in a row that found bytes waiting, with none sent since the look before. (`findStalled`)
     var stalledLooks: UInt8 = 0
+    /// Its window grows by `grantWindow` only.
+    var isGated = false
+    /// A message was begun with `beginResponse`, and is not complete.
+    var isInsideResponse = false
 
     /// What still arrives is thrown away.
     var ignoresInput: Bool { isFinishing || hasRequest }
@@ -72,6 +76,8 @@ struct ServerStream {
         missingBody = -1
         isCountedApart = false
         stalledLooks = 0
+        isGated = false
+        isInsideResponse = false
     }
 
     static func allocate() -> UnsafeMutablePointer<ServerStream> {

@@ -5,7 +5,15 @@ import Base
 /// Fields come out in the order in which they are on the wire. This server writes them in the order of their numbers, which is the one of their
 /// declaration; elements of a list stand together.
 package struct ProtobufToJSON {
-    private(set) var text: [UInt8] = []
+    var text: [UInt8] = []
+
+    /// A JSON object that is being written.
+    struct Object {
+        let schema: MessageSchema
+        var isFirst = true
+        /// The field whose list is open.
+        var list: UInt32?
+    }
 
     /// - Throws: when `message` is no message of this schema, which would be a fault of this server.
     package static func text(_ message: UnsafeRawBufferPointer, _ schema: MessageSchema, prefix: String = "", suffix: String = "") throws(DecodingFault) -> [UInt8] {
@@ -19,40 +27,53 @@ package struct ProtobufToJSON {
 
     private mutating func message(_ message: ByteReader, _ schema: MessageSchema) throws(DecodingFault) {
         var reader = message
-        var isFirst = true
-        var list: UInt32?
+        var object = begin(schema)
+        while let (number, type) = try reader.readTag() { try field(number, type, &reader, of: &object) }
+        end(object)
+    }
+
+    mutating func begin(_ schema: MessageSchema) -> Object {
         text.append(UInt8(ascii: "{"))
-        while let (number, type) = try reader.readTag() {
-            guard let field = schema.fields.first(where: { $0.number == number }) else {
-                try reader.skip(type)
-                continue
-            }
-            if let open = list, open != number {
-                text.append(UInt8(ascii: "]"))
-                list = nil
-            }
-            if field.isRepeated, list == number {
-                text.append(UInt8(ascii: ","))
-                try value(field, type, &reader)
-                continue
-            }
-            let before = text.count
-            if !isFirst { text.append(UInt8(ascii: ",")) }
-            text.append(UInt8(ascii: "\""))
-            text.append(contentsOf: field.name.utf8)
-            text.append(contentsOf: field.isRepeated ? "\":[".utf8 : "\":".utf8)
-            let isDefault = try value(field, type, &reader)
-            if field.isRepeated {
-                list = number
-            } else if isDefault, field.oneof == nil {
-                // It was on the wire, but is not told.
-                text.removeLast(text.count - before)
-                continue
-            }
-            isFirst = false
-        }
-        if list != nil { text.append(UInt8(ascii: "]")) }
+        return Object(schema: schema)
+    }
+
+    mutating func end(_ object: Object) {
+        if object.list != nil { text.append(UInt8(ascii: "]")) }
         text.append(UInt8(ascii: "}"))
+    }
+
+    /// Writes the field whose tag `reader` has just read.
+    mutating func field(
+        _ number: UInt32, _ type: WireType, _ reader: inout ByteReader, of object: inout Object
+    ) throws(DecodingFault) {
+        guard let field = object.schema.fields.first(where: { $0.number == number }) else {
+            return try reader.skip(type)
+        }
+        let wasFirst = object.isFirst
+        let start = name(field, of: &object)
+        guard try value(field, type, &reader), !field.isRepeated, field.oneof == nil else { return }
+        // A default was on the wire. JSON leaves it out.
+        text.removeLast(text.count - start)
+        object.isFirst = wasFirst
+    }
+
+    /// Writes what precedes a field's value.
+    /// - Returns: where the field begins in `text`.
+    @discardableResult
+    mutating func name(_ field: MessageSchema.Field, of object: inout Object) -> Int {
+        if let open = object.list, open != field.number {
+            text.append(UInt8(ascii: "]"))
+            object.list = nil
+        }
+        let start = text.count
+        if !object.isFirst { text.append(UInt8(ascii: ",")) }
+        object.isFirst = false
+        guard object.list == nil else { return start }
+        text.append(UInt8(ascii: "\""))
+        text.append(contentsOf: field.name.utf8)
+        text.append(contentsOf: field.isRepeated ? "\":[".utf8 : "\":".utf8)
+        if field.isRepeated { object.list = field.number }
+        return start
     }
 
     /// Returns true for the default of a scalar.

@@ -16,20 +16,24 @@ final class MemoryBudget: Sendable {
         case watchers
         /// Calls that wait for their answer.
         case requests
-        /// Requests that have arrived in part.
+        /// Large requests, from the grant of their window until their answer.
         case partialRequests = "partial_requests"
         /// Applied changes that the store's file does not have yet.
         case unwritten
         /// The log in memory, and what is on its way to and from peers.
         case log
+        /// What is held for clients that read or send slowly, or wait for a window.
+        case slowClients = "slow_clients"
 
         /// Its part of the budget, in 32nds.
         fileprivate var share: Int {
             switch self {
-            case .partialRequests: 2
+            // A third of the leader's room for uncommitted entries: three members fit into it.
+            case .partialRequests: 1
             case .answers, .watchEvents, .requests, .unwritten: 3
             case .watchers: 4
             case .log: 6
+            case .slowClients: 8
             }
         }
 
@@ -42,14 +46,15 @@ final class MemoryBudget: Sendable {
             case .partialRequests: 4
             case .unwritten: 5
             case .log: 6
+            case .slowClients: 7
             }
         }
     }
 
-    /// One answer at a time may go beyond the part of all answers, by this many 32nds.
-    private static let overdraftShare = 8
-    /// With this much, the largest answer is the 2 GiB that gRPC allows. No use needs more.
-    private static let mostBytes = 32 * (Int(Int32.max) / overdraftShare + 1)
+    /// With this much, the largest response is the 2 GiB that gRPC allows. No use needs more.
+    private static let mostBytes = 32 * (Int(Int32.max) / Use.slowClients.share + 1)
+    /// The large requests of five members fit into the leader's default limit on uncommitted entries.
+    private static let mostLargeRequestBytes = 48 << 20
     /// A stream that does not read gives its events back, so more would only be held longer.
     private static let mostWatchEventBytes = 32 << 20
 
@@ -57,11 +62,10 @@ final class MemoryBudget: Sendable {
     static var automaticBytes: Int { min(MemoryLimit.bytes / 3, mostBytes) }
 
     let totalBytes: Int
-    /// The largest answer to one call, and the largest response to one revision.
+    /// The largest response to one revision. It is made as a whole, and may exceed the part for answers.
     let largestAnswerBytes: Int
     private let limits: [Int]
     private let counters = Use.allCases.map { _ in Counter() }
-    private let isOverdrawn = Atomic<Bool>(false)
 
     private final class Counter: Sendable { let bytes = Atomic<Int>(0) }
 
@@ -70,12 +74,13 @@ final class MemoryBudget: Sendable {
         totalBytes = bytes
         // Any legal request must fit, and so must the answer with its value.
         let least = 2 * (maxRequestBytes + bounds.requestOverheadBytes)
-        largestAnswerBytes = max(bytes / 32 * MemoryBudget.overdraftShare, least)
+        largestAnswerBytes = max(bytes / 32 * Use.slowClients.share, least)
         limits = Use.allCases.map { use in
             let part = bytes / 32 * use.share
             return switch use {
             case .answers: min(part, bounds.maxTotalResponseBytes)
-            case .partialRequests: min(max(part, least), bounds.maxTotalPartialRequestBytes)
+            case .partialRequests: min(part, MemoryBudget.mostLargeRequestBytes, bounds.maxTotalPartialRequestBytes)
+            case .slowClients: max(part, least)
             case .watchEvents: min(part, MemoryBudget.mostWatchEventBytes)
             case .watchers, .requests, .unwritten, .log: part
             }
@@ -99,12 +104,12 @@ final class MemoryBudget: Sendable {
         return Figures(totalBytes: totalBytes, usedBytes: bytes, full: Use.allCases.filter(isFull))
     }
 
-    /// The changes of one large entry may exceed their part, and cannot wait. They use the overdraft's memory then.
-    var changesNeedOverdraft: Bool { -room(.unwritten) > limit(.unwritten) }
+    /// Twice its part is used.
+    func isOverrun(_ use: Use) -> Bool { -room(use) > limit(use) }
 
-    /// The right to make an answer beyond the part of all answers. false: it is in use.
-    func takeOverdraft() -> Bool { !changesNeedOverdraft && !isOverdrawn.exchange(true, ordering: .relaxed) }
-    func returnOverdraft() { isOverdrawn.store(false, ordering: .relaxed) }
+    /// The room for slow clients, less what a large watch response or the changes of a large entry use beyond their
+    /// parts.
+    var spareBytes: Int { room(.slowClients) + min(0, room(.answers)) + min(0, room(.unwritten)) }
 
     /// Lowers the member's own limits to their parts.
     func limit(_ options: inout ReplicaOptions) {

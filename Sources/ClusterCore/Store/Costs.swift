@@ -42,15 +42,6 @@ extension StoreSnapshot {
         }
         return own + max(steps(request.success), steps(request.failure))
     }
-
-    /// About the memory that this snapshot keeps alive beyond what an `earlier` one does, once the store has moved on.
-    package func pinnedBytes(beyond earlier: StoreSnapshot?) -> Int {
-        guard let earlier, earlier.overlay.end <= overlay.end else { return 0 }
-        let values = min(overlay.heldBytes, overlay.appendedBytes - earlier.overlay.appendedBytes)
-        // Each change copies at most one leaf of the index.
-        let leaves = min(overlay.end - earlier.overlay.end, keyCount / KeyIndex.maxLeafCount + 1)
-        return values + leaves * KeyIndex.maxLeafCount * MemoryLayout<KeyEntry>.stride
-    }
 }
 
 /// What applying a write takes.

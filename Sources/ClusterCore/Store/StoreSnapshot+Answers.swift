@@ -18,6 +18,18 @@ extension StoreSnapshot {
     package func answer(
         _ request: TxnRequest, header: ResponseHeader, reader: any BackendReader, into buffer: inout AnswerBuffer
     ) throws(ServiceError) -> Int {
+        let answer = try unreadAnswer(to: request, reader: reader)
+        try answer.write(header: header, reader: reader, into: &buffer)
+        return answer.operations
+    }
+
+    /// The answer to a range, with nothing read yet.
+    package func unreadAnswer(to request: RangeRequest) -> WriteAnswer {
+        WriteAnswer(outcome: .range(WriteAnswer.Read(request, on: self)), after: self)
+    }
+
+    /// The answer to a transaction that only reads. Its compares are evaluated, and its ranges are not read yet.
+    package func unreadAnswer(to request: TxnRequest, reader: any BackendReader) throws(ServiceError) -> WriteAnswer {
         precondition(request.isReadOnly, "a transaction that writes was routed as read-only")
         let path: TxnPath
         do throws(ReadFault) {
@@ -30,16 +42,14 @@ extension StoreSnapshot {
         for case .range(let range) in path[0] ? request.success : request.failure {
             reads.append(.range(WriteAnswer.Read(range, on: self)))
         }
-        let answer = WriteAnswer(outcome: .txn(revision, succeeded: path[0], reads), after: self)
-        try answer.write(header: header, reader: reader, into: &buffer)
-        return reads.count
+        return WriteAnswer(outcome: .txn(revision, succeeded: path[0], reads), after: self)
     }
 
     func write(
         _ request: RangeRequest, header: ResponseHeader, reader: any BackendReader, into buffer: inout AnswerBuffer
     ) throws(ReadFault) {
         header.at(revision).encodeAsField(into: &buffer.writer)
-        guard buffer.partBytes < .max, isDivisible(request) else {
+        guard buffer.maxBytes < .max, isDivisible(request) else {
             let outcome = try appendRange(request, reader: reader, into: &buffer)
             buffer.writer.writeField(3, outcome.more)
             buffer.writer.writeField(4, outcome.count)
@@ -48,7 +58,7 @@ extension StoreSnapshot {
         var rest: RangeRest? = RangeRest(request)
         while let next = rest {
             try buffer.checkpoint()
-            let room = buffer.partBytes - buffer.writer.bytes.count
+            let room = buffer.maxBytes - buffer.writer.bytes.count
             do throws(ServiceError) {
                 rest = try goOn(next, maxBytes: room, reader: reader, into: &buffer.writer)
             } catch {

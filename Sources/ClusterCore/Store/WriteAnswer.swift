@@ -26,6 +26,9 @@ package struct WriteAnswer: Sendable {
     /// The store after the write. nil if the answer has no reads.
     package let after: StoreSnapshot?
 
+    /// The operations of the branch that a transaction took. 1 for any other request.
+    package var operations: Int { if case .txn(_, _, let outcomes) = outcome { outcomes.count } else { 1 } }
+
     /// The index entries that the reads visit. Any number above `limit` means "more".
     package func steps(limit: Int) -> Int { steps(of: outcome, limit: limit) }
 
@@ -70,7 +73,7 @@ package struct WriteAnswer: Sendable {
         case .txn(_, let succeeded, let outcomes):
             buffer.writer.writeField(2, succeeded)
             for inner in outcomes {
-                try buffer.checkpoint(betweenOperations: true)
+                try buffer.checkpoint()
                 let response = buffer.beginMessage(3)
                 if let field = inner.field {
                     let body = buffer.beginMessage(field)
@@ -113,7 +116,7 @@ package struct WriteAnswer: Sendable {
 
 extension WriteAnswer.Outcome {
     /// Its field in a `ResponseOp`.
-    fileprivate var field: UInt32? {
+    var field: UInt32? {
         switch self {
         case .none: nil
         case .range: 1

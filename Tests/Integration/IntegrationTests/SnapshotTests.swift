@@ -484,17 +484,12 @@ extension Integration.SnapshotTests {
                 // Clients that take a snapshot and do not read it: a bounded number, and nobody else suffers.
                 var iterators = (0..<4).map { _ in client.snapshot().makeAsyncIterator() }
                 for at in iterators.indices { _ = try await iterators[at].next() }
-                do {
-                    for try await _ in client.snapshot() {}
-                    Issue.record("a fifth snapshot at once was not refused")
-                } catch { #expect(error as? EtcdError == .service(.requestTooManyRequests)) }
+                // A fifth waits for its turn.
+                async let fifth = client.snapshot().reduce(0) { $0 + $1.bytes.count }
                 try await client.put("meanwhile", "1")
                 iterators = []
-                try await eventually("room for another snapshot") {
-                    var size = 0
-                    do { for try await piece in client.snapshot() { size += piece.bytes.count } } catch EtcdError.service(.requestTooManyRequests) { return false }
-                    return size > total
-                }
+                let fifthBytes = try await fifth
+                #expect(fifthBytes > total)
             }
             let restored = try await ours(["restore", back, "--data-dir", scratch.file("measured")], in: scratch)
             try expectSuccess(restored)

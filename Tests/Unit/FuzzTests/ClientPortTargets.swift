@@ -262,8 +262,7 @@ final class ClientPort {
     /// What was handed to the threads for passwords and long reads has come back.
     func awaitThreads() {
         let done = DispatchSemaphore(value: 0), both = DispatchSemaphore(value: 0)
-        try! PasswordThread.run { done.signal() }
-        done.wait()
+        while !PasswordThread.isIdle { Thread.sleep(forTimeInterval: 0.001) }
         // When each thread is in one of these, none is in anything else.
         for _ in 0..<LongReads.threads {
             LongReads.run {

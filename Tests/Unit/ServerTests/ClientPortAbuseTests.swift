@@ -78,43 +78,22 @@ private enum FrameFlood {
 
     // MARK: Memory
 
-    @Test func unfinishedRequestsOfAllClientsShareTheirRoom() async throws {
+    @Test func aClientThatIgnoresNarrowWindowsIsCutOff() async throws {
         var bounds = ClientBounds()
-        bounds.maxTotalPartialRequestBytes = 4 << 20
-        bounds.fairPartialRequestBytes = 1 << 20
+        bounds.maxTotalPartialRequestBytes = 1 << 20
+        bounds.maxPartialRequestBytes = 1 << 20
+        bounds.fairPartialRequestBytes = 256 << 10
         try await TestBed.run(bounds: bounds) { bed in
+            let peer = try RawPeer(port: bed.port)
+            peer.send(RawFrame.preface)
             let part = [UInt8](repeating: 0, count: 16_000)
-            func begin() throws -> RawPeer {
-                let peer = try RawPeer(port: bed.port)
-                peer.send(RawFrame.preface)
-                #expect(peer.read { $0.frames.contains { $0.kind == .settings && $0.flags == 0 } })
-                peer.send([RawFrame(kind: .settings, flags: RawFrame.ack)])
-                // Of a message of 1.9 MB, 1.6 MB, as fast as the server's windows allow; they are as large.
-                peer.send([.headers(1, path: MethodID.put.path), .data(1, [0, 0, 0x1d, 0, 0])])
-                for _ in 0..<64 { peer.send([.data(1, part)]) }
-                #expect(peer.read { $0.frames.contains { $0.kind == .windowUpdate && $0.stream == 1 } || $0.isClosed })
-                for _ in 0..<36 { peer.send([.data(1, part)]) }
-                return peer
+            // It never acknowledges settings, so each stream keeps its first window.
+            for stream in stride(from: Int32(1), to: 400, by: 2) {
+                peer.send([.headers(stream, path: MethodID.put.path), .data(stream, [0, 0, 0x10, 0, 0])])
+                peer.send([.data(stream, part), .data(stream, part)])
             }
-            var peers: [RawPeer] = []
-            var cut: RawPeer?
-            while cut == nil, peers.count < 20 {
-                let peer = try begin()
-                peers.append(peer)
-                // What it sent has been read when a ping behind it is answered.
-                peer.send([.ping(9)])
-                _ = peer.read { $0.frames.contains { $0.kind == .ping } || $0.isClosed }
-                // Whoever is cut off while its bytes are on their way may see the end of the connection without its reason.
-                cut = peer.isClosed || peer.frames.contains { $0.kind == .goAway && $0.goAwayCode == Self.calm } ? peer : nil
-            }
-            #expect(cut != nil && peers.count <= 5, "\(peers.count)")
-            // Small requests are served meanwhile, and the others kept what they have.
-            let client = try await bed.client()
-            #expect(await client.call(.put, putRequest("k", "v")).status.code == .ok)
-            for peer in peers.dropLast() {
-                peer.read()
-                #expect(!peer.isClosed)
-            }
+            #expect(peer.readToEnd())
+            #expect(await (try await bed.client()).call(.put, putRequest("k", "v")).status.code == .ok)
         }
     }
 

@@ -43,7 +43,7 @@ import Testing
             var txn = PBTxnRequest()
             txn.success = [put] + Array(repeating: read, count: 127)
             let answer = await (try await bed.client(leader)).call(.txn, txn.encoded(), timeout: .seconds(60))
-            #expect(answer.status.code == .resourceExhausted)
+            #expect(answer.status.code == .unknown && answer.status.message.hasPrefix(ServiceError.appliedPrefix))
             for id in bed.ids { await bed.cluster.kill(id) }
             try await bed.cluster.start()
             for id in bed.ids { try await bed.wait("the put") { try await bed.local("mark", at: id) == "set" } }

@@ -76,36 +76,6 @@ import Testing
         }
     }
 
-    /// Two large answers are granted together. The client of the first takes nothing, so the second never has its turn.
-    @Test func whoWaitsForItsTurnDoesNotWaitForEver() async throws {
-        var bounds = ClientBounds()
-        bounds.maxTotalResponseBytes = 4 << 20
-        bounds.maxWaitForRoom = .milliseconds(200)
-        bounds.stalledTimeout = .seconds(600)
-        try await TestBed.run(bounds: bounds) { bed in
-            let idle = try await bed.client(), other = try await bed.client()
-            // More than the sockets between them hold.
-            try await fill(bed, 40, valueBytes: 1 << 20)
-            let asked = NIOLockedValueBox<[RequestToken]>([])
-            try await bed.member.setScript { event, member in
-                guard case .request(let token, .read, _, _) = event else { return false }
-                let both = asked.withLockedValue { asked in
-                    asked.append(token)
-                    return asked.count == 2 ? asked : []
-                }
-                member.grant(both)
-                return true
-            }
-            try await idle.setReading(false)
-            _ = idle.startTogether(.range, [Self.encoded(Self.all)])
-            try await eventually("the first is asked for") { asked.withLockedValue { $0.count == 1 } }
-            let second = other.start(path: MethodID.range.path, limit: .seconds(60))
-            second.send(Self.encoded(Self.all))
-            second.halfClose()
-            #expect(await second.end().status.message == ServiceError.requestTooManyRequests.message)
-        }
-    }
-
     @Test func othersAreServedBetweenTheParts() async throws {
         try await TestBed.run { bed in
             let client = try await bed.client(), other = try await bed.client()
@@ -121,7 +91,8 @@ import Testing
                 var served = 0
                 while !isOver.isSet {
                     #expect(await other.call(.range, rangeRequest("k1007")).status.code == .ok)
-                    if try await loop.eventLoop.submit({ loop.reads.long != nil }).get() { served += 1 }
+                    let isMaking = loop.eventLoop.submit { !loop.flow.watched.values.allSatisfy(\.answers.isEmpty) }
+                    if try await isMaking.get() { served += 1 }
                 }
                 #expect(try PBRangeResponse(decoding: await answer.messages[0]).kvs.count == 120)
                 return served
@@ -148,7 +119,8 @@ import Testing
             #expect(refused.code == .resourceExhausted && size.kvs.count == 300)
             let words = refused.message.split(whereSeparator: { !$0.isNumber }).compactMap { Int($0) }
             #expect(
-                refused.message.hasPrefix("grpc: trying to send message larger than max (") && words.count == 2 && words[0] > 3_000_000 && words[1] == 1_500_000,
+                refused.message.hasPrefix("grpc: trying to send message larger than max (")
+                    && words.count == 2 && words[0] > 1_500_000 && words[1] == 1_500_000,
                 "\(refused.message)")
             // And the next one is served.
             #expect(await client.call(.range, rangeRequest("k1007")).status.code == .ok)

@@ -29,7 +29,7 @@ import Testing
     func thePartsFitIntoTheBudget(bytes: Int) {
         var options = ReplicaOptions()
         let budget = MemoryBudget(bytes: bytes, bounds: ClientBounds(), maxRequestBytes: options.maxRequestBytes)
-        #expect(MemoryBudget.Use.allCases.map(budget.limit).reduce(budget.largestAnswerBytes, +) <= bytes)
+        #expect(MemoryBudget.Use.allCases.map(budget.limit).reduce(0, +) <= bytes)
         budget.limit(&options)
         let raft = options.raft
         let entries = raft.maxUncommittedBytes + raft.maxUnappliedBytes + raft.maxCachedBytes

@@ -37,18 +37,51 @@ import Testing
         try member.reader.refresh()
     }
 
-    private func check(_ answer: WriteAnswer, _ expected: [UInt8], partBytes: Int, _ member: Random.Member) throws {
-        var kept = AnswerBuffer(partBytes: partBytes) { _ in .keep }
-        try answer.write(header: header, reader: member.reader, into: &kept)
-        try #require(Array(kept.parts.joined()) == expected && kept.count == expected.count)
-        // An answer beyond the limit is only measured. A sort has no room then, and stops.
-        var counted = AnswerBuffer(partBytes: partBytes) { $0 > expected.count / 2 ? .count : .keep }
-        do throws(ServiceError) {
-            try answer.write(header: header, reader: member.reader, into: &counted)
-            #expect(counted.count == expected.count)
-        } catch {
-            #expect(error == AnswerBuffer.stopped)
+    /// Drives a stream with drawn sizes. It may follow the store between any two steps.
+    private func check(
+        _ answer: WriteAnswer, _ expected: [UInt8], _ member: Random.Member, _ drawing: inout Random.Drawing
+    ) throws {
+        var whole = AnswerBuffer()
+        try answer.write(header: header, reader: member.reader, into: &whole)
+        try #require(whole.writer.bytes == expected)
+        var stream = try AnswerStream(
+            answer, header: header, partBytes: 1 + drawing.below(200), maxListed: 1 + drawing.below(4))
+        var sent: [UInt8] = []
+        while !stream.isFinished {
+            if drawing.chance(20) { stream.follow(member.store.snapshot()) }
+            if stream.isMeasured {
+                try #require(stream.count == expected.count)
+                let (maxBytes, before) = (1 + drawing.below(60), stream.deferredBytes)
+                try stream.make(maxBytes: maxBytes, reader: member.reader)
+                try #require(before - stream.deferredBytes <= 2 * maxBytes)
+            } else {
+                let keepBytes = drawing.chance(50) ? 0 : drawing.below(300)
+                try stream.measure(maxBytes: 1 + drawing.below(300), keepBytes: keepBytes, reader: member.reader)
+            }
+            while let part = stream.take() { sent += part }
         }
+        try #require(sent == expected && stream.keptBytes == 0 && stream.age == nil)
+    }
+
+    @Test(arguments: 1...20 as ClosedRange<UInt64>)
+    func aSortByValueOrdersLongValuesWithCommonPrefixes(seed: UInt64) throws {
+        var drawing = Random.Drawing(random: SeededGenerator(seed: seed))
+        let harness = try StoreHarness()
+        var values: [String] = []
+        for number in 0..<100 {
+            let start = values.isEmpty ? "" : String(values[drawing.below(values.count)].prefix(drawing.below(80)))
+            values.append(start + String(repeating: drawing.chance(50) ? "\0" : "b", count: drawing.below(30)))
+            try harness.put("key \(100 + number)", values[number])
+        }
+        var request = RangeRequest(key: [0], rangeEnd: [0])
+        (request.sortTarget, request.sortOrder) = (.value, seed % 2 == 0 ? .ascending : .descending)
+        request.limit = Int64(drawing.chance(50) ? 0 : 1 + drawing.below(30))
+        let order = values.indices.sorted {
+            values[$0] == values[$1] ? $0 < $1 : (values[$0] < values[$1]) == (seed % 2 == 0)
+        }
+        let snapshot = harness.store.snapshot()
+        let found = try snapshot.sorted(request, KeyBounds(request.range), at: 101, reader: harness.reader)
+        #expect(found.changes.map { Int($0.main) - 2 } == Array(order.prefix(request.fetchLimit ?? .max)))
     }
 
     @Test(arguments: 1...40 as ClosedRange<UInt64>)
@@ -77,7 +110,7 @@ import Testing
             if drawing.chance(20) { for member in [asked, other] { try commit(member) } }
             while !unread.isEmpty, drawing.chance(35) {
                 let (answer, bytes) = unread.remove(at: drawing.below(unread.count))
-                try check(answer, bytes, partBytes: 1 + drawing.below(200), asked)
+                try check(answer, bytes, asked, &drawing)
             }
         }
     }

@@ -43,7 +43,6 @@ struct CallTable {
         entries[place].credential = .none
         entries[place].work = .free
         entries[place].deadline = .distantFuture
-        entries[place].roomDeadline = .distantFuture
         free.append(UInt32(place))
         count -= 1
     }

@@ -8,19 +8,19 @@ public struct ClientBounds: Sendable {
     /// stay below 1,000; a call costs about 500 bytes.
     public var maxConcurrentStreams: UInt32 = ClientBounds.mostConcurrentStreams
     public static let mostConcurrentStreams: UInt32 = 16_384
-    /// Answers that wait for the client to read them, per connection. Above this, granted reads are put off and asked again
-    /// once half of it has left, so that many large ranges do not pile up. Reading from the socket goes on: HTTP/2 needs the
-    /// client's window updates to make room.
+    /// The share of one connection in the memory for unsent answers, at most. It is less when others hold much. Long
+    /// answers are made as far as it goes, and then as the client reads.
     public var maxBufferedResponseBytes = 64 << 20
-    /// The same over all connections of the node, unless its memory budget allows less. Above it large answers wait.
+    /// That memory for all connections of the node, unless its memory budget allows less.
     public var maxTotalResponseBytes = 512 << 20
-    /// Time after which a read that waits for that is refused.
+    /// Time after which a Snapshot call is refused, if the node is still sending as many as it may.
     public var maxWaitForRoom: TimeSpan = .seconds(60)
-    /// Request messages that have arrived in part, per connection. A client beyond it is not one of etcd's: it is cut off.
+    /// Incomplete requests without a grant of their window, per connection. Flow control keeps a client far below it,
+    /// so one that goes beyond is cut off.
     public var maxPartialRequestBytes = 64 << 20
-    /// The same over all connections of the node, unless its memory budget allows less. Above it, a connection that
-    /// brings more is cut off if it holds `fairPartialRequestBytes`. Above twice as much, any is.
+    /// The large requests of all connections that have their window, unless the memory budget allows less.
     public var maxTotalPartialRequestBytes = 512 << 20
+    /// Incomplete requests without a grant above which the windows of a connection's streams become narrow.
     public var fairPartialRequestBytes = 2 << 20
     /// Time in which a request must arrive once it has begun, and, while answers have no room, in which a client must take some. Coarse.
     public var stuckTimeout: TimeSpan = .seconds(300)

@@ -22,8 +22,6 @@ struct ClientCall {
     var granted = NIODeadline.distantPast
     /// When the client stops waiting; `.distantFuture`: never.
     var deadline: NIODeadline = .distantFuture
-    /// When a read that waits for room for its answer is refused; `.distantFuture`: it does not.
-    var roomDeadline: NIODeadline = .distantFuture
     /// It may be answered from a state older than the member has shown.
     var acceptsOldState = false
     /// Its request, as the memory budget counts it.
@@ -69,10 +67,10 @@ struct ClientCall {
             }
         }
 
-        /// `ClientLoop.askAgain` can repeat its read.
-        var canBeAskedAgain: Bool {
+        /// Its messages are made at one go, however large. `ClientLoop.askAgain` can repeat its read.
+        var readsWholeMessage: Bool {
             switch self {
-            case .range, .readTxn, .weighedTxn, .rangeStream, .hash, .hashKV, .snapshot, .lockElection: true
+            case .rangeStream, .lockElection, .authQuery: true
             default: false
             }
         }
@@ -192,6 +190,8 @@ final class ReadProbe {
     private let body: (ServiceError?) -> Void
     /// If set, the probe only asks for the user of its credential.
     var identified: ((UserName) -> Void)?
+    /// If set, the probe only asks for the member's snapshot.
+    var granted: ((ReadGrant) -> Void)?
     init(_ body: @escaping (ServiceError?) -> Void) { self.body = body }
     func finish(_ error: ServiceError?) { body(error) }
 }

@@ -3,8 +3,7 @@ import NIOCore
 import Replica
 import Store
 
-// Where an answer is made. A short one is made on the loop. A long one is made on another thread, one at a time for
-// each loop, when the memory budget has room.
+// Where an answer is made. A short one is made on the loop, if its connection has room. Any other is a `LongAnswer`.
 extension ClientLoop {
     /// The index entries and the bytes of one answer on the loop: about a millisecond.
     private static let shortSteps = 4_096
@@ -12,18 +11,8 @@ extension ClientLoop {
     /// The same for all answers of one delivery. Further reads are long, unless they are small.
     private static let stepsPerDelivery = 4 * shortSteps
     private static let bytesPerDelivery = 4 * shortBytes
-    /// A small answer is sent although the budget is full, so that clients that do not read cannot stop the others.
     private static let smallSteps = 16
     static let smallBytes = Command.smallBytes
-    /// The reads that wait for their turn with their snapshot. Further ones are asked again later.
-    private static let maxTurns = 16
-
-    struct Turn {
-        let read: PendingRead
-        /// The memory that its snapshot keeps alive.
-        let pinned: MemoryBudget.Reservation
-        var needsOverdraft: Bool
-    }
 
     /// The reads of a write that this member has applied.
     func evaluate(_ unread: [UnreadAnswer]) {
@@ -36,7 +25,11 @@ extension ClientLoop {
                 let reader = try reader(for: one.backend)
                 try reader.refresh()
                 defer { reader.release() }
-                answer(read, place, reader)
+                if case .lockElection = calls[place].work {
+                    answerWhole(read, place, reader)
+                } else {
+                    answer(read, place, reader)
+                }
             } catch {
                 end(read, place, with: ServiceError(.internal, "etcdserver: \(error.description)"))
             }
@@ -45,23 +38,23 @@ extension ClientLoop {
 
     @inline(__always)
     func answer(_ read: PendingRead, _ place: Int, _ reader: any BackendReader) {
-        let isFull = budget.isFull(.answers)
+        // Long answers fill a connection's share. The same again is for short ones, which can pass them so.
+        let held = memory.answers.bytes < ClientLoop.smallBytes ? 0 : calls[place].connection?.countedBytes ?? 0
+        let room = min(2 * answerShare - held, bounds.maxResponseBytes)
         let isBusy = reads.steps > ClientLoop.stepsPerDelivery || reads.bytes > ClientLoop.bytesPerDelivery
-        let maxSteps = isFull || isBusy ? ClientLoop.smallSteps : ClientLoop.shortSteps
-        let maxBytes = isFull || isBusy ? ClientLoop.smallBytes : ClientLoop.shortBytes
+        let maxSteps = isBusy ? ClientLoop.smallSteps : ClientLoop.shortSteps
+        let maxBytes = min(room, isBusy ? ClientLoop.smallBytes : ClientLoop.shortBytes)
         let steps = read.steps(limit: maxSteps)
-        guard steps <= maxSteps, !isFull || calls[place].connection?.holdsLittle ?? true else {
-            return queue(read, place)
-        }
+        guard steps <= maxSteps, room > 0 else { return queue(read, place, reader) }
         var buffer = AnswerBuffer(exchange(&reads.scratch, with: ByteWriter()), maxBytes: maxBytes)
         do throws(ServiceError) {
             let count = try read.write(reader: reader, into: &buffer)
             // One value is never cut, so the answer may be larger than was allowed.
-            guard !isFull || buffer.count <= maxBytes else { throw AnswerBuffer.stopped }
+            guard buffer.count <= room else { throw AnswerBuffer.stopped }
             counters.read(count)
             answered(buffer.writer.bytes, place)
         } catch {
-            if error == AnswerBuffer.stopped { queue(read, place) } else { end(read, place, with: error) }
+            if error == AnswerBuffer.stopped { queue(read, place, reader) } else { end(read, place, with: error) }
         }
         reads.steps += steps
         reads.bytes += buffer.count
@@ -74,138 +67,132 @@ extension ClientLoop {
         }
     }
 
+    /// The recipes of Lock and Election read one key at a time, and use the answer themselves.
+    private func answerWhole(_ read: PendingRead, _ place: Int, _ reader: any BackendReader) {
+        var buffer = AnswerBuffer()
+        do throws(ServiceError) {
+            counters.read(try read.write(reader: reader, into: &buffer))
+            answered(buffer.writer.bytes, place)
+        } catch {
+            end(read, place, with: error)
+        }
+    }
+
     private func end(_ read: PendingRead, _ place: Int, with error: ServiceError) {
-        failed(read.error(error), place)
+        failed(error.ofAnswer(appliedAt: read.appliedAt), place)
     }
 
-    /// Answers with a list that the member has made. Many clients may have asked for the same one.
-    func respond(_ place: Int, about bytes: Int, _ write: (inout ByteWriter) -> Void) {
-        if bytes > budget.largestAnswerBytes {
-            return fail(place, .beyondBudget(bytes, max: budget.largestAnswerBytes))
+    private func queue(_ read: PendingRead, _ place: Int, _ reader: any BackendReader) {
+        guard let connection = calls[place].connection else { return close(place) }
+        // A read can be asked again, so it waits without its snapshot.
+        guard read.appliedAt != nil || connection.answers.hasPlace else { return connection.putOff(read.token) }
+        releaseOverlays(before: read)
+        var work = LongAnswer.Work.read(read)
+        if read.stepsToOpen <= ClientLoop.shortSteps {
+            do throws(ServiceError) {
+                let opened = try read.open(reader: reader)
+                counters.read(opened.reads)
+                work = .stream(opened.stream)
+            } catch {
+                return end(read, place, with: error)
+            }
         }
-        if bytes > ClientLoop.smallBytes, budget.isFull(.answers) { return fail(place, .requestTooManyRequests) }
-        respond(place, write)
+        connection.add(LongAnswer(work, token: read.token, backend: read.backend, appliedAt: read.appliedAt))
     }
 
-    // MARK: Long answers
+    // MARK: Lists of the member
 
-    private func queue(_ read: PendingRead, _ place: Int) {
-        if !read.isOfWrite {
-            guard read.isHash || !budget.isFull(.answers) else { return waitForRoom(read.token, place) }
-            guard reads.turns.count < ClientLoop.maxTurns else { return waitForTurn(read.token) }
+    /// Answers with `head` and a list that the member has made. Many clients may have asked for the same one.
+    /// - Parameter bytesEach: about the memory of a row.
+    func respond<Row: Sendable>(
+        _ place: Int, list: [Row], bytesEach: Int, head: (inout ByteWriter) -> Void,
+        row: @escaping @Sendable (Row, inout ByteWriter) -> Void
+    ) {
+        var writer = ByteWriter(capacity: 128)
+        head(&writer)
+        var written = 0
+        while written < list.count, writer.bytes.count < ClientLoop.smallBytes {
+            row(list[written], &writer)
+            written += 1
         }
-        let bytes = read.snapshot.pinnedBytes(beyond: reads.turns.last?.read.snapshot)
-        guard budget.room(.requests) >= bytes || bytes == 0 else {
-            return read.isOfWrite ? end(read, place, with: .requestTooManyRequests) : waitForTurn(read.token)
+        guard written < list.count, let connection = calls[place].connection else {
+            return respond(place, writer.bytes)
         }
-        let pinned = MemoryBudget.Reservation(bytes, of: .requests, in: budget)
-        reads.turns.append(Turn(read: read, pinned: pinned, needsOverdraft: read.isHash))
-        startLongAnswer()
+        let address = list.withUnsafeBufferPointer { Int(bitPattern: $0.baseAddress) }
+        var reservation = address == flow.listAddress ? flow.list : nil
+        if reservation == nil {
+            guard !budget.isFull(.slowClients) else { return fail(place, .requestTooManyRequests) }
+            reservation = MemoryBudget.Reservation(list.count * bytesEach, of: .slowClients, in: budget)
+            (flow.listAddress, flow.list) = (address, reservation)
+        }
+        let stream = AnswerStream(head: writer.bytes, rows: list.count - written) { [written] in
+            row(list[written + $0], &$1)
+        }
+        let answer = LongAnswer(.stream(stream), token: token(place), backend: nil)
+        answer.list = reservation
+        connection.add(answer)
     }
 
-    private func startLongAnswer() {
-        while reads.long == nil, let turn = reads.turns.first, !life.isPaused {
-            guard let place = find(turn.read.token.slot) else {
-                reads.turns.removeFirst()
+    // MARK: Steps
+
+    func schedule(_ answer: LongAnswer, in lane: LongAnswer.Lane) {
+        answer.lane = lane
+        flow.lanes[lane.rawValue].waiting.append(answer)
+        startStep(in: lane)
+    }
+
+    private func startStep(in lane: LongAnswer.Lane) {
+        while !flow.lanes[lane.rawValue].isRunning, let answer = flow.lanes[lane.rawValue].waiting.popFirst() {
+            // The room is that of now, not that of the time when it began to wait.
+            guard let place = find(answer.token.slot),
+                let step = calls[place].connection?.nextStep(of: answer, on: calls[place].stream),
+                let work = answer.work.take()
+            else {
+                answer.lane = nil
                 continue
             }
-            let hasRoom = turn.read.isHash || !budget.isFull(.answers)
-            if !hasRoom, !turn.read.isOfWrite {
-                waitForRoom(reads.turns.removeFirst().read.token, place)
-                continue
-            }
-            guard hasRoom, !turn.needsOverdraft || budget.takeOverdraft() else { return scheduleLookForRoom() }
-            let answer = LongAnswer(
-                turn.read, budget: budget, maxResponseBytes: bounds.maxResponseBytes, hasOverdraft: turn.needsOverdraft)
-            reads.turns.removeFirst()
-            reads.long = answer
+            flow.lanes[lane.rawValue].isRunning = true
+            let backend = answer.backend
             LongReads.run { [self] in
                 let began = NIODeadline.now()
-                let outcome = answer.make()
-                if case .hash(let revision) = answer.read.kind {
+                let outcome = Result { () throws(ServiceError) in try LongAnswer.run(step, work, on: backend) }
+                if case .read(let read) = work, case .hash(let revision) = read.kind {
                     (revision == nil ? port.metrics.hash : port.metrics.hashByRevision).record(
                         nanoseconds: (.now() - began).nanoseconds)
                 }
-                eventLoop.execute { self.finish(answer, outcome) }
+                eventLoop.execute { self.finishStep(of: answer, in: lane, outcome) }
             }
         }
     }
 
-    private func finish(_ answer: LongAnswer, _ outcome: LongAnswer.Outcome) {
-        reads.long = nil
-        if !life.isClosed, let place = find(answer.read.token.slot) {
+    private func finishStep(
+        of answer: LongAnswer, in lane: LongAnswer.Lane, _ outcome: Result<(LongAnswer.Work, reads: Int), ServiceError>
+    ) {
+        guard !life.isClosed else { return }
+        flow.lanes[lane.rawValue].isRunning = false
+        (answer.lane, answer.idleLooks) = (nil, 0)
+        if let place = find(answer.token.slot), let connection = calls[place].connection {
             switch outcome {
-            case .answered(let parts, let count, let reads):
+            case .success(let (work, reads)):
                 counters.read(reads)
-                if case .lockElection = calls[place].work {
-                    answered(Array(parts.joined()), place)
-                } else {
-                    respond(place, parts: parts, count: count)
+                answer.work = work
+                if let newer = answer.newer.take() { answer.follow(newer) }
+                connection.recount(answer)
+                if let count = answer.stream?.count, count > bounds.maxResponseBytes {
+                    end(answer, with: .tooLarge(count, max: bounds.maxResponseBytes))
                 }
-            case .failed(let error): end(answer.read, place, with: error)
-            case .noRoom:
-                let pinned = MemoryBudget.Reservation(0, of: .requests, in: budget)
-                reads.turns.prepend(Turn(read: answer.read, pinned: pinned, needsOverdraft: true))
+            case .failure(let error): end(answer, with: error)
             }
+            // Before the flush, so that the next piece is made while this one is written.
+            connection.advanceAnswers()
+            touch(connection)
         }
-        answer.release()
-        lookForRoom()
+        startStep(in: lane)
         flushTouched()
     }
 
-    // MARK: Waiting for room
-
-    func waitForRoom(_ token: RequestToken, _ place: Int) {
-        if calls[place].roomDeadline == .distantFuture { calls[place].roomDeadline = roomDeadline }
-        waitForTurn(token)
-    }
-
-    private var roomDeadline: NIODeadline { .now() + .nanoseconds(bounds.maxWaitForRoom.nanoseconds) }
-
-    private func waitForTurn(_ token: RequestToken) {
-        reads.withoutRoom.append(token)
-        scheduleLookForRoom()
-    }
-
-    func lookForRoom() {
-        guard !life.isClosed else { return }
-        startLongAnswer()
-        if !budget.isFull(.answers), reads.turns.count < ReadsWithoutRoom.batch {
-            askAgain(reads.withoutRoom.next(ReadsWithoutRoom.batch))
-        }
-    }
-
-    private func scheduleLookForRoom() {
-        guard !reads.withoutRoom.isTimed, !reads.withoutRoom.isEmpty || !reads.turns.isEmpty, !life.isClosed else {
-            return
-        }
-        reads.withoutRoom.isTimed = true
-        eventLoop.scheduleTask(in: ReadsWithoutRoom.interval) { [self] in
-            reads.withoutRoom.isTimed = false
-            lookForRoom()
-            refuseThoseWaitingTooLong()
-            flushTouched()
-            scheduleLookForRoom()
-        }
-    }
-
-    private func refuseThoseWaitingTooLong() {
-        let (now, isFull, deadline) = (NIODeadline.now(), budget.isFull(.answers), roomDeadline)
-        func isOver(_ token: RequestToken) -> Bool {
-            guard let place = find(token.slot) else { return true }
-            // It waited for its turn, and by then the room is full of answers that idle clients do not read.
-            if isFull, calls[place].roomDeadline == .distantFuture { calls[place].roomDeadline = deadline }
-            return calls[place].roomDeadline <= now
-        }
-        for token in reads.withoutRoom.remove(where: isOver) {
-            if let place = find(token.slot) { fail(place, .requestTooManyRequests) }
-        }
-        for turn in exchange(&reads.turns, with: []) {
-            if !isOver(turn.read.token) {
-                reads.turns.append(turn)
-            } else if let place = find(turn.read.token.slot) {
-                end(turn.read, place, with: .requestTooManyRequests)
-            }
-        }
+    /// If a part of the answer has left, its stream is reset.
+    func end(_ answer: LongAnswer, with error: ServiceError) {
+        if let place = find(answer.token.slot) { fail(place, error.ofAnswer(appliedAt: answer.appliedAt)) }
     }
 }

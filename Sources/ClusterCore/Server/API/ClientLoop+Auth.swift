@@ -6,6 +6,7 @@ import QuarterdeckPlatform
 import QuarterdeckWire
 import Replica
 import Store
+import Synchronization
 
 // Authentication at the edge: where passwords become hashes and logins become tokens. A password leaves the message that brought it as a
 // `Secret`, goes to the hashing thread and no further: neither the member nor the log ever sees it.
@@ -15,6 +16,7 @@ final class LoginCall {
     let user: UserName
     let password: Secret
     private var attempts = 1
+    private let cancellation = Flag()
     /// Each costs a comparison; a state that moves under as many is being administered.
     private static let maxAttempts = 16
 
@@ -22,6 +24,12 @@ final class LoginCall {
         self.user = user
         self.password = password
     }
+
+    private final class Flag: Sendable { let isSet = Atomic(false) }
+
+    /// The call has ended, so a comparison that still waits is skipped.
+    func cancel() { cancellation.isSet.store(true, ordering: .relaxed) }
+    var isCancelled: @Sendable () -> Bool { { [cancellation] in cancellation.isSet.load(ordering: .relaxed) } }
 
     func mayTryAgain() -> Bool {
         attempts += 1
@@ -114,9 +122,7 @@ extension ClientLoop {
             let answer = try grant.auth.answer(query, for: caller)
             var header = header
             header.revision = grant.snapshot.revision
-            var writer = ByteWriter(capacity: 128)
-            ResponseMessage.auth(header, answer, into: &writer)
-            respond(place, about: writer.bytes.count) { $0 = writer }
+            respond(place) { ResponseMessage.auth(header, answer, into: &$0) }
         } catch {
             fail(place, error)
         }
@@ -160,6 +166,8 @@ extension ClientLoop {
         onPasswordThread(place) { () throws(ServiceError) in
             guard Bcrypt.matches(password, stored ?? Bcrypt.decoy(cost: cost)), stored != nil else { throw .authFailed }
         } then: { loop, place, _ in
+            // The gateway's links serve one client after another.
+            if let connection = loop.connection(place) { connection.hasLoggedIn = !connection.isOfGateway }
             switch loop.auth.tokens {
             case .none: loop.fail(place, .authFailed)
             case .simple:
@@ -177,12 +185,12 @@ extension ClientLoop {
         }
     }
 
-    /// Runs `work` on the hashing thread and goes on here, unless the client has left meanwhile.
+    /// Runs `work` on a hashing thread and goes on here, unless the client has left meanwhile.
     private func onPasswordThread<T: Sendable>(_ place: Int, _ work: @escaping @Sendable () throws(ServiceError) -> T,
                                                then: @escaping @Sendable (ClientLoop, Int, T) -> Void) {
         let token = token(place)
         do throws(ServiceError) {
-            try PasswordThread.run { [self] in
+            var job = PasswordQueue.Job { [self] in
                 let outcome: Result<T, ServiceError>
                 do throws(ServiceError) { outcome = .success(try work()) } catch { outcome = .failure(error) }
                 eventLoop.execute { [self] in
@@ -194,6 +202,10 @@ extension ClientLoop {
                     flushTouched()
                 }
             }
+            if case .login(let call) = self.work(place) { job.isCancelled = call.isCancelled }
+            let connection = connection(place)
+            let id = connection.map { ObjectIdentifier($0) } ?? ObjectIdentifier(self)
+            try PasswordThread.run(job, for: .init(connection: id, hasLoggedIn: connection?.hasLoggedIn ?? false))
         } catch {
             fail(place, error)
         }

@@ -13,7 +13,7 @@ extension ClientLoop {
             eventLoop.execute { [self] in
                 guard let place = find(token.slot) else { return }
                 if let report {
-                    respond(place, about: report.count) { LedgerField.write(report, into: &$0) }
+                    respond(place) { LedgerField.write(report, into: &$0) }
                 } else {
                     fail(place, ServiceError(.invalidArgument, "the query is not a LedgerQuery in JSON"))
                 }

@@ -76,7 +76,6 @@ extension ClientLoop {
         life.held = []
         for delivery in waiting { deliver(delivery) }
         for channel in connections.channels.values { channel.resume() }
-        lookForRoom()
         if deadlines.earliest != .distantFuture { watchDeadline(deadlines.earliest) }
     }
 
@@ -125,8 +124,8 @@ extension ClientLoop {
             }
         }
         reads.current = nil
-        reads.long?.cancel()
-        (reads.turns, watches, outgoing.held) = ([], Watches(), [])
+        flow.timer?.cancel()
+        (flow, watches, outgoing.held) = (Flow(), Watches(), [])
         memory.timer.take()?.cancel()
         for link in connections.spareLinks { link.end() }
         connections.spareLinks = []

@@ -32,7 +32,8 @@ extension ClientLoop {
     /// Any other may use half of it for small calls, since a light client has many of those open when writes are slow.
     private static let fewCalls = 16
     /// `ClientBounds.stalledTimeout` is this many looks.
-    private static let stalledLooks = 16
+    static let stalledLooks = 16
+    var lookInterval: TimeAmount { .nanoseconds(bounds.stalledTimeout.nanoseconds / Int64(ClientLoop.stalledLooks)) }
 
     /// Whether the budget has room for another call of a connection that has `calls`.
     @inline(__always)
@@ -64,8 +65,7 @@ extension ClientLoop {
 
     func watchForStalls() {
         guard memory.timer == nil, !life.isClosed else { return }
-        let interval = bounds.stalledTimeout.nanoseconds / Int64(ClientLoop.stalledLooks)
-        memory.timer = eventLoop.scheduleTask(in: .nanoseconds(interval)) { self.lookForStalls() }
+        memory.timer = eventLoop.scheduleTask(in: lookInterval) { self.lookForStalls() }
     }
 
     private func lookForStalls() {

@@ -11,7 +11,8 @@ extension ClientLoop {
         guard let connection else { return }
         do throws(ServiceError) {
             try grant.auth.requirePermission(for: call.rest, by: caller)
-            let (message, isLast) = try call.next(grant.snapshot, header, target: identity.options.maxRequestBytes, reader: reader)
+            let target = min(identity.options.maxRequestBytes, answerShare)
+            let (message, isLast) = try call.next(grant.snapshot, header, target: target, reader: reader)
             connection.send(message, on: stream)
             counters.send(.rangeStream)
             counters.read()

@@ -36,7 +36,7 @@ extension ClientLoop {
         let header = ResponseHeader(clusterID: identity.cluster, memberID: identity.member, raftTerm: grant.term)
         for token in grant.tokens {
             guard let place = find(token.slot) else { continue }
-            if let connection = calls[place].connection, connection.isClogged, calls[place].work.canBeAskedAgain {
+            if calls[place].work.readsWholeMessage, let connection = connection(place), !connection.takesWholeMessage {
                 // It does not read what it has: its reads are asked again once there is room.
                 connection.putOff(token)
                 continue
@@ -61,11 +61,10 @@ extension ClientLoop {
                     try grant.auth.requirePermission(for: request, by: caller, keysOfLease: { _ in [] })
                 }
             case .weighedTxn(let request, let body): weigh(request, body, place, grant, caller)
-            case .rangeStream where budget.isFull(.answers): waitForRoom(token, place)
-            case .rangeStream(let call):
-                calls[place].roomDeadline = .distantFuture
-                send(call, place, grant, caller, header, reader)
-            case .probe: answerProbe(place, caller)
+            case .rangeStream(let call): send(call, place, grant, caller, header, reader)
+            case .probe(let probe):
+                probe.granted?(grant)
+                answerProbe(place, caller)
             case .hash: read(.hash(through: nil)) { () throws(ServiceError) in try grant.auth.requireRoot(caller) }
             case .hashKV(let revision):
                 read(.hash(through: revision)) { () throws(ServiceError) in try grant.auth.requireRoot(caller) }
@@ -90,7 +89,7 @@ extension ClientLoop {
             preconditionFailure("\(calls[place].method) is no probe")
         }
         close(place)
-        if probe.identified == nil { counters.read() }
+        if probe.identified == nil, probe.granted == nil { counters.read() }
         if let caller { probe.identified?(caller.user) }
         probe.finish(nil)
     }
@@ -119,7 +118,16 @@ extension ClientLoop {
                 "etcdserver: the compares cover too many keys: \(facts); compare fewer or smaller ranges"))
     }
 
-    /// Reads that were put off because their connection was clogged.
+    /// Asks for the read again later, unless it has waited for too long.
+    func waitForRoom(_ place: Int) {
+        guard (time - calls[place].began).nanoseconds < bounds.maxWaitForRoom.nanoseconds else {
+            return fail(place, .requestTooManyRequests)
+        }
+        let token = token(place)
+        eventLoop.scheduleTask(in: lookInterval) { [self] in if !life.isClosed { askAgain([token]) } }
+    }
+
+    /// Reads that were put off because their connection had no room.
     func askAgain(_ tokens: [RequestToken]) {
         for token in tokens {
             guard let place = find(token.slot) else { continue }
@@ -127,9 +135,9 @@ extension ClientLoop {
             case .range(let request): ask(place, request.serializable ? .localRead : .read)
             case .readTxn(let request): ask(place, request.isSerializable ? .localRead : .read)
             case .rangeStream(let call): ask(place, call)
-            case .hashKV, .weighedTxn: ask(place, .localRead)
+            case .hashKV: ask(place, .localRead)
             case .hash, .snapshot: ask(place, .durableRead)
-            case .lockElection: ask(place, .read)
+            case .lockElection, .authQuery: ask(place, .read)
             default: break
             }
         }

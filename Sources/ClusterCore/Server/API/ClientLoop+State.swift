@@ -1,5 +1,4 @@
 import Base
-import DequeModule
 import NIOCore
 import QuarterdeckGRPC
 import Replica
@@ -38,10 +37,6 @@ extension ClientLoop {
         /// old one lay.
         var current: (backend: any Backend, reader: any BackendReader)?
         var scratch = ByteWriter(capacity: 4_096)
-        var withoutRoom = ReadsWithoutRoom()
-        /// The long answer that is being made, and the reads that are next.
-        var long: LongAnswer?
-        var turns = Deque<Turn>()
         /// The cost of this delivery's answers so far.
         var steps = 0
         var bytes = 0

@@ -35,6 +35,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     var reads = Reads()
     var watches = Watches()
     var memory: Memory
+    var flow = Flow()
     var deadlines = Deadlines()
     var connections: Connections
     var life = Life()
@@ -244,15 +245,18 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         case .leaseRenewed(_, let ttl):
             if case .renewal(let call, let index) = calls[place].work { return renewed(place, call, index, .success(ttl)) }
         case .leaseState(let lease, let remaining, let granted, let keys):
-            // Hundreds of calls may share one list, and even adding up its size takes milliseconds.
-            if keys.count > ClientLoop.smallBytes, budget.isFull(.answers) {
-                return fail(place, .requestTooManyRequests)
-            }
-            return respond(place, about: keys.reduce(0) { $0 + $1.count + 4 }) {
-                ResponseMessage.leaseTimeToLive(self.header(), lease: lease, remaining: remaining, granted: granted, keys: keys, into: &$0)
+            return respond(place, list: keys, bytesEach: 64) {
+                ResponseMessage.leaseTimeToLive(
+                    header(), lease: lease, remaining: remaining, granted: granted, into: &$0)
+            } row: {
+                ResponseMessage.leaseKey($0, into: &$1)
             }
         case .leases(let leases):
-            return respond(place, about: leases.count * 13) { ResponseMessage.leases(self.header(), leases, into: &$0) }
+            return respond(place, list: leases, bytesEach: 8) {
+                ResponseMessage.headerOnly(header(), into: &$0)
+            } row: {
+                ResponseMessage.lease($0, into: &$1)
+            }
         case .members(let members):
             return respond(place) {
                 var header = self.header()
@@ -298,18 +302,13 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     // MARK: Ends of calls
 
     /// Answers a call with one message and OK.
-    func respond(_ place: Int, _ bytes: [UInt8]) { respond(place, count: bytes.count) { $0.respond($1, bytes) } }
+    func respond(_ place: Int, _ bytes: [UInt8]) { finish(place) { $0.respond($1, bytes) } }
 
-    func respond(_ place: Int, parts: [[UInt8]], count: Int) {
-        respond(place, count: count) { $0.respond($1, parts: parts) }
-    }
+    func respond(_ place: Int, parts: [[UInt8]]) { finish(place) { $0.respond($1, parts: parts) } }
 
     @inline(__always)
-    private func respond(_ place: Int, count: Int, _ send: (GRPCConnection, StreamID) -> Void) {
+    private func finish(_ place: Int, _ send: (GRPCConnection, StreamID) -> Void) {
         guard let connection = calls[place].connection else { return close(place) }
-        guard count <= bounds.maxResponseBytes else {
-            return fail(place, .tooLarge(count, max: bounds.maxResponseBytes))
-        }
         let stream = calls[place].stream
         send(connection, stream)
         counters.send(calls[place].method)
@@ -351,7 +350,6 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     func drop(_ place: Int, _ code: StatusCode) {
         // What nobody called is not counted either.
         if calls[place].connection != nil { countEnd(place, code) }
-        if reads.long?.read.token == token(place) { reads.long?.cancel() }
         switch calls[place].work {
         case .watch(let call):
             calls[place].connection?.close(call)
@@ -371,8 +369,9 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
             if observers.isEmpty { port.setObserving(self, false) }
         case .snapshot(let call): call.end()
         case .lockElection(let call): closeWatch(of: call, place)
+        case .login(let call): call.cancel()
         case .free, .answered, .answeredWith, .range, .readTxn, .weighedTxn, .rangeStream, .hash, .hashKV, .renewal,
-            .healthWatch, .probe, .authQuery, .login, .admission: break
+            .healthWatch, .probe, .authQuery, .admission: break
         }
         calls[place].connection?.table.remove(calls[place].stream)
         close(place)

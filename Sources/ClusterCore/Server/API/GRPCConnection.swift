@@ -81,19 +81,21 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
     private var isClosing = false
 
     /// The memory of answers that have not left, as the loop's meter has it.
-    private var countedBytes = 0
+    private(set) var countedBytes = 0
     /// The bytes that wait for the socket, at most. It is exact after each `socketStepBytes`.
     private var socketBytes = 0
     private var isWaitingForSocket = false
     private var socketBytesAtLook = 0
     private static let socketStepBytes = 32 << 10
-    /// The client does not read; its reads are put off.
-    private(set) var isClogged = false
-    private var postponed: [RequestToken] = []
+    var answers = AnswerQueue()
+    var windows = RequestWindows()
+    /// It is in `ClientLoop.Flow.watched`.
+    var isWatched = false
+    /// A password was right on this connection.
+    var hasLoggedIn = false
 
-    /// Bytes received that belong to no complete request yet, estimated from above; and the budget's figure for them.
-    private var partialBytes = 0
-    private var publishedPartialBytes = 0
+    /// By how much incomplete requests have grown since they were counted, estimated from above.
+    private var partialGrowth = 0
     var watches = Watches()
 
     /// Closes a connection that sends no settings.
@@ -122,9 +124,13 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         pingPolicy = minPingInterval.map { PingPolicy(minInterval: $0 > .zero ? $0 : KeepAliveOptions.standardPingInterval) }
         var settings = HTTP2Settings()
         settings.maxConcurrentStreams = loop.bounds.maxConcurrentStreams
+        settings.streamWindowBytes = RequestWindows.streamBytes
+        // A client can send this much more before it learns that its windows are narrow.
+        settings.connectionWindowBytes = Int32(min(max(loop.budget.limit(.requests) / 16, 1 << 20), 16 << 20))
         session = GRPCServerSession(methods: GRPCConnection.methods, delegate: self,
                                     maxReceiveMessageBytes: loop.identity.options.maxRequestBytes + loop.bounds.requestOverheadBytes,
                                     settings: settings)
+        session.gatedFromBytes = ClientLoop.smallBytes
         if isSecure, loop.surface != .calls {
             session.plainDelegate = self
             session.isPlainAlone = loop.surface != .all
@@ -154,7 +160,7 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         // Read, so that its end is seen, but not looked at.
         guard !isClosing else { return }
         vigil.hasHeard = true
-        partialBytes += buffer.readableBytes
+        partialGrowth += buffer.readableBytes
         do throws(ProtocolFault) {
             try receive(buffer)
         } catch {
@@ -163,8 +169,8 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
             closeAfterWrites()
         }
         if greetingTimer != nil, session.hasSettings { endGreeting() }
-        if (partialBytes - publishedPartialBytes).magnitude >= MemoryBudget.Meter.stepBytes
-            || partialBytes > loop.bounds.maxPartialRequestBytes {
+        if !session.gated.isEmpty || loop.hasManyRequests { checkWindows(received: buffer.readableBytes) }
+        if partialGrowth >= min(MemoryBudget.Meter.stepBytes, loop.bounds.maxPartialRequestBytes / 4) {
             checkPartialRequests()
         }
     }
@@ -185,27 +191,16 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
     }
 
     /// A whole message has been handed on.
-    func received(_ count: Int) {
-        partialBytes = max(0, partialBytes - count - 5)
-        if publishedPartialBytes > 0 { publishPartial(min(partialBytes, publishedPartialBytes)) }
-    }
+    func received(_ count: Int) { partialGrowth = max(0, partialGrowth - count - 5) }
 
     private func checkPartialRequests() {
-        partialBytes = session.bufferedRequestBytes + httpStreams.values.reduce(0) { $0 + $1.call.waitingBytes }
-        publishPartial(partialBytes)
-        let over = -loop.budget.room(.partialRequests)
-        let fairBytes = over > loop.budget.limit(.partialRequests)
-            ? MemoryBudget.Meter.stepBytes : loop.bounds.fairPartialRequestBytes
-        guard partialBytes > loop.bounds.maxPartialRequestBytes || partialBytes > fairBytes && over > 0 else { return }
-        loop.logger.warning("client connection closed: unfinished requests of \(partialBytes) bytes")
-        session.terminate(.enhanceYourCalm)
+        partialGrowth = 0
+        guard !countUngranted() else { return }
+        loop.logger.warning("client connection closed: unfinished requests of \(windows.ungrantedBytes) bytes")
+        // Not ENHANCE_YOUR_CALM, which clients report as a refusal: writes of this connection may have been applied.
+        session.terminate(.internalError)
         flush()
         closeAfterWrites()
-    }
-
-    private func publishPartial(_ bytes: Int) {
-        loop.budget.add(bytes - publishedPartialBytes, to: .partialRequests)
-        publishedPartialBytes = bytes
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
@@ -232,8 +227,10 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         httpStreams = [:]
         for request in requests { request.drop() }
         watches = Watches()
+        loop.budget.add(-windows.ungrantedBytes, to: .slowClients)
+        (answers, windows) = (AnswerQueue(), RequestWindows())
+        loop.stopWatchingFlow(of: self)
         countAnswers()
-        publishPartial(0)
         endGreeting()
     }
 
@@ -244,9 +241,19 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
 
     /// Writes what the session has, as far as the socket takes it.
     func flush() {
+        while write(), isWatched {
+            let hasGranted = advanceWindows()
+            guard advanceAnswers() || hasGranted else { break }
+        }
+    }
+
+    /// - Returns: false if it cannot write now.
+    private func write() -> Bool {
         needsFlush = false
         // A call of the gateway may have been begun, and with it all that was touched is written: this one when it has read on.
-        guard !isWriting, !isReceiving, !isClosing, !loop.life.isPaused, let outlet, let session else { return }
+        guard !isWriting, !isReceiving, !isClosing, !loop.life.isPaused, let outlet, let session else {
+            return false
+        }
         isWriting = true
         let chunk = loop.bounds.writeChunkBytes
         do throws(ProtocolFault) {
@@ -277,11 +284,12 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         if !watches.toSettle.isEmpty { settleWatches() }
         if socketBytes >= GRPCConnection.socketStepBytes { measureSocket() }
         countAnswers()
-        if isClogged { unclog() }
         // On a draining loop: the last call has ended and its answer has been handed to the channel.
         if session.isFinished || loop.life.isDraining && session.openStreams == 0 && !session.wantsWrite { closeAfterWrites() }
+        return true
     }
 
+    var isOpen: Bool { outlet != nil }
     var isWritable: Bool { !isClosing && outlet?.isWritable ?? false }
     var isOfGateway: Bool { if case .gateway = outlet { true } else { false } }
 
@@ -293,6 +301,8 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
             (isWaitingForSocket, socketBytesAtLook) = (false, 0)
             measureSocket()
             countAnswers()
+            // Its share has room again.
+            if isWatched { flush() }
         }
     }
 
@@ -335,9 +345,9 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
     }
 
     /// Ends a stream at once and frees what waits on it. etcd's client resumes a watch after this code.
-    func reset(_ stream: StreamID) {
+    func reset(_ stream: StreamID, _ code: HTTP2ErrorCode = .internalError) {
         if let place = table.find(stream) { loop.cancel(place, .internal) }
-        session.abort(stream, .internalError)
+        session.abort(stream, code)
         if let request = httpStreams.removeValue(forKey: stream) { request.drop() }
         countAnswers()
         loop.touch(self)
@@ -348,23 +358,9 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
     func countAnswers() {
         // A call that has ended keeps its stream until its answer has left.
         let ended = max(0, session.openStreams - table.count) * ClientLoop.bytesPerCall
-        let bytes = outlet == nil ? 0 : session.waitingBytes + ended + (isWaitingForSocket ? socketBytes : 0)
+        let unsent = session.waitingBytes + answers.keptBytes + (isWaitingForSocket ? socketBytes : 0)
+        let bytes = outlet == nil ? 0 : unsent + ended
         if bytes != countedBytes { loop.answersChanged(by: bytes - exchange(&countedBytes, with: bytes)) }
-        if session.waitingBytes > loop.bounds.maxBufferedResponseBytes { isClogged = true }
-    }
-
-    /// So little waits for this client that it gets small answers while the memory budget is full.
-    var holdsLittle: Bool { countedBytes <= MemoryBudget.Meter.stepBytes }
-
-    func putOff(_ token: RequestToken) { postponed.append(token) }
-
-    private func unclog() {
-        guard session.waitingBytes <= loop.bounds.maxBufferedResponseBytes / 2 else { return }
-        isClogged = false
-        let tokens = postponed
-        postponed = []
-        loop.askAgain(tokens)
-        for request in Array(httpStreams.values) { request.call.resume() }
     }
 
     func session(_ session: GRPCServerSession, drained stream: StreamID) {

@@ -19,6 +19,8 @@ protocol HTTPCarrier: AnyObject {
     func write(_ bytes: [UInt8], flush: Bool)
     /// The answer is complete, and nothing more is heard of the call.
     func end(_ call: HTTPCall)
+    /// The answer cannot be completed, and the client must not take its part for the whole.
+    func abort()
 }
 
 /// A request to an HTTP endpoint and its answer, whichever HTTP it came over: the JSON gateway, and health, version and metrics for people, probes
@@ -225,6 +227,8 @@ final class HTTPCall {
     private func write(_ bytes: [UInt8], flush: Bool) {
         if !isOver, head.method != .HEAD { carrier.write(bytes, flush: flush) }
     }
+
+    func abortAnswer() { if !isOver { carrier.abort() } }
 
     func endAnswer() {
         guard !isOver, hasWrittenHead else { return }

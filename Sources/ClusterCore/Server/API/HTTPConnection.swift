@@ -194,6 +194,8 @@ final class HTTPConnection: ChannelInboundHandler, RemovableChannelHandler, HTTP
         if flush { context.writeAndFlush(part, promise: promise) } else { context.write(part, promise: promise) }
     }
 
+    func abort() { context?.close(promise: nil) }
+
     /// The next request may come, or the connection closes.
     func end(_ call: HTTPCall) {
         self.call = nil

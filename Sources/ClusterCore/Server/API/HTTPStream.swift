@@ -53,7 +53,7 @@ final class HTTPStream: HTTPCarrier {
     // MARK: The answer
 
     var observed: ObservedConnection? { connection.observed }
-    var isWritable: Bool { !connection.isClogged && connection.session.bufferedBytes(id) < HTTPStream.maxAheadBytes }
+    var isWritable: Bool { connection.session.bufferedBytes(id) < HTTPStream.maxAheadBytes }
 
     func sendContinue() { connection.session.sendContinue(id) }
 
@@ -73,6 +73,8 @@ final class HTTPStream: HTTPCarrier {
         connection.loop.touch(connection)
         if !isWritable { connection.session.notifyWhenDrained(id, below: HTTPStream.maxAheadBytes / 2) }
     }
+
+    func abort() { connection.reset(id) }
 
     func end(_ call: HTTPCall) {
         answerBegins()

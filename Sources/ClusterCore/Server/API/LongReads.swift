@@ -2,9 +2,9 @@ import NIOCore
 import NIOPosix
 import QuarterdeckPlatform
 
-/// The threads on which long reads run: one for each client loop of `serve`, and one for the files of snapshots.
+/// The threads on which long reads run: one for each lane of a client loop of `serve`, and one for snapshots.
 enum LongReads {
-    static let threads = max(2, min(4, System.coreCount / 2)) + 1
+    static let threads = LongAnswer.Lane.allCases.count * max(2, min(4, System.coreCount / 2)) + 1
     /// When the cores are busy, the loops and the log go first.
     private static let niceness: Int32 = 5
 

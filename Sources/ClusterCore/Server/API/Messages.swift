@@ -65,21 +65,25 @@ enum ResponseMessage {
         writer.writeField(3, ttl)
     }
 
-    static func leaseTimeToLive(_ header: ResponseHeader, lease: LeaseID, remaining: Int64, granted: Int64, keys: [[UInt8]],
-                                into writer: inout ByteWriter) {
+    /// The fields in front of the keys.
+    static func leaseTimeToLive(
+        _ header: ResponseHeader, lease: LeaseID, remaining: Int64, granted: Int64, into writer: inout ByteWriter
+    ) {
         header.encodeAsField(into: &writer)
         writer.writeField(2, lease.rawValue)
         writer.writeField(3, remaining)
         writer.writeField(4, granted)
-        for key in keys {
-            writer.writeTag(5, .lengthDelimited)
-            writer.writeCounted(key)
-        }
     }
 
-    static func leases(_ header: ResponseHeader, _ leases: [LeaseID], into writer: inout ByteWriter) {
-        header.encodeAsField(into: &writer)
-        for lease in leases { writer.writeMessage(2) { $0.writeField(1, lease.rawValue) } }
+    /// One key of a LeaseTimeToLiveResponse.
+    static func leaseKey(_ key: [UInt8], into writer: inout ByteWriter) {
+        writer.writeTag(5, .lengthDelimited)
+        writer.writeCounted(key)
+    }
+
+    /// One lease of a LeaseLeasesResponse.
+    static func lease(_ lease: LeaseID, into writer: inout ByteWriter) {
+        writer.writeMessage(2) { $0.writeField(1, lease.rawValue) }
     }
 
     /// The header's revision stays 0 in all answers about members.

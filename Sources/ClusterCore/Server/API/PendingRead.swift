@@ -19,9 +19,8 @@ struct PendingRead: Sendable {
     let backend: any Backend
     let header: ResponseHeader
 
-    /// A write's answer needs its own snapshot. Other reads can be asked again.
-    var isOfWrite: Bool { if case .written = kind { true } else { false } }
-    var isHash: Bool { if case .hash = kind { true } else { false } }
+    /// The revision of the write that it answers. nil for a read, which can be asked again.
+    var appliedAt: Revision? { if case .written = kind { snapshot.revision } else { nil } }
 
     /// The index entries that it visits. Any number above `limit` means "more".
     func steps(limit: Int) -> Int {
@@ -56,13 +55,28 @@ struct PendingRead: Sendable {
         return 0
     }
 
-    /// The error for its client. The client of a write must learn that only the answer has failed.
-    func error(_ error: ServiceError) -> ServiceError {
-        guard case .written = kind else { return error }
-        let revision = snapshot.revision.rawValue
-        return ServiceError(
-            error.code,
-            "etcdserver: the request was applied at revision \(revision), but its answer was not sent: \(error.message)"
-        )
+    /// The index entries that `open` visits.
+    var stepsToOpen: Int {
+        switch kind {
+        case .range, .written: 0
+        case .txn(let request): snapshot.compareSteps(of: request)
+        case .hash: .max
+        }
+    }
+
+    /// Begins a response message that is made piece by piece.
+    /// - Returns: also the ranges and compares that `/metrics` counts for it.
+    func open(reader: any BackendReader) throws(ServiceError) -> (stream: AnswerStream, reads: Int) {
+        switch kind {
+        case .range(let request): return (try AnswerStream(snapshot.unreadAnswer(to: request), header: header), 1)
+        case .txn(let request):
+            let answer = try snapshot.unreadAnswer(to: request, reader: reader)
+            return (try AnswerStream(answer, header: header), request.compare.count + answer.operations)
+        case .written(let answer): return (try AnswerStream(answer, header: header), 0)
+        case .hash:
+            var buffer = AnswerBuffer()
+            let reads = try write(reader: reader, into: &buffer)
+            return (AnswerStream(head: buffer.writer.bytes, rows: 0) { _, _ in }, reads)
+        }
     }
 }

@@ -31,6 +31,10 @@ final class GatewayCall: GatewayCaller {
     /// A unary call's message.
     private var answer: [UInt8]?
     private var hasAnswered = false
+    /// A large message that is passed on in portions.
+    private var large: StreamingJSON?
+    /// A large request, which may have to wait for its window.
+    private var heldRequest: MemoryBudget.Reservation?
 
     init(_ route: GatewayRoute, _ head: HTTPRequestHead, hasNoBody: Bool, on http: HTTPCall) {
         self.route = route
@@ -86,6 +90,11 @@ final class GatewayCall: GatewayCaller {
         }
         isBodyDone = true
         http.beginAnswer()
+        if bodyBytes > MemoryBudget.Meter.stepBytes {
+            let (budget, refusal) = (http.loop.budget, ServiceError.requestTooManyRequests)
+            guard !budget.isOverrun(.slowClients) else { return fail(refusal.code, refusal.message) }
+            heldRequest = MemoryBudget.Reservation(bodyBytes / 4 * 3, of: .slowClients, in: budget)
+        }
         begin { [self] in
             do throws(JSONFault) {
                 // What stands behind the first value is not looked at.
@@ -147,11 +156,30 @@ final class GatewayCall: GatewayCaller {
             if !hasAnswered { beginStream(.ok, withMetadata: !isHeaderless) }
             http.writeBody(line)
         } catch {
-            // Our own server wrote it, of what its disk holds.
-            http.loop.logger.error("an answer is no \(route.response.name)", metadata: ["path": "\(route.path)", "reason": "\(error)"])
-            drop()
-            fail(.internal, "answer to \(route.path) is no \(route.response.name): \(error)")
+            failToTranslate(error)
         }
+    }
+
+    func received(portion: [UInt8], missing: Int) {
+        if large == nil {
+            let (prefix, suffix) = isStream ? ("{\"result\":", "}\n") : ("", "")
+            large = StreamingJSON(bytes: portion.count + missing, route.response, prefix: prefix, suffix: suffix)
+            if !hasAnswered { beginStream(.ok, withMetadata: !isHeaderless) }
+        }
+        do throws(DecodingFault) {
+            if let text = try large?.append(portion), !text.isEmpty { http.writeBody(text) }
+            if missing == 0 { large = nil }
+        } catch {
+            failToTranslate(error)
+        }
+    }
+
+    /// Our own server wrote the message, of what its disk holds.
+    private func failToTranslate(_ fault: DecodingFault) {
+        let name = route.response.name
+        http.loop.logger.error("an answer is no \(name)", metadata: ["path": "\(route.path)", "reason": "\(fault)"])
+        drop()
+        fail(.internal, "answer to \(route.path) is no \(name): \(fault)")
     }
 
     func finished(_ status: CallStatus) {
@@ -168,6 +196,8 @@ final class GatewayCall: GatewayCaller {
             http.endAnswer()
         } else if let answer {
             http.respond(.ok, answer, GatewayCall.headers(true))
+        } else if hasAnswered {
+            http.endAnswer()
         } else {
             fail(.internal, "OK without an answer")
         }
@@ -184,7 +214,10 @@ final class GatewayCall: GatewayCaller {
 
     private func fail(_ code: StatusCode, _ message: String, withMetadata: Bool = false) {
         isBodyDone = true
-        let status = GatewayCall.httpStatus(code)
+        guard large == nil, isStream || !hasAnswered else { return http.abortAnswer() }
+        // curl and others retry after 500, and would apply the write again.
+        let isApplied = code == .unknown && message.hasPrefix(ServiceError.appliedPrefix)
+        let status = isApplied ? .insufficientStorage : GatewayCall.httpStatus(code)
         let text = message.isEmpty ? nil : JSONString.quoted(message, .go)
         guard hasAnswered || isHeaderless else {
             let body = text.map { "{\"error\":\($0),\"code\":\(code.rawValue),\"message\":\($0)}" } ?? "{\"code\":\(code.rawValue)}"

@@ -8,6 +8,8 @@ protocol GatewayCaller: AnyObject {
     /// Whether what comes can be passed on now.
     var isReading: Bool { get }
     func received(_ message: UnsafeRawBufferPointer)
+    /// A part of a large message, and the number of its bytes that follow.
+    func received(portion: [UInt8], missing: Int)
     /// Comes once, unless the call was cancelled.
     func finished(_ status: CallStatus)
 }
@@ -32,11 +34,19 @@ final class GatewayLink: GRPCClientDelegate {
 
     /// Bytes that wait for a caller that does not read; beyond, the server keeps what it has.
     private static let maxWaitingBytes = 64 << 10
+    /// A message of this size is translated while it arrives.
+    private static let portionedFromBytes = 256 << 10
 
     init(loop: ClientLoop) {
         self.loop = loop
         server = GRPCConnection(loop: loop)
         client = GRPCClientSession(delegate: self, authority: "gateway", isTLS: false, userAgent: "quarterdeck-gateway")
+        client.portions = (
+            GatewayLink.portionedFromBytes,
+            { [unowned self] in
+                if $2 == stream { caller?.received(portion: $0, missing: $1) }
+            }
+        )
         server.begin(.gateway(self))
     }
 

@@ -17,6 +17,9 @@ final class GatewaySocket: ChannelInboundHandler, HTTPCarrier {
     private var context: ChannelHandlerContext?
     /// Of a line that has not ended.
     private var unfinished: [UInt8] = []
+    /// A longer line is sent in fragments.
+    private static let fragmentBytes = 1 << 20
+    private var isInsideMessage = false
     private var idleTimer: Scheduled<Void>?
     private var isClosing = false
     private(set) var observed: ObservedConnection?
@@ -169,17 +172,22 @@ final class GatewaySocket: ChannelInboundHandler, HTTPCarrier {
             rest = rest[(end + 1)...]
         }
         unfinished += rest
+        if unfinished.count >= GatewaySocket.fragmentBytes { send(exchange(&unfinished, with: []), isLast: false) }
         context?.flush()
     }
 
-    private func send(_ line: [UInt8]) {
-        guard let context, !line.isEmpty else { return }
+    private func send(_ line: [UInt8], isLast: Bool = true) {
+        guard let context, !line.isEmpty || isInsideMessage else { return }
+        let opcode: WebSocketOpcode = exchange(&isInsideMessage, with: !isLast) ? .continuation : .text
+        let frame = WebSocketFrame(fin: isLast, opcode: opcode, data: ByteBuffer(bytes: line))
         // Until the socket has taken it, it has its share of the room that all clients' answers have.
         let promise = context.eventLoop.makePromise(of: Void.self)
         loop.answersChanged(by: line.count)
         promise.futureResult.whenComplete { [loop] _ in loop.answersChanged(by: -line.count) }
-        context.write(wrapOutboundOut(WebSocketFrame(fin: true, opcode: .text, data: ByteBuffer(bytes: line))), promise: promise)
+        context.write(wrapOutboundOut(frame), promise: promise)
     }
+
+    func abort() { context?.close(promise: nil) }
 
     func end(_ call: HTTPCall) {
         send(unfinished)

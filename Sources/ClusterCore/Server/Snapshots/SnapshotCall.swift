@@ -23,7 +23,8 @@ final class SnapshotCall: @unchecked Sendable {
 extension ClientLoop {
     /// The backend holds what the client may expect: copies it.
     func begin(_ call: SnapshotCall, _ place: Int, _ token: RequestToken, of backend: any Backend) {
-        guard let desk = port.snapshotDesk, let room = desk.enter() else { return fail(place, .requestTooManyRequests) }
+        guard let desk = port.snapshotDesk else { return fail(place, .requestTooManyRequests) }
+        guard let room = desk.enter() else { return waitForRoom(place) }
         let began = NIODeadline.now()
         desk.spool(backend, room, isCancelled: { call.isOver.load(ordering: .relaxed) }) { [self] result in
             eventLoop.execute { [self] in

@@ -1,0 +1,176 @@
+import Base
+import Foundation
+import NIOConcurrencyHelpers
+import NIOPosix
+import QuarterdeckGRPC
+import QuarterdeckRawHTTP2
+import QuarterdeckTestSupport
+import QuarterdeckWire
+import Replica
+import Testing
+
+@testable import QuarterdeckGatewayJSON
+@testable import Server
+
+/// At a limit, the client that causes it waits, and no other.
+@Suite(.serialized) struct FlowControlTests {
+    private static let megabyte = String(repeating: "v", count: 1 << 20)
+
+    private var small: ClientBounds {
+        var bounds = ClientBounds()
+        bounds.maxTotalResponseBytes = 1 << 20
+        bounds.maxTotalPartialRequestBytes = 3 << 20
+        return bounds
+    }
+
+    // MARK: Requests
+
+    @Test(arguments: [(1, 100, 1 << 20), (20, 2, 1 << 20), (1, 600, 40_000), (3, 100, 70_000)])
+    func parallelLargePutsWaitForTheirWindows(connections: Int, each: Int, bytes: Int) async throws {
+        try await TestBed.run(bounds: small) { bed in
+            let request = putRequest("k", String(repeating: "v", count: bytes))
+            var calls: [TestClient.Call] = []
+            for _ in 0..<connections {
+                calls += try await bed.client().startTogether(.put, Array(repeating: request, count: each))
+            }
+            for call in calls { #expect(await call.end().status.code == .ok) }
+            let budget = bed.listener.loops[0].budget
+            #expect(await eventually { budget.used(.partialRequests) == 0 && budget.used(.slowClients) == 0 })
+        }
+    }
+
+    @Test func stalledSendersLeaveTheRoomToOthers() async throws {
+        try await TestBed.run(bounds: small) { bed in
+            let peers = try (0..<8).map { _ in try RawPeer(port: bed.port) }
+            for peer in peers {
+                peer.send(RawFrame.preface)
+                peer.send([.headers(1, path: MethodID.put.path), .data(1, [0, 0, 0x10, 0, 0, 1])])
+                #expect(peer.read { $0.frames.contains { $0.kind == .windowUpdate && $0.stream == 1 } })
+            }
+            #expect(await (try await bed.client()).call(.put, putRequest("k", Self.megabyte)).status.code == .ok)
+            for peer in peers { #expect(!peer.isClosed) }
+        }
+    }
+
+    // MARK: Answers
+
+    @Test func aStreamThatIsNotReadDoesNotStopItsConnection() async throws {
+        try await TestBed.run(bounds: small) { bed in
+            let client = try await bed.client()
+            for number in 0..<6 { _ = await client.call(.put, putRequest("k\(number)", Self.megabyte)) }
+            let paused = client.start(.range)
+            paused.pause()
+            paused.send(rangeRequest("k", end: "l"))
+            paused.halfClose()
+            let whole = await client.call(.range, rangeRequest("k", end: "l"))
+            paused.resume()
+            let isSame = await paused.end().messages == whole.messages
+            #expect(whole.status.code == .ok && isSame)
+        }
+    }
+
+    @Test func aSlowReaderOfADeletionGetsItAllAndDoesNotHoldBackACompaction() async throws {
+        try await FaultTestBed.run(1) { bed in
+            let id = try await bed.leader()
+            // More than a connection's share.
+            for number in 0..<72 { try await bed.write("key \(number)", Self.megabyte, at: id) }
+            let client = try await bed.client(id)
+            var delete = PBDeleteRangeRequest()
+            (delete.key, delete.rangeEnd, delete.prevKv) = (Data("key".utf8), Data("kez".utf8), true)
+            let slow = client.start(.deleteRange)
+            slow.pause()
+            slow.send(delete.encoded())
+            slow.halfClose()
+            try await bed.wait("the deletion") { try await bed.local("key 1", at: id) == nil }
+            let put = try PBPutResponse(decoding: await client.call(.put, putRequest("later", "v")).messages[0])
+            let compaction = await client.call(.compact, numberRequest(put.header.revision, 1), timeout: .seconds(60))
+            #expect(compaction.status.code == .ok)
+            slow.resume()
+            let end = await slow.end()
+            try #require(end.status.code == .ok)
+            let sizes = try PBDeleteRangeResponse(decoding: end.messages[0]).prevKvs.map(\.value.count)
+            #expect(sizes == Array(repeating: 1 << 20, count: 72))
+        }
+    }
+
+    @Test func aLongListOfTheMemberIsSentInPieces() async throws {
+        try await TestBed.run(bounds: small) { bed in
+            try await bed.member.setScript { event, member in
+                guard case .request(let token, .leases, _, _) = event else { return false }
+                member.answer(token, .leases((1...200_000).map { LeaseID($0) }))
+                return true
+            }
+            let answer = await (try await bed.client()).call(.leaseLeases)
+            let isWhole = try PBLeaseLeasesResponse(decoding: answer.messages[0]).leases.map(\.id) == Array(1...200_000)
+            #expect(isWhole)
+        }
+    }
+
+    @Test func theGatewaySendsALargeAnswerInChunks() async throws {
+        try await TestBed.run(bounds: small) { bed in
+            let client = try await bed.client()
+            for number in 0..<3 { _ = await client.call(.put, putRequest("k\(number)", Self.megabyte)) }
+            let body = #"{"key":"aw==","range_end":"bA=="}"#
+            let head = "POST /v3/kv/range HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: \(body.count)"
+            let text = try await RawConnection.exchange(bed.port, group: bed.group, head + "\r\n\r\n" + body)
+            let answer = APIGatewayTests.Answer(text)
+            #expect(answer.status == "200 OK" && answer.headers["transfer-encoding"] == "chunked")
+            let json = try JSONSerialization.jsonObject(with: Data(answer.body.utf8)) as? [String: Any]
+            let values = (json?["kvs"] as? [[String: String]])?.map { Data(base64Encoded: $0["value"] ?? "")?.count }
+            #expect(values == [1 << 20, 1 << 20, 1 << 20] && json?["count"] as? String == "3")
+        }
+    }
+
+    @Test(arguments: 1...30 as ClosedRange<UInt64>)
+    func jsonInPortionsIsTheSameText(seed: UInt64) throws {
+        var random = SeededGenerator(seed: seed)
+        func below(_ limit: UInt64) -> Int { Int(random.next() % limit) }
+        func response(depth: Int) -> PBTxnResponse {
+            var txn = PBTxnResponse()
+            txn.succeeded = below(2) == 0
+            txn.responses = (0..<below(4)).map { _ in
+                var operation = PBResponseOp()
+                guard depth == 0 || below(3) > 0 else {
+                    operation.responseTxn = response(depth: depth - 1)
+                    return operation
+                }
+                operation.responseRange.count = Int64(below(3))
+                for _ in 0..<below(4) {
+                    operation.responseRange.kvs.append(.with { $0.value = Data(repeating: 7, count: below(300)) })
+                }
+                return operation
+            }
+            return txn
+        }
+        let schema = try #require(GatewayRoute.find("/v3/kv/txn")).response
+        let message = response(depth: 3).encoded()
+        let expected = try message.withUnsafeBytes { try ProtobufToJSON.text($0, schema, prefix: "<", suffix: ">") }
+        var streaming = StreamingJSON(bytes: message.count, schema, prefix: "<", suffix: ">")
+        var (rest, text) = (message[...], [UInt8]())
+        repeat {
+            let portion = rest.prefix(1 + below(seed * 5))
+            rest = rest.dropFirst(portion.count)
+            text += try streaming.append(Array(portion))
+        } while !rest.isEmpty
+        #expect(String(decoding: text, as: UTF8.self) == String(decoding: expected, as: UTF8.self))
+    }
+
+    // MARK: Logins
+
+    @Test func connectionsTakeTurnsWithPasswordsAndThoseLoggedInGoFirst() throws {
+        let connections = (0..<3).map { _ in NSObject() }
+        let order = NIOLockedValueBox("")
+        var queue = PasswordQueue()
+        func add(_ name: String, to number: Int, isCancelled: Bool = false) throws {
+            let job = PasswordQueue.Job(isCancelled: { isCancelled }) { order.withLockedValue { $0 += name } }
+            let id = ObjectIdentifier(connections[number])
+            try queue.add(job, for: PasswordQueue.Owner(connection: id, hasLoggedIn: number == 2))
+        }
+        for _ in 0..<3 { try add("a", to: 0) }
+        try add("-", to: 1, isCancelled: true)
+        try add("b", to: 1)
+        for _ in 0..<10 { try add("K", to: 2) }
+        while let job = queue.next() { job.run() }
+        #expect(order.withLockedValue { $0 } == "KKKKKKKKaKKbaa")
+    }
+}
