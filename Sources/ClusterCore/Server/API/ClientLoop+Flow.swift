@@ -99,6 +99,9 @@ extension ClientLoop {
         var needsSnapshot = false
         for connection in Array(flow.watched.values) where !life.isPaused {
             connection.reviewWindows()
+            // Calls may end while they wait behind answers that are not read.
+            connection.answers.pending.removeAll { find($0.token.slot) == nil }
+            connection.answers.putOff.removeAll { find($0.slot) == nil }
             touch(connection)
             if !connection.answers.active.isEmpty { needsSnapshot = true }
             if connection.answers.isEmpty, connection.windows.isEmpty, !connection.session.isNarrow {
