@@ -99,8 +99,9 @@ private enum FrameFlood {
 
     @Test func whoDoesNotReadAnswersIsCutOffWhenOthersWait() async throws {
         var bounds = ClientBounds()
-        bounds.maxTotalResponseBytes = 4 << 20
-        bounds.stuckAnswerBytes = 256 << 10
+        // The least share of one connection fills it.
+        bounds.maxTotalResponseBytes = 32 << 10
+        bounds.stuckAnswerBytes = 1 << 10
         bounds.stuckTimeout = .milliseconds(200)
         try await TestBed.run(bounds: bounds) { bed in
             let client = try await bed.client()

@@ -173,4 +173,17 @@ import Testing
         while let job = queue.next() { job.run() }
         #expect(order.withLockedValue { $0 } == "KKKKKKKKaKKbaa")
     }
+
+    @Test func aLoginStormOfOneUserDoesNotHoldUpAnother() throws {
+        let connections = (0..<5).map { _ in NSObject() }
+        let order = NIOLockedValueBox("")
+        var queue = PasswordQueue()
+        for (connection, user) in zip(connections, ["a", "a", "a", "a", "b"]) {
+            var owner = PasswordQueue.Owner(connection: ObjectIdentifier(connection), hasLoggedIn: false)
+            owner.user = Array(user.utf8)
+            try queue.add(PasswordQueue.Job { order.withLockedValue { $0 += user } }, for: owner)
+        }
+        while let job = queue.next() { job.run() }
+        #expect(order.withLockedValue { $0 } == "abaaa")
+    }
 }

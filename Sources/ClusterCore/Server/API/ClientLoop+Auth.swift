@@ -202,10 +202,14 @@ extension ClientLoop {
                     flushTouched()
                 }
             }
-            if case .login(let call) = self.work(place) { job.isCancelled = call.isCancelled }
             let connection = connection(place)
             let id = connection.map { ObjectIdentifier($0) } ?? ObjectIdentifier(self)
-            try PasswordThread.run(job, for: .init(connection: id, hasLoggedIn: connection?.hasLoggedIn ?? false))
+            var owner = PasswordQueue.Owner(connection: id, hasLoggedIn: connection?.hasLoggedIn ?? false)
+            if case .login(let call) = self.work(place) {
+                job.isCancelled = call.isCancelled
+                owner.user = call.user.bytes
+            }
+            try PasswordThread.run(job, for: owner)
         } catch {
             fail(place, error)
         }

@@ -27,10 +27,10 @@ extension GRPCConnection {
     private static let aheadBytes = 1 << 20
     private static let pieceBytes = 32 << 10...1 << 20
 
-    /// What is left of this connection's share. It may be negative.
+    /// The unused bytes of this connection's share. It may be negative.
     private var answerRoom: Int { loop.answerShare - countedBytes }
 
-    /// Whether it may be sent a message of a few MB that is made at one go.
+    /// Whether it may be sent a message of a few MB that is made as a whole.
     var takesWholeMessage: Bool {
         countedBytes < 2 * loop.answerShare && -loop.budget.room(.answers) < loop.budget.largestAnswerBytes
     }
@@ -87,7 +87,7 @@ extension GRPCConnection {
         guard let made = answer.stream, made.isReady || made.isFinished else { return false }
         let stream = loop.stream(place)
         var parts: [[UInt8]] = []
-        // What was made ahead has other memory, and enters the connection's share part by part.
+        // Bytes that were made ahead have other memory, and enter the connection's share part by part.
         while answer.ahead == nil || parts.isEmpty && wantsPiece(stream), let part = answer.take() {
             parts.append(part)
         }

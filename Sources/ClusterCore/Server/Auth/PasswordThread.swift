@@ -54,7 +54,7 @@ enum PasswordThread {
 }
 
 /// The order of password jobs. Connections take turns, and those that have logged in go first: etcd's client logs in
-/// again for each stream, and by then its leases are running.
+/// again for each stream, and by then its leases are running. Among new connections, users take turns.
 struct PasswordQueue {
     /// The jobs that one connection may have waiting. With etcd's cost they are a minute of work.
     static let maxWaiting = 1_024
@@ -64,6 +64,8 @@ struct PasswordQueue {
     struct Owner {
         let connection: ObjectIdentifier
         let hasLoggedIn: Bool
+        /// The name that logs in.
+        var user: [UInt8] = []
     }
 
     struct Job: Sendable {
@@ -75,12 +77,14 @@ struct PasswordQueue {
     private var jobs: [ObjectIdentifier: Deque<Job>] = [:]
     /// Each connection with jobs is in one of these, once.
     private var known = Deque<ObjectIdentifier>()
-    private var new = Deque<ObjectIdentifier>()
+    private var new: [[UInt8]: Deque<ObjectIdentifier>] = [:]
+    /// The keys of `new`, in their order.
+    private var users = Deque<[UInt8]>()
     private var knownServed = 0
 
     mutating func add(_ job: Job, for owner: Owner) throws(ServiceError) {
         let id = owner.connection
-        if jobs[id] == nil { if owner.hasLoggedIn { known.append(id) } else { new.append(id) } }
+        if jobs[id] == nil { if owner.hasLoggedIn { known.append(id) } else { addNew(id, of: owner.user) } }
         if jobs[id]?.count == PasswordQueue.maxWaiting { jobs[id]?.removeAll { $0.isCancelled() } }
         guard jobs[id]?.count != PasswordQueue.maxWaiting else { throw .requestTooManyRequests }
         jobs[id, default: []].append(job)
@@ -89,7 +93,8 @@ struct PasswordQueue {
     mutating func next() -> Job? {
         while true {
             let isKnown = !known.isEmpty && (knownServed < PasswordQueue.knownInARow || new.isEmpty)
-            guard let id = isKnown ? known.popFirst() : new.popFirst(), var own = jobs.removeValue(forKey: id) else {
+            let user = users.first ?? []
+            guard let id = isKnown ? known.popFirst() : takeNew(), var own = jobs.removeValue(forKey: id) else {
                 return nil
             }
             while own.first?.isCancelled() == true { own.removeFirst() }
@@ -97,9 +102,24 @@ struct PasswordQueue {
             knownServed = isKnown ? knownServed + 1 : 0
             if !own.isEmpty {
                 jobs[id] = own
-                if isKnown { known.append(id) } else { new.append(id) }
+                if isKnown { known.append(id) } else { addNew(id, of: user) }
             }
             return job
         }
+    }
+
+    private mutating func addNew(_ connection: ObjectIdentifier, of user: [UInt8]) {
+        if new[user] == nil { users.append(user) }
+        new[user, default: []].append(connection)
+    }
+
+    private mutating func takeNew() -> ObjectIdentifier? {
+        guard let user = users.popFirst(), var connections = new.removeValue(forKey: user) else { return nil }
+        let first = connections.removeFirst()
+        if !connections.isEmpty {
+            new[user] = connections
+            users.append(user)
+        }
+        return first
     }
 }
