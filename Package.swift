@@ -46,6 +46,8 @@ let shipped: [SwiftSetting] = [
 /// Checks of exclusive access cost most in the cores: a tenth of a list. The build with planted faults keeps them.
 let core =
     shipped + [.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release, traits: ["Everything"]))]
+/// In the server they cost an eighth of a call's instructions. The quick build, which the tests use, keeps them.
+let hot = Context.environment["QUARTERDECK_QUICK"] == nil ? core : shipped
 /// Every request passes through the loops of `Base`, so even the quick build of `./run` optimizes it.
 let alwaysOptimized: [SwiftSetting] = [.unsafeFlags(["-Xfrontend", "-O"], .when(configuration: .release))]
 /// The tests' own code needs no optimization.
@@ -118,7 +120,7 @@ let engine = [
     module("ClusterCore/Platform"),
     module("ClusterCore/Auth", ["Base", "Algorithms"], exclude: ["DESIGN.md"]),
     module("ClusterCore/BoltFile", ["Base"], exclude: ["DESIGN.md"]),
-    module("ClusterCore/GRPC", ["Base", "CISAL", "CNghttp2"], exclude: ["DESIGN.md"]),
+    module("ClusterCore/GRPC", ["Base", "CISAL", "CNghttp2"], exclude: ["DESIGN.md"], settings: hot),
     module("ClusterCore/Raft", ["Base", "DequeModule"], exclude: ["DESIGN.md"], settings: core),
     module(
         "ClusterCore/Store", ["Base", "CISAL", "Algorithms", "DequeModule"], exclude: ["DESIGN.md"], settings: core),
@@ -140,7 +142,7 @@ let engine = [
             "Log",
             "Platform", "PosixDisk", "Raft", "Replica", "Store", "TLS", "Wire", "Algorithms", "DequeModule", "Logging",
             "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOTLS", "NIOWebSocket",
-        ], exclude: ["API/DESIGN.md", "DESIGN.md"]),
+        ], exclude: ["API/DESIGN.md", "DESIGN.md"], settings: hot),
     module(
         "ClusterCore/Simulation",
         [
