@@ -2,7 +2,15 @@ import Base
 
 // The leases of a program, and the locks that depend on them.
 extension Account {
-    private func index(of lease: LeaseID) -> Int? { report.leases.lastIndex { $0.id == lease } }
+    private func index(of lease: LeaseID) -> Int? {
+        // The loops over this list use indices. A copy of each element would cost more than the rest of a renewal.
+        listedLeases.contains(lease) ? report.leases.indices.last { report.leases[$0].id == lease } : nil
+    }
+
+    /// The first time at which a lease counts as expired.
+    private func expiry(ofLeaseAt index: Int) -> Int64 {
+        report.leases[index].renewedAt + Int64(min(report.leases[index].ttlSeconds, 1 << 40) + 1) * 1_000_000
+    }
 
     /// Takes a grant or a renewal.
     func leaseLives(_ id: LeaseID, ttlSeconds: Int64, isRenewal: Bool, at now: Int64) {
@@ -12,24 +20,30 @@ extension Account {
         report.leases[index].renewals += isRenewal ? 1 : 0
         report.leases[index].state = .granted
         report.leases[index].endedAt = 0
+        hasNoRoomForLeasesUntil = min(hasNoRoomForLeasesUntil, expiry(ofLeaseAt: index))
     }
 
     private func addLease(_ id: LeaseID, at now: Int64) -> Int? {
         if report.leases.count == Limit.leases {
-            let isOver: (LeaseReport) -> Bool = {
-                $0.state != .granted || (now - $0.renewedAt) / 1_000_000 > $0.ttlSeconds
-            }
-            if let over = report.leases.firstIndex(where: isOver) {
-                report.leases.remove(at: over)
-            } else {
-                report.hasMoreLeases = true
-                // A lease that is renewed says more about a program than one that only limits the life of a key.
-                guard let plain = report.leases.firstIndex(where: { $0.renewals == 0 }) else { return nil }
-                report.leases.remove(at: plain)
-            }
+            guard now >= hasNoRoomForLeasesUntil, let index = leaseToForget(at: now) else { return nil }
+            listedLeases.remove(report.leases.remove(at: index).id)
         }
+        listedLeases.insert(id)
         report.leases.append(LeaseReport(id: id, grantedAt: now))
         return report.leases.count - 1
+    }
+
+    private func leaseToForget(at now: Int64) -> Int? {
+        let all = report.leases.indices
+        hasNoRoomForLeasesUntil = 0
+        if let over = all.first(where: { report.leases[$0].state != .granted || now >= expiry(ofLeaseAt: $0) }) {
+            return over
+        }
+        report.hasMoreLeases = true
+        // A lease that is renewed says more about a program than one that only limits the life of a key.
+        if let plain = all.first(where: { report.leases[$0].renewals == 0 }) { return plain }
+        hasNoRoomForLeasesUntil = all.lazy.map(expiry).min() ?? 0
+        return nil
     }
 
     /// Returns whether the program had the lease.
@@ -39,6 +53,7 @@ extension Account {
         guard let index = index(of: id), report.leases[index].state == .granted else { return false }
         report.leases[index].state = state
         report.leases[index].endedAt = now
+        hasNoRoomForLeasesUntil = 0
         return true
     }
 

@@ -43,6 +43,10 @@ final class Account {
     var openWatches: [OpenWatch] = []
     var endedWatches: [WatchReport] = []
     var timer = CallTimer()
+    /// The IDs in `report.leases`.
+    var listedLeases: Set<LeaseID> = []
+    /// The list of leases is full of renewed ones, and none of them can expire before this time.
+    var hasNoRoomForLeasesUntil: Int64 = 0
 
     private var calls = Deque<CallRecord>()
     private var failedCalls = Deque<CallRecord>()
@@ -162,9 +166,11 @@ final class Account {
         var length = 0
         var levels = 0
         var firstDigit = key.count
-        for index in key.indices {
+        for index in 0..<key.count {
             let byte = key[index]
-            if byte &- UInt8(ascii: "0") < 10 { firstDigit = min(firstDigit, index) }
+            // The slash comes directly before the digits.
+            guard byte &- UInt8(ascii: "/") <= 10 else { continue }
+            if byte != UInt8(ascii: "/") { firstDigit = min(firstDigit, index) }
             guard byte == UInt8(ascii: "/"), index > 0 else { continue }
             // A level with a digit is an ID, as in `/orders/8812/state`.
             if levels == 1, firstDigit >= length, firstDigit < index { break }
@@ -232,7 +238,7 @@ final class Account {
         report.runs += 1
         report.hasEnded = false
         report.disconnectedAt = 0
-        report.leases = []
+        (report.leases, listedLeases, hasNoRoomForLeasesUntil) = ([], [], 0)
         report.hasMoreLeases = false
         report.locks = []
         endedWatches = []

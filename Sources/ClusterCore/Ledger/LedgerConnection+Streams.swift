@@ -5,11 +5,11 @@ import QuarterdeckWire
 extension LedgerConnection {
     /// Takes a message of the client on a bidirectional stream.
     public func received(_ message: UnsafeRawBufferPointer, on call: Int, at now: Int64) {
-        guard let account, let index = index(of: call), let stream = calls[index].stream else { return }
+        guard let account, let open = index(of: call).map({ calls[$0] }), let stream = open.stream else { return }
         ledger.sequence += 1
         account.addBytes(received: message.count, sent: 0, ledger.sequence, at: now)
         let fields = ProtobufFields(message)
-        guard calls[index].method == .watch else {
+        guard open.method == .watch else {
             return stream.append(OpenStream.Request(at: now, bytes: message.count, lease: LeaseID(fields[1].value)))
         }
         for field in fields {
@@ -25,12 +25,12 @@ extension LedgerConnection {
     /// Takes a message of the server that does not end its call.
     /// - Parameter bytes: the size of the whole message.
     public func sent(_ message: UnsafeRawBufferPointer, bytes: Int, on call: Int, at now: Int64) {
-        guard let account, !isBroken, let index = index(of: call) else { return }
+        guard let account, !isBroken, let open = index(of: call).map({ calls[$0] }) else { return }
         ledger.sequence += 1
         account.addBytes(received: 0, sent: bytes, ledger.sequence, at: now)
-        guard let stream = calls[index].stream else { return }
+        guard let stream = open.stream else { return }
         let fields = ProtobufFields(message)
-        if calls[index].method == .watch {
+        if open.method == .watch {
             return take(WatchAnswer(fields, isWhole: message.count == bytes), stream, account, at: now)
         }
         guard let request = stream.next(at: now) else { return }

@@ -26,7 +26,7 @@ public final class LedgerConnection {
     var calls = Deque<OpenCall>()
     private var lastToken: (token: [UInt8], user: String)?
     /// The answer to a write was lost on purpose. The owner must drop all further output, and reset the connection.
-    public var isBroken: Bool { brokenBy != nil }
+    public private(set) var isBroken = false
     /// The fault that has taken that answer.
     package private(set) var brokenBy: ClientFault?
     /// No rule applies to it, since it belongs to a console.
@@ -82,10 +82,7 @@ public final class LedgerConnection {
         guard let account, calls.count < Self.callLimit else { return }
         let open = ledger.spareCalls.popLast() ?? OpenCall()
         open.begin(call, method, token: token, revision: ledger.revision, at: now)
-        if let request {
-            open.bytes = request.count
-            open.read(request, keepsValue: now < account.keepsValuesUntil, listsWrites: ledger.logsWrites)
-        }
+        open.read(request, keepsValue: now < account.keepsValuesUntil, listsWrites: ledger.logsWrites)
         if method.kind == .bidirectional { open.stream = OpenStream() }
         if method == .lock || method == .campaign {
             let (name, lease) = (Key(open.operation.key), open.operation.lease)
@@ -98,7 +95,7 @@ public final class LedgerConnection {
     }
 
     func index(of call: Int) -> Int? {
-        if calls.first?.number == call { return 0 }
+        if !calls.isEmpty, calls[0].number == call { return 0 }
         var (low, high) = (0, calls.count)
         while low < high {
             let middle = (low + high) / 2
@@ -122,14 +119,17 @@ public final class LedgerConnection {
         let revision = call.method.hasRevision ? Revision(form: fields[1].fields[3].value) : .zero
         ledger.revision = max(ledger.revision, revision)
         let hasWritten = call.hasWritten(fields)
-        if hasWritten, !isBroken, let index = ledger.answerLosses.firstIndex(where: isCovered) {
-            brokenBy = ledger.answerLosses.remove(at: index)
+        if hasWritten, !ledger.answerLosses.isEmpty, !isBroken,
+            let index = ledger.answerLosses.firstIndex(where: isCovered)
+        {
+            (isBroken, brokenBy) = (true, ledger.answerLosses.remove(at: index))
         }
         take(fields, for: call, account, bytes: bytes, revision: revision, at: now)
-        let user = user(of: call, account)
-        if hasWritten { wrote(call, revision, user: user, account, at: now) }
-        if ledger.logsWrites, hasWritten || call.method.changesKeysUnseen {
-            log(call, revision: hasWritten ? revision : .zero, failure: nil, user: user, account)
+        let isLogged = ledger.logsWrites && (hasWritten || call.method.changesKeysUnseen)
+        if hasWritten || isLogged || !call.token.isEmpty {
+            let user = user(of: call, account)
+            if hasWritten { wrote(call, revision, user: user, account, at: now) }
+            if isLogged { log(call, revision: hasWritten ? revision : .zero, failure: nil, user: user, account) }
         }
         func whole() -> CallRecord {
             var record = record(of: call, failure: isBroken ? Failure.answerLost : nil, at: now)

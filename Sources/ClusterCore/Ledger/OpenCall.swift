@@ -25,21 +25,17 @@ struct KeyOperation {
     init(_ kind: Kind, _ fields: ProtobufFields, keepsValue: Bool) { read(kind, fields, keepsValue: keepsValue) }
 
     /// Keeps the memory of its key, unless a record shares it.
-    mutating func clear() {
-        (kind, lease, checksum) = (.read, .none, nil)
-        key.removeAll(keepingCapacity: true)
+    mutating func clear() { read(.read, ProtobufFields(.init(start: nil, count: 0)), keepsValue: false) }
+
+    /// Replaces the operation.
+    mutating func read(_ kind: Kind, _ fields: ProtobufFields, keepsValue: Bool) {
+        (self.kind, lease, checksum) = (kind, .none, kind == .put ? 0 : nil)
         if !rangeEnd.isEmpty { rangeEnd = [] }
         if value != nil { value = nil }
-    }
-
-    /// The operation must be clear.
-    mutating func read(_ kind: Kind, _ fields: ProtobufFields, keepsValue: Bool) {
-        self.kind = kind
-        if kind == .put { checksum = 0 }
+        var newKey = UnsafeRawBufferPointer(start: nil, count: 0)
         for field in fields {
             switch field.number {
-            case 1 where key.isEmpty:
-                key.append(contentsOf: UnsafeRawBufferPointer(rebasing: field.bytes.prefix(Self.keyLimitBytes)))
+            case 1 where newKey.isEmpty: newKey = field.bytes
             case 2 where kind == .put:
                 checksum = CRC32C.checksum(field.bytes)
                 if keepsValue { value = Array(field.bytes.prefix(Self.valueLimitBytes)) }
@@ -49,14 +45,23 @@ struct KeyOperation {
             default: break
             }
         }
+        key.overwrite(with: UnsafeRawBufferPointer(rebasing: newKey.prefix(Self.keyLimitBytes)))
     }
 
-    @inline(__always)
     static func cut(_ bytes: UnsafeRawBufferPointer) -> [UInt8] {
-        let count = min(bytes.count, keyLimitBytes)
-        return [UInt8](unsafeUninitializedCapacity: count) { buffer, size in
-            UnsafeMutableRawBufferPointer(buffer).copyMemory(from: UnsafeRawBufferPointer(rebasing: bytes[..<count]))
-            size = count
+        Array(UnsafeRawBufferPointer(rebasing: bytes.prefix(keyLimitBytes)))
+    }
+}
+
+extension [UInt8] {
+    /// Reuses the array's memory, unless it is shared or too small.
+    @inline(__always)
+    mutating func overwrite(with bytes: UnsafeRawBufferPointer) {
+        if count != bytes.count {
+            removeAll(keepingCapacity: true)
+            append(contentsOf: bytes)
+        } else if !isEmpty {
+            withUnsafeMutableBytes { $0.copyMemory(from: bytes) }
         }
     }
 }
@@ -82,21 +87,31 @@ final class OpenCall {
     /// Its answer may take as long as other programs want.
     var blocks: Bool { method.kind != .unary || method == .lock || method == .campaign }
 
+    /// `read` must follow.
+    @inline(__always)
     func begin(_ number: Int, _ method: MethodID, token: [UInt8], revision: Revision, at now: Int64) {
         (self.number, self.method, began, revisionBefore, bytes) = (number, method, now, revision, 0)
         if !token.isEmpty || !self.token.isEmpty { self.token = token }
-        operation.clear()
         if otherwise != nil { otherwise = nil }
         if allWrites != nil { allWrites = nil }
     }
 
-    func read(_ request: UnsafeRawBufferPointer, keepsValue: Bool, listsWrites: Bool) {
+    func read(_ request: UnsafeRawBufferPointer?, keepsValue: Bool, listsWrites: Bool) {
+        guard let request else { return operation.clear() }
+        bytes = request.count
         let fields = ProtobufFields(request)
         switch method {
         case .range, .rangeStream: operation.read(.read, fields, keepsValue: false)
         case .put: operation.read(.put, fields, keepsValue: keepsValue)
         case .deleteRange: operation.read(.delete, fields, keepsValue: false)
         case .txn: readTransaction(fields, keepsValue: keepsValue, listsWrites: listsWrites)
+        default: readOther(fields)
+        }
+    }
+
+    private func readOther(_ fields: ProtobufFields) {
+        operation.clear()
+        switch method {
         case .lock, .campaign:
             operation.key = KeyOperation.cut(fields[1].bytes)
             operation.lease = LeaseID(fields[2].value)
@@ -110,6 +125,7 @@ final class OpenCall {
 
     private func readTransaction(_ fields: ProtobufFields, keepsValue: Bool, listsWrites: Bool) {
         if listsWrites { allWrites = ([], []) }
+        operation.clear()
         var compared: UnsafeRawBufferPointer?
         for field in fields {
             if field.number == 1, compared == nil { compared = field.fields[3].bytes }
@@ -124,15 +140,20 @@ final class OpenCall {
         for field in fields {
             switch field.number {
             case 1 where isSuccess && operation.key.isEmpty:
-                operation = KeyOperation(.read, field.fields, keepsValue: false)
+                operation.read(.read, field.fields, keepsValue: false)
             case 2, 3:
                 let isFirst = isSuccess ? !operation.isWrite : otherwise == nil
-                guard isFirst || allWrites != nil else { continue }
-                var write = KeyOperation(field.number == 2 ? .put : .delete, field.fields, keepsValue: keepsValue)
-                if depth > 0 { write.checksum = nil }
+                let kind = field.number == 2 ? KeyOperation.Kind.put : .delete
+                func read(into write: inout KeyOperation) {
+                    write.read(kind, field.fields, keepsValue: keepsValue)
+                    if depth > 0 { write.checksum = nil }
+                }
+                if isFirst, isSuccess { read(into: &operation) }
+                guard isFirst && !isSuccess || allWrites != nil else { continue }
+                var write = KeyOperation()
+                read(into: &write)
                 if isSuccess { allWrites?.success.append(write) } else { allWrites?.failure.append(write) }
-                guard isFirst else { continue }
-                if isSuccess { operation = write } else { otherwise = write }
+                if isFirst, !isSuccess { otherwise = write }
             case 4 where depth < 8:
                 for inner in field.fields where inner.number == 2 || inner.number == 3 {
                     add(inner.fields, isSuccess: isSuccess, depth: depth + 1, keepsValue: keepsValue)

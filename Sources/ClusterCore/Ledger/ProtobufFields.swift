@@ -37,10 +37,43 @@ struct ProtobufFields: Sequence, IteratorProtocol {
     }
 
     /// The first field with this number. A missing field is 0 and empty, as in proto3.
-    subscript(number: UInt64) -> Field { first { $0.number == number } ?? Field(number: number) }
+    @inline(__always)
+    subscript(number: UInt64) -> Field {
+        var rest = self
+        while rest.offset < message.count {
+            // Every header begins with two IDs of ten bytes, which the ledger does not need.
+            let tag = UInt64(message[rest.offset])
+            if tag & 0x87 == 0, tag >> 3 != number, rest.skipShortTagAndVarint() { continue }
+            guard let field = rest.next() else { break }
+            if field.number == number { return field }
+        }
+        return Field(number: number)
+    }
+
+    /// Returns false, and skips nothing, near the end of the message and for a malformed number.
+    @inline(__always)
+    private mutating func skipShortTagAndVarint() -> Bool {
+        guard message.count &- offset >= 11 else { return false }
+        let word = UInt64(littleEndian: message.loadUnaligned(fromByteOffset: offset &+ 1, as: UInt64.self))
+        let lastBytes = ~word & 0x8080_8080_8080_8080
+        if lastBytes != 0 {
+            offset &+= 2 &+ lastBytes.trailingZeroBitCount / 8
+        } else if message[offset &+ 9] < 0x80 {
+            offset &+= 10
+        } else if message[offset &+ 10] < 0x80 {
+            offset &+= 11
+        } else {
+            return false
+        }
+        return true
+    }
 
     @inline(__always)
     private mutating func varint() -> UInt64? {
+        if offset < message.count, case let byte = message[offset], byte < 0x80 {
+            offset &+= 1
+            return UInt64(byte)
+        }
         var value: UInt64 = 0
         var shift: UInt64 = 0
         while offset < message.count, shift < 70 {

@@ -49,8 +49,11 @@ struct WriteHistory {
             entries.removeFirst(max(0, entries.count - (added - firstUses.removeFirst())))
         }
         guard let key else { return }
-        if keyed.count == Self.keyLimit { keyed.removeFirst() }
-        keyed.append(KeyedWrite(revision: revision, at: now, key: Key(key)))
+        // The key is a copy, so that the call can use its memory again.
+        let oldKey = keyed.count == Self.keyLimit ? keyed.removeFirst().key : Key([])
+        var write = KeyedWrite(revision: revision, at: now, key: consume oldKey)
+        key.withUnsafeBytes { write.key.bytes.overwrite(with: $0) }
+        keyed.append(write)
     }
 
     /// Takes one pass, which ends when all are found.
