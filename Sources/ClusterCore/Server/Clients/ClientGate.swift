@@ -121,6 +121,7 @@ final class ClientGate: ChannelDuplexHandler, @unchecked Sendable {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         // NIO reads without a request when the client has closed its side. The handlers must see these bytes first.
         if !isIdentified { identify(nil) }
+        connection.waitedForRead = nil
         guard !isDropping else { return }
         guard treatment != Treatment() || !inbound.isEmpty else { return context.fireChannelRead(data) }
         inbound.append(Held(data: data, bytes: unwrapInboundIn(data).readableBytes, since: .now()))

@@ -52,7 +52,7 @@ package final class ClientMonitor: @unchecked Sendable {
         let gate = ClientGate(connection, finder: finder, on: channel.eventLoop, isProxy: isProxy)
         connection.gate = gate
         // In a playground the gate delays calls on purpose.
-        if !isPlayground { connection.channel = channel }
+        if !isPlayground, channel.localAddress?.port != nil { connection.socket = channel as? any SocketOptionProvider }
         try channel.pipeline.syncOperations.addHandler(gate)
         return connection
     }

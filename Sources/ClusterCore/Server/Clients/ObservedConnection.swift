@@ -8,8 +8,10 @@ import QuarterdeckWire
 package final class ObservedConnection: GRPCCallObserver {
     let monitor: ClientMonitor
     weak var gate: ClientGate?
-    /// nil: calls count from the moment at which they are read.
-    weak var channel: (any Channel)?
+    /// nil: calls count from the moment at which they are read. It is released when the connection ends.
+    var socket: (any SocketOptionProvider)?
+    /// The time that the bytes of the last read waited in the socket, in microseconds. nil: not asked yet.
+    var waitedForRead: Int64?
     /// The common name of the client's certificate.
     package var certificate: [UInt8] = []
     /// 0: not known.
@@ -47,6 +49,7 @@ package final class ObservedConnection: GRPCCallObserver {
     package var isBroken: Bool { monitor.withLedger { _, _ in counted?.isBroken ?? false } }
 
     func closed(byClient: Bool) {
+        socket = nil
         guard let counted = counted.take() else { return }
         monitor.withLedger { _, now in
             // Servers close idle HTTP connections, and no program waits because of that.
@@ -88,7 +91,10 @@ package final class ObservedConnection: GRPCCallObserver {
     package func began(_ stream: StreamID, _ head: RequestHead, request: UnsafeRawBufferPointer?) {
         guard let counted, let method = MethodID(rawValue: head.method) else { return }
         monitor.withLedger { _, now in
-            let waited = monitor.socketWait.isPossible(at: now) ? SocketWait.microseconds(of: channel) : 0
+            if monitor.socketWait.isPossible(at: now), waitedForRead == nil {
+                waitedForRead = SocketWait.microseconds(of: socket)
+            }
+            let waited = waitedForRead ?? 0
             counted.began(Int(stream), method, token: head.bareToken, request: request, at: now - waited)
         }
     }
@@ -108,7 +114,7 @@ package final class ObservedConnection: GRPCCallObserver {
         let fault: ClientFault? = monitor.withLedger { _, now in
             let wasBroken = counted.isBroken
             counted.answered(Int(stream), message, bytes: bytes, at: now)
-            return wasBroken ? nil : counted.brokenBy
+            return counted.isBroken && !wasBroken ? counted.brokenBy : nil
         }
         guard let fault else { return }
         gate?.dropAndReset()

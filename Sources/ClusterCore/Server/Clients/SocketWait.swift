@@ -3,7 +3,7 @@ import QuarterdeckPlatform
 
 /// The time that a request waited in its socket. A starved process reads late, and its own clock would not show that.
 ///
-/// It takes a system call. So it is read only for the first calls after a pause, and never under steady load.
+/// It takes a system call. So it is read only after a pause, once for each read, and never under steady load.
 struct SocketWait {
     /// The kernel counts in ticks of 1 to 10 ms, so a shorter wait may not be one.
     private static let leastMicroseconds: Int64 = 12_000
@@ -21,14 +21,12 @@ struct SocketWait {
         return now - pauseEndedAt < Self.catchUpMicroseconds
     }
 
-    /// The time since the last data arrived. Call it on the channel's loop. 0: too short, or not known.
-    static func microseconds(of channel: (any Channel)?) -> Int64 {
+    /// The time since the last data arrived. Call it on the socket's loop. 0: too short, or not known.
+    static func microseconds(of socket: (any SocketOptionProvider)?) -> Int64 {
         #if os(Linux)
-        guard let channel, channel.eventLoop.inEventLoop, channel.localAddress?.port != nil,
-            let socket = channel as? any SocketOptionProvider
-        else { return 0 }
+        guard let socket, socket.eventLoop.inEventLoop else { return 0 }
         // On its loop the future is complete at once.
-        let waited = NIOLoopBoundBox(Int64(0), eventLoop: channel.eventLoop)
+        let waited = NIOLoopBoundBox(Int64(0), eventLoop: socket.eventLoop)
         socket.getTCPInfo().whenSuccess { waited.value = Int64($0.tcpi_last_data_recv) * 1_000 }
         return waited.value >= leastMicroseconds ? waited.value : 0
         #else
