@@ -111,6 +111,9 @@ final class TLSSession {
 
     // MARK: Steps
 
+    /// `SSL_get_error` needs an empty queue of errors. Clearing an empty one takes 2,000 instructions.
+    private func clearErrors() { if ERR_peek_error() != 0 { ERR_clear_error() } }
+
     /// Why the library stopped; nil: it waits for more bytes.
     private func fault(_ result: Int32, isHandshake: Bool) -> TLSError? {
         switch SSL_get_error(raw, result) {
@@ -121,7 +124,7 @@ final class TLSSession {
 
     /// - Returns: whether it is over. Otherwise it needs more bytes.
     func shakeHands() throws(TLSError) -> Bool {
-        ERR_clear_error()
+        clearErrors()
         let result = SSL_do_handshake(raw)
         if result == 1 { return true }
         if let fault = fault(result, isHandshake: true) { throw fault }
@@ -131,7 +134,7 @@ final class TLSSession {
     /// Adds all plaintext that is there to `plain`.
     /// - Returns: whether the other side has said goodbye.
     func read(into plain: inout ByteBuffer) throws(TLSError) -> Bool {
-        ERR_clear_error()
+        clearErrors()
         while true {
             var count = 0
             var result: Int32 = 0
@@ -149,7 +152,7 @@ final class TLSSession {
 
     func write(_ plain: ByteBuffer) throws(TLSError) {
         guard plain.readableBytes > 0 else { return }
-        ERR_clear_error()
+        clearErrors()
         // Each record of 16 KiB gets a head, a number and a check.
         output.reserveCapacity(minimumWritableBytes: plain.readableBytes + (plain.readableBytes / (16 << 10) + 1) * 64)
         var written = 0

@@ -4,7 +4,7 @@ import QuarterdeckPlatform
 
 /// Finds the process behind a connection from this machine, on a thread of its own.
 final class ProcessFinder: @unchecked Sendable {
-    // @unchecked: `lock` protects `waiting`, and the other variables are confined to `queue`.
+    // @unchecked: `lock` protects `waiting` and `restsUntil`, and the other variables are confined to `queue`.
     struct Process: Sendable {
         var id: Int
         var name: String
@@ -27,7 +27,11 @@ final class ProcessFinder: @unchecked Sendable {
     private let queue = DispatchQueue(label: "processes")
     private let lock = NIOLock()
     private var waiting: [ObjectIdentifier: Search] = [:]
+    /// The searches have no credit before this time.
+    private var restsUntil = NIODeadline.distantPast
     private var recent: [pid_t] = []
+    /// The last process that was found. Deriving its name again would take longer than the search.
+    private var last: (commandLine: String, process: Process)?
     private var creditNanoseconds = creditLimitNanoseconds
     private var creditedAt = NIODeadline.now()
 
@@ -44,7 +48,8 @@ final class ProcessFinder: @unchecked Sendable {
     }()
 
     /// Begins a search. `reply` is called on the channel's loop, unless `cancel` comes first.
-    /// - Returns: false if the connection is not from this machine, or if too many searches wait.
+    /// - Returns: false if the connection is not from this machine, if too many searches wait, or if they have
+    ///   no credit.
     func find(_ channel: any Channel, for owner: AnyObject, _ reply: @escaping @Sendable (Process?) -> Void) -> Bool {
         guard let from = channel.remoteAddress.flatMap(SocketOwner.End.init),
             let to = channel.localAddress.flatMap(SocketOwner.End.init),
@@ -52,8 +57,9 @@ final class ProcessFinder: @unchecked Sendable {
         else { return false }
         let id = ObjectIdentifier(owner)
         let hasRoom = lock.withLock {
-            if waiting.count < waitingLimit { waiting[id] = Search(loop: channel.eventLoop, reply: reply) }
-            return waiting[id] != nil
+            guard waiting.count < waitingLimit, .now() >= restsUntil else { return false }
+            waiting[id] = Search(loop: channel.eventLoop, reply: reply)
+            return true
         }
         guard hasRoom else { return false }
         // The closure keeps the owner, so that no other object gets its identifier.
@@ -76,15 +82,22 @@ final class ProcessFinder: @unchecked Sendable {
         creditNanoseconds += (start - creditedAt).nanoseconds / 50
         creditNanoseconds = min(creditNanoseconds, Self.creditLimitNanoseconds)
         creditedAt = start
-        guard creditNanoseconds > 0 || !isLimited else { return nil }
+        guard creditNanoseconds > 0 || !isLimited else {
+            lock.withLock { restsUntil = start + .nanoseconds(-50 * creditNanoseconds) }
+            return nil
+        }
         let used = Self.threadNanoseconds()
         defer { creditNanoseconds -= Self.threadNanoseconds() - used }
         guard let id = SocketOwner.find(from: from, to: to, likely: recent) else { return nil }
         recent = [id] + recent.filter { $0 != id }.prefix(7)
-        let words = ProcFile.text("/proc/\(id)/cmdline")?.split(separator: "\0").map(String.init) ?? []
+        let commandLine = ProcFile.text("/proc/\(id)/cmdline") ?? ""
+        if let last, last.process.id == id, last.commandLine == commandLine { return last.process }
+        let words = commandLine.split(separator: "\0").map(String.init)
         let command = ProcFile.text("/proc/\(id)/comm")?.trimmed ?? ""
         let isConsole = id == getpid() || ProcessName.isConsole(words)
-        return Process(id: Int(id), name: ProcessName.of(words, command: command), isConsole: isConsole)
+        let process = Process(id: Int(id), name: ProcessName.of(words, command: command), isConsole: isConsole)
+        last = (commandLine, process)
+        return process
     }
 
     private static func threadNanoseconds() -> Int64 {
