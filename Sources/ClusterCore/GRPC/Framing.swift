@@ -40,7 +40,7 @@ struct MessageAssembler {
         prefixCount = 0
         expected = -1
         acceptsCompressed = false
-        collected.removeAll(keepingCapacity: collected.capacity <= 64 << 10)
+        if collected.capacity > 0 { collected.removeAll(keepingCapacity: collected.capacity <= 64 << 10) }
     }
 
     /// One step: takes bytes from `input` at `offset` and moves `offset`. The outcome says what to do next.
@@ -120,8 +120,8 @@ struct OutputQueue {
     private(set) var count = 0
 
     mutating func reset() {
-        tail.removeAll(keepingCapacity: tail.capacity <= 64 << 10)
-        segments.removeAll()
+        if !tail.isEmpty || tail.capacity > 64 << 10 { tail.removeAll(keepingCapacity: tail.capacity <= 64 << 10) }
+        if segments.capacity > 0 { segments.removeAll() }
         segmentHead = 0
         offset = 0
         count = 0
@@ -168,12 +168,12 @@ struct OutputQueue {
         var writer = ByteWriter()
         swap(&writer.bytes, &tail)
         let start = writer.bytes.count
-        for _ in 0..<5 { writer.bytes.append(0) }
+        withUnsafeBytes(of: UInt64(0)) { writer.write(UnsafeRawBufferPointer(rebasing: $0[..<5])) }
         write(&writer)
         let length = writer.bytes.count - start - 5
         precondition(length >= 0 && length <= UInt32.max, "message writer removed bytes")
-        withUnsafeBytes(of: UInt32(length).bigEndian) { prefix in
-            for index in 0..<4 { writer.bytes[start + 1 + index] = prefix[index] }
+        writer.bytes.withUnsafeMutableBytes {
+            $0.storeBytes(of: UInt32(length).bigEndian, toByteOffset: start + 1, as: UInt32.self)
         }
         swap(&writer.bytes, &tail)
         count += 5 + length
@@ -198,8 +198,8 @@ struct OutputQueue {
 
     private mutating func appendPrefix(_ length: Int, _ isCompressed: Bool) {
         precondition(length <= UInt32.max, "message of \(length) bytes")
-        tail.append(isCompressed ? 1 : 0)
-        withUnsafeBytes(of: UInt32(length).bigEndian) { tail.append(contentsOf: $0) }
+        let prefix = (UInt64(isCompressed ? 1 : 0) << 32 | UInt64(length)).bigEndian
+        withUnsafeBytes(of: prefix) { tail.append(contentsOf: UnsafeRawBufferPointer(rebasing: $0[3...])) }
     }
 
     /// A tail that has grown large is closed, so that sent bytes can be freed.

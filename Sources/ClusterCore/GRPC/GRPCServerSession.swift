@@ -46,7 +46,11 @@ public final class GRPCServerSession: HTTP2Session {
     public let maxReceiveMessageBytes: Int
     private unowned(unsafe) let delegate: any GRPCServerDelegate
     /// Who takes what is no call; nil: it is refused in gRPC's words. Must outlive the session, as `delegate` must.
-    public unowned(unsafe) var plainDelegate: (any PlainRequestDelegate)?
+    public unowned(unsafe) var plainDelegate: (any PlainRequestDelegate)? {
+        didSet { keepsFields = plainDelegate != nil }
+    }
+    /// Each header field needs it, and a look at the delegate would retain it.
+    private var keepsFields = false
     /// There are no calls here: whatever comes is a plain request.
     public var isPlainAlone = false
     /// It must not call the session.
@@ -458,7 +462,8 @@ public final class GRPCServerSession: HTTP2Session {
     }
 
     override func header(_ stream: StreamID, name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) -> Bool {
-        let fault = stream == block.stream ? block.take(name, value, limit: settings.maxHeaderListBytes, keepsFields: plainDelegate != nil)
+        let fault = stream == block.stream
+            ? block.take(name, value, limit: settings.maxHeaderListBytes, keepsFields: keepsFields)
             : block.takeTrailer(name, value, limit: settings.maxHeaderListBytes)
         guard let fault else { return true }
         if let state = find(stream) { cut(state, fault) }

@@ -34,11 +34,11 @@ extension Replica {
     // MARK: Rights to renew
 
     /// Whoever keeps a lease alive keeps its keys alive, and so must be allowed to write them.
+    /// Do not call it for root, who may renew every lease.
     func ifMayRenew(
         _ lease: LeaseID, _ token: RequestToken, by caller: Caller?, at now: Instant,
         into effects: inout ReplicaEffects, _ renew: @escaping Completion
     ) {
-        guard !auth.isRoot(caller) else { return renew(self, now, &effects) }
         let auth = auth
         let check = { (leaseKeys: LeaseKeys) in
             Result { () throws(ServiceError) in

@@ -37,11 +37,11 @@ extension Replica {
             body.writeField(1, revision.rawValue)
             enqueue(.compaction, body.bytes, token, from: .member, at: now)
         case .leaseKeepAlive(let lease):
-            let deadline = now + options.requestTimeout
-            ifMayRenew(lease, token, by: caller, at: now, into: &effects) { replica, _, effects in
-                replica.ask(LeaderQuestion(token: token, caller: caller, lease: lease, wantsKeys: nil,
-                    askedLeader: .none, deadline: deadline), into: &effects)
-            }
+            let question = LeaderQuestion(
+                token: token, caller: caller, lease: lease, wantsKeys: nil, askedLeader: .none,
+                deadline: now + options.requestTimeout)
+            guard !auth.isRoot(caller) else { return ask(question, into: &effects) }
+            ifMayRenew(lease, token, by: caller, at: now, into: &effects) { $0.ask(question, into: &$2) }
         case .leaseTimeToLive(let lease, let wantsKeys):
             ask(LeaderQuestion(token: token, caller: caller, lease: lease, wantsKeys: wantsKeys, askedLeader: .none,
                                deadline: now + options.requestTimeout), into: &effects)
@@ -149,13 +149,13 @@ extension Replica {
         payloads.reserveCapacity(proposals.unproposed.count)
         let term = raft.term
         for number in proposals.unproposed {
-            guard let isAbandoned = proposals.pending[number]?.isAbandoned else { continue }
-            guard !isAbandoned else {
+            guard let at = proposals.pending.index(forKey: number) else { continue }
+            guard !proposals.pending.values[at].isAbandoned else {
                 _ = proposals.remove(number)
                 continue
             }
-            proposals.pending[number]!.term = term
-            payloads.append(proposals.pending[number]!.payload)
+            proposals.pending.values[at].term = term
+            payloads.append(proposals.pending.values[at].payload)
         }
         proposals.unproposed.removeAll(keepingCapacity: true)
         proposals.unproposedBytes = 0
@@ -307,7 +307,7 @@ extension Replica {
         case .expiries(let due):
             proposeExpiredLeases(dueBy: due, at: now)
         case .renew(let lease, let asker):
-            guard case .client(let token, let caller) = asker else {
+            guard case .client(let token, let caller) = asker, !auth.isRoot(caller) else {
                 return renew(lease, for: asker, at: now, into: &effects)
             }
             ifMayRenew(lease, token, by: caller, at: now, into: &effects) {

@@ -27,7 +27,7 @@ public enum Request: Sendable {
     case leaseTimeToLive(LeaseID, wantsKeys: Bool)
     case leases
     case members(linearizable: Bool)
-    case changeMembership(MembershipRequest)
+    indirect case changeMembership(MembershipRequest)
     case status
     case moveLeader(to: MemberID)
     case alarm(AlarmAction, member: MemberID, kind: UInt32)
@@ -54,7 +54,7 @@ public struct Alarm: Hashable, Comparable, Sendable {
     public static func < (a: Alarm, b: Alarm) -> Bool { (a.member, a.kind) < (b.member, b.kind) }
 }
 
-/// What a request comes to.
+/// What a request comes to. Large cases are `indirect` here and in events, since every copy has the largest size.
 public enum Answer: Sendable {
     /// The response message, encoded.
     case encoded([UInt8])
@@ -66,8 +66,8 @@ public enum Answer: Sendable {
     case leases([LeaseID])
     case members([Member])
     /// The members after the change. `added` as the asker named it: alone, it is the answer to a `.add`.
-    case membershipChanged(added: Member?, members: [Member])
-    case status(ReplicaStatus)
+    indirect case membershipChanged(added: Member?, members: [Member])
+    indirect case status(ReplicaStatus)
     case leaderMoved
     case permitted
 }
@@ -198,7 +198,7 @@ public enum WatchControl: Sendable {
     /// `requiresLeader`: end the stream when no leader is known for three election timeouts. `from`: who opens it; looked at anew for
     /// each watcher.
     case open(requiresLeader: Bool, from: Credential = .none)
-    case request(WatchRequest)
+    indirect case request(WatchRequest)
     /// A stream without watchers here (keep-alives) that is to end in the same way as one opened with `requiresLeader`.
     case requireLeader
     /// The connection has passed on this much; the stream's backlog shrinks.
@@ -213,7 +213,7 @@ public enum ReplicaEvent: Sendable {
     /// The client no longer waits.
     case cancel(RequestToken)
     case watch(WatchStreamID, WatchControl)
-    case peer(PeerMessage)
+    indirect case peer(PeerMessage)
     case persisted(PersistTicket)
     /// The batch is durable.
     case backendCommitted(BackendCommitToken, BackendSize)

@@ -55,11 +55,16 @@ extension ReplicaDriver {
             deliveries[Int(stream.loop)].overloadedStreams.append(stream)
         }
         memory.reserveLargeResponses(effects.watch)
-        for (token, answer) in effects.answers where token.loop == ReplicaDriver.localLoop {
-            localRequests.removeValue(forKey: token.slot)?.succeed(answer)
-        }
-        for (token, answer) in effects.answers where deliveries.indices.contains(Int(token.loop)) {
-            deliveries[Int(token.loop)].answers.append((token, answer))
+        for (token, answer) in effects.answers {
+            let loop = Int(token.loop)
+            if token.loop == ReplicaDriver.localLoop {
+                localRequests.removeValue(forKey: token.slot)?.succeed(answer)
+            } else if deliveries.indices.contains(loop) {
+                if deliveries[loop].answers.isEmpty {
+                    deliveries[loop].answers.reserveCapacity(effects.answers.count / deliveries.count + 1)
+                }
+                deliveries[loop].answers.append((token, answer))
+            }
         }
         for grant in effects.grants {
             if ports.count == 1 {

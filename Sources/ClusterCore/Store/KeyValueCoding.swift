@@ -38,7 +38,9 @@ public func encodeKeyValue(
     func bytesSize(_ n: Int) -> Int { n == 0 ? 0 : 1 + varintSize(UInt64(n)) + n }
     let size = bytesSize(key.count) + numberSize(createRevision.rawValue) + numberSize(modRevision.rawValue) + numberSize(version)
         + bytesSize(value.count) + numberSize(lease.rawValue)
-    return [UInt8](unsafeUninitializedCapacity: size) { out, count in
+    // Swift 6.3 does not specialize `init(unsafeUninitializedCapacity:)`, which then costs more than these zeros.
+    var encoded = [UInt8](repeating: 0, count: size)
+    encoded.withUnsafeMutableBufferPointer { out in
         var at = 0
         func varint(_ value: UInt64) {
             var rest = value
@@ -73,8 +75,8 @@ public func encodeKeyValue(
         bytes(0x2a, value)
         number(0x30, lease.rawValue)
         precondition(at == size, "key-value encoded to \(at) bytes, \(size) computed")
-        count = at
     }
+    return encoded
 }
 
 extension KeyValue {

@@ -168,7 +168,8 @@ struct LeaseClock: Sendable {
 
     /// False when a revoke is proposed.
     mutating func renew(_ id: LeaseID, expiry: Instant) -> Bool {
-        guard var state = states[id] else { preconditionFailure("lease \(id.rawValue) has no clock") }
+        guard let at = states.index(forKey: id) else { preconditionFailure("lease \(id.rawValue) has no clock") }
+        var state = states.values[at]
         guard state.retryAt == nil || planted(.renewsLeasesBeingRevoked) else { return false }
         state.expiry = expiry
         state.renewals += 1
@@ -176,7 +177,7 @@ struct LeaseClock: Sendable {
             state.takenOverSeconds = nil
             takenOver.remove(id)
         }
-        states[id] = state
+        states.values[at] = state
         // Earlier than before only after a promotion, which had added the extension.
         if expiry < state.queuedAt { enqueue(id, at: expiry) }
         return true
@@ -207,13 +208,14 @@ struct LeaseClock: Sendable {
     /// The earliest due time; brings the top of the heap up to date.
     mutating func nextDue() -> Instant? {
         while let first = heap.first {
-            guard let state = states[first.id], state.entry == first.entry else {
+            guard let at = states.index(forKey: first.id), states.values[at].entry == first.entry else {
                 _ = popFirst()
                 continue
             }
-            if state.due == first.time { return first.time }
-            _ = popFirst()
-            enqueue(first.id, at: state.due)
+            let due = states.values[at].due
+            if due == first.time { return due }
+            states.values[at].queuedAt = due
+            replaceFirst(with: Due(time: due, id: first.id, entry: first.entry))
         }
         return nil
     }
@@ -247,15 +249,20 @@ struct LeaseClock: Sendable {
     private mutating func popFirst() -> Due? {
         guard let first = heap.first else { return nil }
         let last = heap.removeLast()
-        guard !heap.isEmpty else { return first }
-        heap[0] = last
-        var at = 0
-        while true {
-            var least = at
-            for child in [2 * at + 1, 2 * at + 2] where child < heap.count && heap[child] < heap[least] { least = child }
-            if least == at { return first }
-            heap.swapAt(at, least)
-            at = least
+        if !heap.isEmpty { replaceFirst(with: last) }
+        return first
+    }
+
+    private mutating func replaceFirst(with due: Due) {
+        heap.withUnsafeMutableBufferPointer { heap in
+            var at = 0
+            while case var child = 2 * at + 1, child < heap.count {
+                if child + 1 < heap.count, heap[child + 1] < heap[child] { child += 1 }
+                guard heap[child] < due else { break }
+                heap[at] = heap[child]
+                at = child
+            }
+            heap[at] = due
         }
     }
 }

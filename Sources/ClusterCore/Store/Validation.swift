@@ -45,8 +45,8 @@ extension TxnRequest {
     /// themselves depth first, then keys changed twice.
     public func validate(maxTxnOps: Int) throws(ServiceError) {
         try validateOperations(budget: maxTxnOps)
-        _ = try BranchWrites(success)
-        _ = try BranchWrites(failure)
+        try BranchWrites.check(success)
+        try BranchWrites.check(failure)
     }
 
     func validateOperations(budget: Int) throws(ServiceError) {
@@ -100,6 +100,15 @@ private struct BranchWrites {
     /// Ascending, without duplicates.
     var puts = SortedKeys()
     var deletes = KeyRangeSet()
+
+    static func check(_ ops: [RequestOp]) throws(ServiceError) {
+        // Most branches have one operation, which can conflict only inside a nested transaction.
+        if ops.count > 1 {
+            _ = try BranchWrites(ops)
+        } else if case .txn? = ops.first {
+            _ = try BranchWrites(ops)
+        }
+    }
 
     init(_ ops: [RequestOp]) throws(ServiceError) {
         for case .deleteRange(let request) in ops {

@@ -179,7 +179,7 @@ final class KeepAliveCall {
     var waiting: Int { entries.count - head }
 
     func trim() {
-        guard head == entries.count || head > 1_024 else { return }
+        guard head == entries.count || head > max(1_024, entries.count / 2) else { return }
         if head == entries.count, entries.capacity > 64 { entries = [] } else { entries.removeFirst(head) }
         base += head
         next -= head

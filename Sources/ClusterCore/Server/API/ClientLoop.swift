@@ -84,9 +84,11 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     @inline(__always)
     private func count(_ place: Int, _ sign: Int) {
         var isStream = calls[place].method == .watch || calls[place].method == .leaseKeepAlive
-        if isStream, case .renewal = calls[place].work { isStream = false }
+        if isStream, case .renewal = calls[place].work {
+            isStream = false
+            memory.renewals += sign
+        }
         if isStream { memory.streams.add(sign * ClientLoop.bytesPerStream) }
-        if case .renewal = calls[place].work { memory.renewals += sign }
         memory.requests.add(sign * (calls[place].heldBytes + (isStream ? 0 : ClientLoop.bytesPerCall)))
     }
 
