@@ -128,6 +128,7 @@ let engine = [
     module("ClusterCore/LMDBBackend", ["Base", "CLMDB", "Platform", "Store"], settings: core),
     module("ClusterCore/Ledger", ["Base", "Wire", "DequeModule"], exclude: ["DESIGN.md"], settings: core),
     module("ClusterCore/Faults", ["Base", "Ledger"]),
+    module("ClusterCore/Frames", ["Base", "Ledger"]),
     module("ClusterCore/Log", ["Base", "Raft"], exclude: ["DESIGN.md"], settings: core),
     module("ClusterCore/PosixDisk", ["Log"]),
     module(
@@ -170,7 +171,7 @@ let console = [
     cModule("Console/Support/CProcesses"),
     cModule("Console/Support/CNcurses", ["CProcesses"], links: ["ncursesw", "tinfo"]),
     cModule("Console/Support/CResolver", links: ["resolv"]),
-    module("Console/Model", ["Auth", "Base", "Client", "Faults", "Ledger", "Algorithms"]),
+    module("Console/Model", ["Auth", "Base", "Client", "Faults", "Frames", "Ledger", "Algorithms"]),
     module("Console/Support/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
     module("Console/Support/YAML", ["CYAML"]),
     module("Console/Shop", ["Client"]),

@@ -52,6 +52,10 @@ public enum ClusterCommand: Hashable, Sendable {
     case healAllFaults(RequestID)
     /// Start a dead node on its data, or stop a live one cleanly and start it again. Ends its `.kill`, `.stop` and `.tornTail`.
     case restartNode(RequestID, member: MemberID)
+    /// Slow motion. Answers: `.finished` and `.time`.
+    case time(RequestID, TimeCommand)
+    /// One small put through this node only. The console waits for it for one second of the nodes' time.
+    case writeThrough(RequestID, MemberID)
     /// Answers: `.scenario` until it has ended.
     case runScenario(RequestID, name: String)
     case stopScenario(RequestID)
@@ -138,6 +142,10 @@ extension ClusterCommand {
         case .restartNode(let id, _): Change(request: id, title: "restart", disturbsNodes: true)
         case .transferLeadership(let id, let member):
             Change(request: id, title: "move leader", disturbsNodes: true) { _ in "etcdctl move-leader \(member.description)" }
+        case .time(let id, .drop): Change(request: id, title: "drop message")
+        case .time(let id, .fireTimer): Change(request: id, title: "fire timer")
+        case .time(let id, _): Change(request: id)
+        case .writeThrough(let id, _): Change(request: id, title: "write one entry")
         case .members(let command): command.change
         case .runScenario(let id, _): Change(request: id, disturbsNodes: true)
         case .setShop(let id, let isOpen): Change(request: id, title: isOpen ? "shop on" : "shop off")

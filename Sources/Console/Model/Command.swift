@@ -128,6 +128,10 @@ public enum DataEvent: Sendable {
     case raft([RaftEvent])
     /// Consensus state of the nodes, after each change and at least once a second. A node's newest state replaces the one before.
     case samples([NodeSample])
+    /// The nodes' logs, timers and messages, in order for each node.
+    case frames([NodeFrame])
+    /// Only from an embedded playground: at its start, and whenever its speed or its messages on the way change.
+    case time(ClusterTime)
     /// Figures of nodes that do not push, one sample a scrape.
     case metrics([MetricsSample])
     /// The observer's own calls to the members.

@@ -44,7 +44,10 @@ public struct RecordedEvent: Sendable {
 
     private enum Kind: String, CodingKey {
         case t, cluster, events, workload, raft, samples, metrics, canary, canaryOn, canaryCheck, faults, faultSupport, logs, scenario, alerts, writes, stalledReads
-        case clients, measured, timings
+        case clients, measured, timings, frames, time
+
+        /// The kinds that a console records and that earlier versions do not know.
+        static let added = [Kind.timings, .frames, .time]
     }
 
     private static func kind(of event: DataEvent) -> Kind? {
@@ -67,6 +70,8 @@ public struct RecordedEvent: Sendable {
         case .stalledReads: .stalledReads
         case .measured: .measured
         case .timings: .timings
+        case .frames: .frames
+        case .time: .time
         case .clients(let news): news.recorded == nil ? nil : .clients
         default: nil
         }
@@ -77,7 +82,7 @@ extension RecordedEvent: Codable {
     public init(from decoder: any Decoder) throws {
         let line = try decoder.container(keyedBy: Kind.self)
         at = Moment(milliseconds: try line.decode(Int64.self, forKey: .t)).bounded
-        guard let kind = line.contains(.timings) ? .timings : line.allKeys.first(where: { $0 != .t }) else {
+        guard let kind = Kind.added.first(where: line.contains) ?? line.allKeys.first(where: { $0 != .t }) else {
             event = .cluster(ClusterState(name: "", kind: .attached))
             throw DecodingError.dataCorrupted(.init(codingPath: [], debugDescription: "no known kind"))
         }
@@ -101,6 +106,8 @@ extension RecordedEvent: Codable {
         case .measured: .measured(try line.decode(Measurements.self, forKey: kind))
         case .clients: .clients(try line.decode(ClientNews.self, forKey: kind))
         case .timings: .timings(try line.decode([MemberTiming].self, forKey: kind))
+        case .frames: .frames(try line.decode([NodeFrame].self, forKey: kind))
+        case .time: .time(try line.decode(ClusterTime.self, forKey: kind))
         case .t: preconditionFailure("not a kind")
         }
         // The file may come from anywhere.
@@ -130,12 +137,13 @@ extension RecordedEvent: Codable {
         case .stalledReads(let reads): try line.encode(reads, forKey: kind)
         case .measured(let measurements): try line.encode(measurements, forKey: kind)
         case .clients(let news): try line.encode(news.recorded, forKey: kind)
-        case .timings(let reads):
-            try line.encode(reads, forKey: kind)
-            // Earlier versions refuse a line without a kind that they know.
-            try line.encode([ClusterEvent](), forKey: .events)
+        case .timings(let reads): try line.encode(reads, forKey: kind)
+        case .frames(let frames): try line.encode(frames, forKey: kind)
+        case .time(let time): try line.encode(time, forKey: kind)
         default: break
         }
+        // Earlier versions refuse a line without a kind that they know.
+        if Kind.added.contains(kind) { try line.encode([ClusterEvent](), forKey: .events) }
     }
 }
 

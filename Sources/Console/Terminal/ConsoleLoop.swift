@@ -136,7 +136,7 @@ package final class ConsoleLoop {
         needsFrame = true
         switch action {
         // A change of a role or of a member's health comes with an event, too.
-        case .data(.cluster), .data(.samples), .data(.metrics), .data(.timings): break
+        case .data(.cluster), .data(.samples), .data(.metrics), .data(.timings), .data(.frames): break
         default: hasOnlyFigures = false
         }
         carryOut(commands)

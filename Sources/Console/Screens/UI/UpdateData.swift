@@ -21,7 +21,7 @@ extension Model {
         case .samples(let fresh):
             for sample in fresh { world.samples[sample.node] = sample }
             world.elections.heard(fresh)
-        case .metrics, .timings: break
+        case .metrics, .timings, .frames, .time: break
         case .clients(let news): world.clients.hear(news)
         case .canary(let writes): world.elections.heard(writes)
         case .isCanaryOn(let isOn): world.isCanaryOn = isOn

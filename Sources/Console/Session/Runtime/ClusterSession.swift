@@ -221,6 +221,8 @@ package final class ClusterSession: CommandRunner {
         case .healAllFaults(let id): control(id) { try await $0.healAll() }
         case .runScenario(let id, let name): runScenario(id, name)
         case .stopScenario(let id): tasks.add { await self.stopScenario(id) }
+        case .time(let id, let command): changeTime(id, command)
+        case .writeThrough(let id, let member): write(id, through: member)
         case .setShop(let id, let isOpen):
             tasks.add { await self.setShop(id, isOpen: isOpen, start: self.playgroundStart) }
         case .lesson(let control): scenarios?.perform(control, in: self)
