@@ -137,8 +137,8 @@ let engine = [
     module(
         "ClusterCore/Server",
         [
-            "Auth", "Base", "BoltFile", "CCrypt", "Crypto", "Faults", "GRPC", "GatewayJSON", "LMDBBackend", "Ledger",
-            "Log",
+            "Auth", "Base", "BoltFile", "CCrypt", "Crypto", "Faults", "Frames", "GRPC", "GatewayJSON", "LMDBBackend",
+            "Ledger", "Log",
             "Platform", "PosixDisk", "Raft", "Replica", "Store", "TLS", "Wire", "Algorithms", "DequeModule", "Logging",
             "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOTLS", "NIOWebSocket",
         ], exclude: ["API/DESIGN.md", "DESIGN.md"]),
@@ -249,9 +249,8 @@ let console = [
         "Console/Session",
         [
             "Auth", "Backup", "Base", "CProcesses", "Client", "Connections", "HTTP", "Incidents", "Kubernetes",
-            "Ledger",
-            "Model", "Platform", "Playground", "Processes", "Server", "Simulation", "Store", "System", "Transfer",
-            "Shop", "Values", "YAML", "Algorithms", "HeapModule",
+            "Ledger", "Model", "Platform", "Playground", "Processes", "Replica", "Server", "Simulation", "Store",
+            "System", "Transfer", "Shop", "Values", "YAML", "Algorithms", "HeapModule",
         ]),
     module(
         "Console/Terminal",
@@ -383,8 +382,8 @@ let suites = [
     tests(
         "SessionTests",
         [
-            "Base", "Client", "Connections", "Incidents", "Model", "Playground", "ScreenKit", "Serve", "Server",
-            "Session", "System", "TestServers", "UI", "Widgets", "Wire",
+            "Base", "Client", "Connections", "Frames", "Incidents", "Model", "Playground", "Raft", "ScreenKit", "Serve",
+            "Server", "Session", "Simulation", "System", "TestServers", "UI", "Widgets", "Wire",
         ]),
     tests("SimulationTests", ["Auth", "Base", "Log", "Raft", "Replica", "Simulation", "Store"]),
     tests("StoreTests", ["Base", "Store"]),

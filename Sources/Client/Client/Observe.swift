@@ -16,6 +16,8 @@ public struct MemberObservation: Sendable, Hashable {
     public var state: ObservedState?
     /// Where a later stream goes on, so that it tells no event twice and names those that are lost.
     public var position: ObserverPosition
+    /// The encoded frames of a stream of `EtcdClient.frames`.
+    package var frames: [[UInt8]] = []
 }
 
 /// How far the events of a member have been read. Means nothing to another life of the member's process, which begins anew.
@@ -162,6 +164,18 @@ extension EtcdClient {
         core.loop.execute { receiver.start() }
         return ObserverStream(handle: StreamHandle(receiver.buffer, of: self))
     }
+
+    /// The member's frames, in place of its events and states. A member of an older version sends those.
+    /// - Parameter withKeys: needs the root role.
+    package func frames(_ endpoint: Endpoint, withKeys: Bool) -> ObserverStream {
+        var options = CallOptions()
+        (options.endpoint, options.timeout) = (endpoint, nil)
+        var request = PBObserveRequest()
+        (request.frames, request.keys) = (true, withKeys)
+        let receiver = ObserverReceiver(core: core, options: options, position: nil, request: request)
+        core.loop.execute { receiver.start() }
+        return ObserverStream(handle: StreamHandle(receiver.buffer, of: self))
+    }
 }
 
 /// Confined to the client's loop, apart from `buffer`.
@@ -169,6 +183,7 @@ private final class ObserverReceiver: StreamSource, @unchecked Sendable {
     // Sendable because tasks touch only `buffer`.
     let core: ClientCore
     private let options: CallOptions
+    private let request: PBObserveRequest
     private var position: ObserverPosition
     private(set) var buffer: StreamBuffer<MemberObservation>!
     private(set) var call: StreamCall?
@@ -177,8 +192,9 @@ private final class ObserverReceiver: StreamSource, @unchecked Sendable {
     /// Unread updates, in bytes of their messages, above which the server is no longer read from: it then drops what is old.
     private static let bufferBytes = 256 << 10
 
-    init(core: ClientCore, options: CallOptions, position: ObserverPosition?) {
+    init(core: ClientCore, options: CallOptions, position: ObserverPosition?, request: PBObserveRequest = .init()) {
         self.core = core
+        self.request = request
         self.options = options
         self.position = position ?? ObserverPosition(life: 0, sequence: 0)
         buffer = makeBuffer(limit: ObserverReceiver.bufferBytes)
@@ -188,7 +204,7 @@ private final class ObserverReceiver: StreamSource, @unchecked Sendable {
         guard !isStopped else { return }
         let call = StreamCall(core: core, .observeMember, options)
         self.call = call
-        var request = PBObserveRequest()
+        var request = request
         request.life = position.life
         request.sequence = position.sequence
         let bytes = request.encoded()
@@ -233,6 +249,7 @@ extension MemberObservation {
         missed = Int(clamping: response.missed)
         events = response.events.compactMap(ObservedEvent.init)
         state = response.hasState ? ObservedState(response.state) : nil
+        frames = response.frames.map { [UInt8]($0) }
         self.position = position
     }
 }

@@ -5,6 +5,8 @@ import QuarterdeckLedger
 public struct FrameEntry: Hashable, Sendable {
     /// The limit of each text. A longer one ends with an ellipsis.
     public static let maxTextBytes = 96
+    /// The `program` of a call that a playground's own console has made.
+    public static let consoleName = "this console"
 
     public var index: UInt64
     /// "put", "delete", "txn", "lease grant", "new leader", "membership change" and so on.

@@ -69,6 +69,8 @@ public final class EmbeddedCluster: @unchecked Sendable {
     package let clients = NIOLockedValueBox<ClientMonitor?>(nil)
     /// The faults that `fault(_:)` has added.
     let phrased = PhrasedFaults()
+    /// Slows the time of all nodes.
+    package let slowMotion: SlowMotion
 
     /// - Parameters:
     ///   - ports: client and peer port of each node, both on 127.0.0.1. 0 for any that is free: a peer port is chosen now, a client port when the
@@ -81,6 +83,7 @@ public final class EmbeddedCluster: @unchecked Sendable {
         precondition(!ports.isEmpty, "a cluster has at least one node")
         let peerURLs = EmbeddedCluster.peerURLs(ports.map(\.peer))
         let members = peerURLs.enumerated().map { (name: "n\($0.offset + 1)", url: $0.element) }
+        slowMotion = SlowMotion(electionTimeout: options.raft.electionTimeout)
         var parts: [Part] = []
         for (member, port) in zip(members, ports) {
             var configuration = NodeConfiguration()
@@ -96,7 +99,8 @@ public final class EmbeddedCluster: @unchecked Sendable {
             configuration.autoCompaction = autoCompaction
             let id = Identifiers.member(peerURLs: [member.url.description], token: token)
             let place = Place(name: member.name, id: id, clientURL: configuration.listenClientURLs[0], peerURL: member.url, dataDirectory: configuration.dataDirectory)
-            parts.append(Part(place: place, configuration: configuration, faults: NodeFaults(member: id, disk: disk(id), clock: clock(id))))
+            let faults = NodeFaults(member: id, disk: disk(id), clock: slowMotion.clock(of: id, over: clock(id)))
+            parts.append(Part(place: place, configuration: configuration, faults: faults))
         }
         lastNumber = NIOLockedValueBox(parts.count)
         self.parts = NIOLockedValueBox(parts)
@@ -109,6 +113,10 @@ public final class EmbeddedCluster: @unchecked Sendable {
         // Each machine has a loop of its own, as it would have in a process of its own.
         replicaGroup = MultiThreadedEventLoopGroup(numberOfThreads: ports.count)
         clientGroup = MultiThreadedEventLoopGroup(numberOfThreads: min(2, ports.count))
+        slowMotion.connect { [weak self] message in
+            let peer = PeerMessage(from: message.from, to: message.to, body: .raft(message))
+            self?.node(message.to)?.driver.post(.peer(peer))
+        }
     }
 
     /// Nodes on ports that are free. `nodes` tells a client port once its node has started.
@@ -163,6 +171,7 @@ public final class EmbeddedCluster: @unchecked Sendable {
         var environment = NodeEnvironment(clientGroup: clientGroup, replicaGroup: replicaGroup, logger: logger)
         part.faults.govern(&environment)
         environment.clients = clients.withLockedValue { $0 }
+        environment.slowMotion = slowMotion
         environment.observe = { [observer] note, at in observer.withLockedValue { $0 }?(Event(node: id, at: at, note: note)) }
         let node = try await Node.start(part.configuration, in: environment)
         latest.withLockedValue { $0[id] = Life(node) }
@@ -212,7 +221,7 @@ public final class EmbeddedCluster: @unchecked Sendable {
         configuration.options = options
         configuration.autoCompaction = autoCompaction
         let place = Place(name: name, id: id, clientURL: configuration.listenClientURLs[0], peerURL: peerURL, dataDirectory: configuration.dataDirectory)
-        let faults = NodeFaults(member: id, disk: disk(id), clock: clock(id))
+        let faults = NodeFaults(member: id, disk: disk(id), clock: slowMotion.clock(of: id, over: clock(id)))
         if let plan = plan.withLockedValue({ $0 }) { faults.obey(plan) }
         parts.withLockedValue { [configuration] in $0.append(Part(place: place, configuration: configuration, faults: faults)) }
         try await start(id)
@@ -247,6 +256,15 @@ public final class EmbeddedCluster: @unchecked Sendable {
     public func obey(_ plan: FaultPlan) {
         self.plan.withLockedValue { $0 = plan }
         for part in parts.withLockedValue({ $0 }) { part.faults.obey(plan) }
+        let cuts = plan.links.filter(\.treatment.isCut)
+        slowMotion.drop { _, message in
+            cuts.contains { $0.from == message.from.rawValue && $0.to == message.to.rawValue }
+        }
+    }
+
+    /// Lets the election timer of a running node run out now.
+    package func fireTimer(of id: MemberID) {
+        node(id)?.driver.onLoop { $0.fireTimer() }
     }
 
     /// Leaves the log of a node that does not run as a power failure in the middle of a write does.
@@ -266,11 +284,16 @@ public final class EmbeddedCluster: @unchecked Sendable {
     public func kill(_ id: MemberID) async {
         guard let node = node(id) else { return }
         await node.kill()
+        // Its connections were reset, with all that was in them.
+        slowMotion.drop { _, message in message.from == id }
         forget(node, id)
     }
 
     /// Its own end is announced a moment after `stop` and `kill` return.
-    private func forget(_ node: Node, _ id: MemberID) { running.withLockedValue { if $0[id] === node { $0[id] = nil } } }
+    private func forget(_ node: Node, _ id: MemberID) {
+        let wasRunning = running.withLockedValue { $0[id] === node && $0.removeValue(forKey: id) != nil }
+        if wasRunning { slowMotion.drop { _, message in message.to == id } }
+    }
 
     /// Stops every node cleanly and gives the threads back.
     public func stop() async {
@@ -292,6 +315,7 @@ public final class EmbeddedCluster: @unchecked Sendable {
 
     /// A start may be waiting for a stuck disk, so the faults end first.
     private func finishStarts() async {
+        slowMotion.set(.normal)
         await phrased.close()
         await starts.close { obey(FaultPlan()) }
     }

@@ -71,6 +71,7 @@ extension Node {
             generator: generator.split("links \(identity.member)"), metrics: member.metrics, logger: member.logger,
             dialer: member.tls.dialer, intake: snapshotIntake(member, on: threads.backend, mailbox: mailbox),
             post: { events in mailbox.fill { $0.events.append(contentsOf: events) } })
+        peers.slowMotion = environment.slowMotion
         let snapshots = SnapshotSender(
             identity: identity, loop: mailbox.loop, links: environment.links,
             generator: generator.split("snapshots \(identity.member)"), metrics: member.metrics, logger: member.logger,

@@ -33,6 +33,8 @@ public struct NodeEnvironment: Sendable {
     package var awaitsFirstLeader = false
     /// Counts the calls of each program. nil: they are not counted.
     package var clients: ClientMonitor?
+    /// Holds the consensus messages that the node receives. `clock` must be one of its clocks.
+    package var slowMotion: SlowMotion?
 
     public init(
         clientGroup: any EventLoopGroup, replicaGroup: any EventLoopGroup, logger: Logger,

@@ -179,6 +179,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
             replica.work(at: now, into: &effects)
             isBusy = replica.hasBackgroundWork
         }
+        if publisher.frames != nil { sendFrame(of: events, at: now) }
         // The events' payloads are released here, off the other threads; the array is used again.
         spareEvents = events
         spareEvents.removeAll(keepingCapacity: true)
@@ -350,7 +351,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     private static let publishInterval = TimeSpan.milliseconds(20)
 
     private func publish(at now: Instant) {
-        guard publishesAtOnce || now - lastPublished >= ReplicaDriver.publishInterval else {
+        guard publishesAtOnce || now - lastPublished >= ReplicaDriver.publishInterval || isSlowed else {
             isPublishDue = true
             return
         }

@@ -385,7 +385,7 @@ public final class Simulation {
         statistics.turns += 1
         process.overdueTurns = replica.nextDeadline <= now ? process.overdueTurns + 1 : 0
         if process.overdueTurns > 100 { fail(Violation("timer-advances", "100 turns in a row left the deadline in the past: a real node would spin"), node) }
-        report(.turned(node.id, notes: process.effects.notes.compactMap { if case .raft(let note) = $0 { note } else { nil } }, status: { replica.status() }, now: now))
+        if observer != nil { reportTurn(of: replica, batch, process.effects, at: now) }
         carryOut(node, process)
         guard violation == nil, node.process === process else { return }
         let elections = invariants.elections

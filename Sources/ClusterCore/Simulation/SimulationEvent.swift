@@ -1,5 +1,4 @@
 import Base
-import Raft
 import Replica
 
 /// The events of a run, for a recording. Reporting them draws no random number, so the run stays the same.
@@ -9,7 +8,8 @@ package enum SimulationEvent {
     case ended(MemberID, reason: String)
     case paused(MemberID, Bool)
     /// A member has handled a batch of events. `now` is the time of its own clock.
-    case turned(MemberID, notes: [RaftNote], status: () -> ReplicaStatus, now: Instant)
+    /// `reaches` is false for a peer that is dead or behind a cut link.
+    case turned(Replica, events: [ReplicaEvent], effects: ReplicaEffects, now: Instant, reaches: (MemberID) -> Bool)
     case membersChanged([MemberID])
     /// The links that are cut from now on.
     case cut([(from: MemberID, to: MemberID)])
@@ -37,6 +37,13 @@ extension Simulation {
     }
 
     func report(_ event: @autoclosure () -> SimulationEvent) { observer?(time, event()) }
+
+    func reportTurn(of replica: Replica, _ events: [ReplicaEvent], _ effects: ReplicaEffects, at now: Instant) {
+        report(
+            .turned(replica, events: events, effects: effects, now: now) { [unowned self] peer in
+                nodeOf[peer.rawValue]?.process != nil && network.isOpen(replica.id, peer)
+            })
+    }
 
     func reportCuts() {
         guard observer != nil else { return }

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckConnections
 import QuarterdeckModel
 import Server
@@ -55,6 +56,16 @@ package protocol NodeHost: AnyObject, Sendable {
     /// Replaces the data of all nodes by those of a snapshot. No node may run.
     func restore(from snapshot: String) async throws
 
+    /// nil: these nodes do not have slow motion.
+    var time: ClusterTime? { get }
+    /// How far slow motion has set the nodes' clocks behind.
+    var timeLag: TimeSpan { get }
+    /// - Parameter handler: gets the time now and after each change, if the nodes have slow motion. Set once.
+    func observeTime(_ handler: @escaping @Sendable (ClusterTime) -> Void)
+    /// Returns at once, with a line for the person. A step ends later, with a report.
+    @discardableResult
+    func changeTime(_ command: TimeCommand) throws -> String
+
     /// Stops all nodes cleanly, and removes the data directory if it is temporary. Takes about 200 ms at most. Never throws.
     func shutDown() async
 
@@ -69,6 +80,10 @@ extension NodeHost {
     package var credentials: PlaygroundCredentials { PlaygroundCredentials() }
     package var logins: LoginGate? { nil }
     package func restore(from snapshot: String) async throws { throw NodeHostError("these nodes cannot be restored") }
+    package var time: ClusterTime? { nil }
+    package var timeLag: TimeSpan { .zero }
+    package func observeTime(_ handler: @escaping @Sendable (ClusterTime) -> Void) {}
+    package func changeTime(_ command: TimeCommand) throws -> String { throw NodeHostError.noSlowMotion }
 
     package var access: PlaygroundAccess {
         PlaygroundAccess(endpoints: nodes.map { credentials.url(of: $0, isBare: true) }, credentials: credentials)
@@ -92,6 +107,9 @@ package struct NodeHostError: Error, CustomStringConvertible, Sendable {
     /// One line for the person.
     package var description: String
     package init(_ description: String) { self.description = description }
+
+    package static let noSlowMotion = NodeHostError(
+        "slow motion needs the nodes inside this console: start quarterdeck playground with its default engine")
 }
 
 /// The options of `quarterdeck playground`.

@@ -97,6 +97,8 @@ struct ClientCall {
 /// An Observe stream: what is to be told and has not been handed to HTTP/2, since the client does not keep up. Bounded: old events are
 /// dropped, and a state takes the place of the one before.
 final class ObserveCall {
+    /// Set if the stream has frames in place of events and states.
+    var frames: FrameStream?
     /// The position behind which the client wants events.
     private var sequence: UInt64
     private var life: UInt64
@@ -145,6 +147,7 @@ final class ObserveCall {
 
     /// Everything that waits, as one message; nil when there is nothing.
     func next(of member: MemberID) -> [UInt8]? {
+        if let frames { return frames.next(of: member) }
         guard !events.isEmpty || picture != nil || missed > 0 else { return nil }
         let message = ObserverMessage.encode(member: member, life: life, missed: missed, events: events, picture: picture)
         events.removeAll(keepingCapacity: events.capacity <= 64)

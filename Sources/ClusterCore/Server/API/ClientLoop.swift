@@ -369,6 +369,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         case .observe:
             observers.removeAll { $0 == place }
             if observers.isEmpty { port.setObserving(self, false) }
+            updateFraming(of: observers)
         case .snapshot(let call): call.end()
         case .lockElection(let call): closeWatch(of: call, place)
         case .free, .answered, .answeredWith, .range, .readTxn, .weighedTxn, .rangeStream, .hash, .hashKV, .renewal,
@@ -401,12 +402,17 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     func observe(_ place: Int) {
         observers.append(place)
         port.setObserving(self, true)
+        updateFraming(of: observers)
     }
 
     private func tell(_ news: ObserverNews) {
         for place in observers {
             guard case .observe(let call) = calls[place].work else { continue }
-            call.take(news)
+            if call.frames?.take(news, clients: clients) == false {
+                fail(place, FrameStream.rightsChanged)
+                continue
+            }
+            if call.frames == nil, news.frame == nil { call.take(news) }
             calls[place].connection?.advance(call, on: calls[place].stream)
         }
     }

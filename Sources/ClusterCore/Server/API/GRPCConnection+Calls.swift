@@ -248,8 +248,9 @@ extension GRPCConnection {
         case .observeMember:
             let request = try decoded { () throws(DecodingFault) in try PBObserveRequest(decoding: raw) }
             let call = ObserveCall(life: request.life, sequence: request.sequence, limit: loop.bounds.maxWaitingObserverEvents)
-            // Members, roles and positions of the log: for whoever is known.
-            try ask(method, stream, head, .permission(.user), .admission(.observe(call)))
+            call.frames = FrameStream(request, rightsVersion: loop.port.published?.rightsVersion)
+            // Any user may see members, roles and positions of the log.
+            try ask(method, stream, head, .permission(request.keys ? .root : .user), .admission(.observe(call)))
 
         case .watch, .leaseKeepAlive: preconditionFailure("\(method) is no unary method")
         }

@@ -47,12 +47,16 @@ public final class FaultyClock: NodeClock {
     }
 
     public func realTime(for span: TimeSpan) -> TimeSpan {
+        let span = base.realTime(for: span)
         if isTrue.load(ordering: .acquiring) { return span }
         let drift = state.withLockedValue { $0.treatment.driftPartsPerMillion }
         return drift == 0 ? span : TimeSpan(clampingNanoseconds: Double(span.nanoseconds) * 1e6 / Double(1_000_000 + drift))
     }
 
-    public func observe(_ changed: @escaping @Sendable () -> Void) { state.withLockedValue { $0.changed = changed } }
+    public func observe(_ changed: @escaping @Sendable () -> Void) {
+        state.withLockedValue { $0.changed = changed }
+        base.observe(changed)
+    }
 
     public func obey(_ treatment: ClockTreatment) {
         let treatment = treatment.bounded

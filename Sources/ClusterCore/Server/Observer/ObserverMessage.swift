@@ -1,4 +1,6 @@
 import Base
+import QuarterdeckFrames
+import QuarterdeckPlatform
 import QuarterdeckWire
 import Raft
 import Replica
@@ -13,6 +15,13 @@ package enum ObserverMessage {
             .with { ($0.kind, $0.term, $0.wallMicroseconds) = (kind, (term ?? status.raft.hardState.term).rawValue, wallMicroseconds) }
         }
         response.state = state(ObservedPicture(at: now, wallMicroseconds: wallMicroseconds, status: status, stages: StageFigures()))
+        return response
+    }
+
+    package static func response(member: MemberID, frames: some Sequence<NodeFrame>) -> PBObserveResponse {
+        var response = PBObserveResponse()
+        response.memberID = member.rawValue
+        response.frames = frames.map { Data($0.encoded) }
         return response
     }
 
@@ -101,7 +110,7 @@ package enum ObserverMessage {
     private static func state(_ picture: ObservedPicture) -> PBObservedState {
         let status = picture.status, raft = status.raft
         var state = PBObservedState()
-        state.monotonicNanoseconds = picture.at.nanoseconds
+        state.monotonicNanoseconds = (picture.at + picture.lag).nanoseconds
         state.wallMicroseconds = picture.wallMicroseconds
         state.role = role(raft.role, isLearner: status.isLearner)
         state.term = raft.hardState.term.rawValue

@@ -1,5 +1,6 @@
 import Base
 import NIOCore
+import QuarterdeckFrames
 import QuarterdeckWire
 import Raft
 import Replica
@@ -12,6 +13,8 @@ struct ObservedPicture: Sendable {
     /// Since the picture before.
     var stages: StageFigures
     var memory: MemoryBudget.Figures?
+    /// As `ObserverPublisher.lag`.
+    var lag = TimeSpan.zero
 }
 
 /// News for the observers on one client loop.
@@ -19,6 +22,9 @@ struct ObserverNews: Sendable {
     var life: UInt64
     var events: [PBObservedEvent] = []
     var picture: ObservedPicture?
+    /// For streams of frames, with the member's `rightsVersion` as of that frame.
+    var frame: NodeFrame?
+    var rightsVersion: UInt64 = 0
 }
 
 /// Sends a member's notes to its observers as they happen. Also sends pictures of its state: at most ten a second while it changes, and at least one a second. Without
@@ -46,6 +52,12 @@ struct ObserverPublisher {
     private var isUrgent = false
     private var published: ReplicaProgress?
     private var hasMoved = false
+    /// How far slow motion has set the node's clock behind. Reports keep the real pace, and have real times.
+    var lag = TimeSpan.zero
+
+    /// nil: no client wants frames.
+    var frames: FrameRecorder?
+    private(set) var framingLoops: [UInt8] = []
 
     init(life: UInt64, membership: Membership) {
         self.life = life
@@ -62,6 +74,14 @@ struct ObserverPublisher {
     mutating func remove(_ loop: UInt8) {
         loops.removeAll { $0 == loop }
         newLoops.removeAll { $0 == loop }
+        setFraming(loop, false)
+    }
+
+    mutating func setFraming(_ loop: UInt8, _ isFraming: Bool) {
+        framingLoops.removeAll { $0 == loop }
+        if isFraming { framingLoops.append(loop) }
+        frames = framingLoops.isEmpty ? nil : frames ?? FrameRecorder()
+        if isFraming { frames?.restart() }
     }
 
     mutating func take(_ note: ReplicaNote, term: Term, isLearner: Bool, at now: Instant, wallMicroseconds: Int64) {
@@ -85,7 +105,7 @@ struct ObserverPublisher {
         }
         lastSequence += 1
         event.sequence = lastSequence
-        event.monotonicNanoseconds = now.nanoseconds
+        event.monotonicNanoseconds = (now + lag).nanoseconds
         event.wallMicroseconds = wallMicroseconds
         if remembered.count == ObserverPublisher.maxRemembered { remembered.removeFirst() }
         remembered.append(event)
@@ -112,10 +132,14 @@ struct ObserverPublisher {
 
     // MARK: After a batch
 
-    /// When the next picture is due, as far as it is not made with a batch.
+    /// When the next picture or frame is due by the node's clock, as far as it is not made with a batch.
     var deadline: Instant {
         guard isObserved else { return .distantFuture }
-        return lastPicture + (isUrgent ? ObserverPublisher.urgentInterval : hasMoved ? ObserverPublisher.busyInterval : ObserverPublisher.quietInterval)
+        return min(pictureDue, frames?.deadline ?? .distantFuture) + lag * -1
+    }
+
+    private var pictureDue: Instant {
+        lastPicture + (isUrgent ? Self.urgentInterval : hasMoved ? Self.busyInterval : Self.quietInterval)
     }
 
     /// The news for each loop that wants some, at most one a loop.
@@ -126,10 +150,11 @@ struct ObserverPublisher {
         guard isObserved else { return [] }
         if progress != published { hasMoved = true }
         var news = ObserverNews(life: life)
-        if now >= deadline || !newLoops.isEmpty {
+        if now + lag >= pictureDue || !newLoops.isEmpty {
             news.picture = ObservedPicture(at: now, wallMicroseconds: wallMicroseconds, status: status(), stages: stages.take())
             news.picture?.memory = budget?.figures
-            (lastPicture, published, isUrgent, hasMoved) = (now, progress, false, false)
+            news.picture?.lag = lag
+            (lastPicture, published, isUrgent, hasMoved) = (now + lag, progress, false, false)
         }
         if fresh.isEmpty, news.picture == nil { return [] }
         news.events = fresh

@@ -59,6 +59,8 @@ final class PeerTransport: @unchecked Sendable {
     let rejections: RejectionLog
     /// News of connections. Set before `setPeers`.
     var note: (ReplicaNote) -> Void = { _ in }
+    /// Only in a playground. Set before `setPeers`.
+    var slowMotion: SlowMotion?
     /// For those who ask over HTTP.
     var memberList: () -> [Member] = { [] }
     /// How long the connection to a peer that has left stays: it has to be told that it was removed.
@@ -220,6 +222,12 @@ final class PeerTransport: @unchecked Sendable {
     /// The address that the peer is connected at, or else the one that is dialled next.
     func address(of peer: MemberID) -> PeerAddress? { peers.first { $0.address.id == peer }?.address }
 
+    /// False if a message to the peer is lost at once: the link is cut, or there is no connection in either direction.
+    func reaches(_ peer: MemberID) -> Bool {
+        let isConnected = peers.contains { $0.address.id == peer && $0.channel != nil } || incomingCount(peer) > 0
+        return isConnected && !links.isCut(from: identity.member, to: peer)
+    }
+
     /// Sends a batch: one write a peer.
     func send(_ messages: [PeerMessage]) {
         guard !isClosed else { return }
@@ -291,7 +299,11 @@ final class PeerTransport: @unchecked Sendable {
 
     // MARK: From the connections
 
-    func received(_ events: [ReplicaEvent]) { if !isClosed { post(events) } }
+    func received(_ events: [ReplicaEvent]) {
+        guard !isClosed else { return }
+        let events = slowMotion?.intercept(events) ?? events
+        if !events.isEmpty { post(events) }
+    }
     /// The first frame has come.
     func opened(_ channel: any Channel, from peer: MemberID) {
         silent.removeAll { $0 === channel }
@@ -324,7 +336,7 @@ final class PeerTransport: @unchecked Sendable {
     /// Not while the link is cut: across a broken network nothing would be learned either.
     fileprivate func gone(_ peer: MemberID) {
         guard !isClosed, !links.isCut(from: identity.member, to: peer), !links.isCut(from: peer, to: identity.member) else { return }
-        post([.peerGone(peer)])
+        received([.peerGone(peer)])
     }
     fileprivate var mayConnect: Bool { !isClosed }
     /// A peer that cannot be reached for want of the right certificate stays so until somebody reads of it.

@@ -10,6 +10,11 @@
 
 /// What our own nodes tell of themselves while it happens. Not a part of etcd's API: real etcd answers UNIMPLEMENTED.
 
+#if canImport(FoundationEssentials)
+import FoundationEssentials
+#else
+import Foundation
+#endif
 import SwiftProtobuf
 
 // If the compiler emits an error on this type, it is because this file
@@ -79,6 +84,12 @@ public nonisolated struct PBObserveRequest: Sendable {
 
   public var sequence: UInt64 = 0
 
+  /// The stream has frames in place of events and states. An older member ignores this.
+  public var frames: Bool = false
+
+  /// The frames name the keys of entries, and the programs that wait for them. Only for root.
+  public var keys: Bool = false
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -109,6 +120,9 @@ public nonisolated struct PBObserveResponse: Sendable {
   public var hasState: Bool {self._state != nil}
   /// Clears the value of `state`. Subsequent reads from it will return its default value.
   public mutating func clearState() {self._state = nil}
+
+  /// In order. Frames/FrameCoding.swift has their format.
+  public var frames: [Data] = []
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -803,7 +817,7 @@ nonisolated extension PBObservedRole: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension PBObserveRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ObserveRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}life\0\u{1}sequence\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}life\0\u{1}sequence\0\u{1}frames\0\u{1}keys\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -813,6 +827,8 @@ nonisolated extension PBObserveRequest: SwiftProtobuf.Message, SwiftProtobuf._Me
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularFixed64Field(value: &self.life) }()
       case 2: try { try decoder.decodeSingularUInt64Field(value: &self.sequence) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.frames) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.keys) }()
       default: break
       }
     }
@@ -825,12 +841,20 @@ nonisolated extension PBObserveRequest: SwiftProtobuf.Message, SwiftProtobuf._Me
     if self.sequence != 0 {
       try visitor.visitSingularUInt64Field(value: self.sequence, fieldNumber: 2)
     }
+    if self.frames != false {
+      try visitor.visitSingularBoolField(value: self.frames, fieldNumber: 3)
+    }
+    if self.keys != false {
+      try visitor.visitSingularBoolField(value: self.keys, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: PBObserveRequest, rhs: PBObserveRequest) -> Bool {
     if lhs.life != rhs.life {return false}
     if lhs.sequence != rhs.sequence {return false}
+    if lhs.frames != rhs.frames {return false}
+    if lhs.keys != rhs.keys {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -838,7 +862,7 @@ nonisolated extension PBObserveRequest: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension PBObserveResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ObserveResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}member_id\0\u{1}life\0\u{1}missed\0\u{1}events\0\u{1}state\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}member_id\0\u{1}life\0\u{1}missed\0\u{1}events\0\u{1}state\0\u{1}frames\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -851,6 +875,7 @@ nonisolated extension PBObserveResponse: SwiftProtobuf.Message, SwiftProtobuf._M
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.missed) }()
       case 4: try { try decoder.decodeRepeatedMessageField(value: &self.events) }()
       case 5: try { try decoder.decodeSingularMessageField(value: &self._state) }()
+      case 6: try { try decoder.decodeRepeatedBytesField(value: &self.frames) }()
       default: break
       }
     }
@@ -876,6 +901,9 @@ nonisolated extension PBObserveResponse: SwiftProtobuf.Message, SwiftProtobuf._M
     try { if let v = self._state {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
     } }()
+    if !self.frames.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.frames, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -885,6 +913,7 @@ nonisolated extension PBObserveResponse: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.missed != rhs.missed {return false}
     if lhs.events != rhs.events {return false}
     if lhs._state != rhs._state {return false}
+    if lhs.frames != rhs.frames {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

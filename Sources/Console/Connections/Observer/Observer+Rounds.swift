@@ -132,7 +132,7 @@ extension Observer {
         }
         guard let round = rounds.current, gather(round) else { return }
         (rounds.current, rounds.last) = (nil, (round.start, now))
-        if rounds.inspection?.goal != .glance { judge() }
+        if isSlowed { suspendChecks() } else if rounds.inspection?.goal != .glance { judge() }
         if rounds.inspection != nil, isInspectionOver() { rounds.inspection = nil }
         schedule.forgetOldQuestions()
         advanceRounds()
@@ -176,7 +176,7 @@ extension Observer {
     /// Asks what the round still lacks. Each endpoint proceeds alone, so a slow one does not hide the others' answers.
     /// - Returns: whether the round is complete.
     private mutating func gather(_ round: Round) -> Bool {
-        let isGlance = rounds.inspection?.goal == .glance
+        let isGlance = isSlowed || rounds.inspection?.goal == .glance
         let isIdentified = identify(round)
         let isServed = isGlance || serve(round)
         guard isIdentified else { return false }
@@ -251,6 +251,11 @@ extension Observer {
         let isConfirmed = schedule.require(further, after: round.mark)
         let isReread = schedule.require(RevisionChecks.questions(about: sightings), after: rereadMark)
         return isConfirmed && isReread && !evidence.hashes.delaysRound && !login.delays(&schedule)
+    }
+
+    mutating func suspendChecks() {
+        let list = Check.Topic.allCases.map { Check($0, .unchecked, [], "the nodes run in slow motion", at: now) }
+        tracker.setChecks(ClusterChecks(at: now, list: list, certificates: evidence.certificates.certificates))
     }
 
     private mutating func judge() {

@@ -27,6 +27,8 @@ package struct Observer: Sendable {
         case watchMetrics(Bool)
         /// A scenario waits for changes, and wants this period of the beat. nil: it has ended.
         case hurry(milliseconds: Int64?)
+        /// The nodes' time is slowed or held, or is normal again. Time limits prove nothing meanwhile.
+        case slowMotion(Bool)
 
         // The user's actions.
         /// The user is changing the member. It may be slow, restart or disappear for this long.
@@ -72,6 +74,10 @@ package struct Observer: Sendable {
     package private(set) var lacksRights = false
     private var demands: [(question: Question, mark: Int)] = []
     private var isMetricsWatched = false
+    /// No question that needs consensus is asked, and no round is judged.
+    private(set) var isSlowed = false
+    /// The questions up to this mark may have waited for slow motion.
+    private var slowedMark = 0
     private var hurriedMilliseconds: Int64?
     /// The revision of the last count of all keys, and the pause after it.
     private var count: (revision: Revision?, pauseMilliseconds: Int64) = (nil, 0)
@@ -162,7 +168,8 @@ package struct Observer: Sendable {
         switch input {
         case .time: break
         case .answer(let question, let answer):
-            let isObsolete = answer.refusal.map { login.excuses($0, of: question, schedule) } ?? false
+            let isExcused = answer.refusal.map { login.excuses($0, of: question, schedule) } ?? false
+            let isObsolete = isExcused || question.needsConsensus && !schedule.wasAsked(question, after: slowedMark)
             schedule.end(question, counts: !isObsolete)
             if !isObsolete { take(answer, to: question) }
         case .inspect(let goal): beginInspection(goal)
@@ -175,6 +182,10 @@ package struct Observer: Sendable {
             userChanged()
         case .watchMetrics(let isOn): isMetricsWatched = isOn
         case .hurry(let milliseconds): hurriedMilliseconds = milliseconds
+        case .slowMotion(let isOn):
+            (isSlowed, slowedMark, count) = (isOn, schedule.mark, (nil, 0))
+            restartRound()
+            if isOn { suspendChecks() }
         case .excuse(let member, let span): evidence.excusedUntil[member] = now.advanced(byMilliseconds: span)
         case .members(let list): takeChangedMembers(list)
         case .hashes(let hashes, let revision):
@@ -326,7 +337,7 @@ package struct Observer: Sendable {
             schedule.ask(.members(leader), every: isJoining ? Pace.listMilliseconds.quick : Pace.listMilliseconds.quiet)
         }
         if let id = contact.identity.clusterID { schedule.ask(.backup(id), every: Pace.listMilliseconds.quiet) }
-        if let revision = tracker.state.revision, revision != count.revision, !schedule.isOpen(.keyCount),
+        if let revision = tracker.state.revision, revision != count.revision, !schedule.isOpen(.keyCount), !isSlowed,
             schedule.hasPassed(count.pauseMilliseconds, since: schedule.askedAt(.keyCount))
         {
             count.revision = revision

@@ -65,3 +65,13 @@ package enum Answer: Sendable {
         }
     }
 }
+
+extension Question {
+    /// Whether its answer waits for messages between the members.
+    var needsConsensus: Bool {
+        switch self {
+        case .read, .reread, .commit, .keyCount: true
+        default: false
+        }
+    }
+}

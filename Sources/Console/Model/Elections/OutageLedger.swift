@@ -43,6 +43,9 @@ package struct OutageLedger: Sendable {
         return look(at: now)
     }
 
+    /// The write neither succeeded nor failed.
+    package mutating func forget(_ due: Int64) { waiting.removeAll { $0 == due } }
+
     /// Each writer calls this regularly.
     package mutating func look(at now: Int64) -> News? {
         noticeStandstill(at: now)

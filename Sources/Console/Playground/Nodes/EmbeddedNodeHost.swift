@@ -177,6 +177,48 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
         }
     }
 
+    // MARK: Slow motion
+
+    var time: ClusterTime? { cluster.slowMotion.time }
+    var timeLag: TimeSpan { cluster.slowMotion.lag }
+
+    func observeTime(_ handler: @escaping @Sendable (ClusterTime) -> Void) { cluster.slowMotion.observe(handler) }
+
+    func changeTime(_ command: TimeCommand) throws -> String {
+        let motion = cluster.slowMotion
+        switch command {
+        case .normal:
+            motion.set(.normal)
+            return "the nodes run at normal speed"
+        case .slow:
+            motion.set(.slow)
+            return "slow motion: 1 s of the nodes takes \(ClusterTime.slowdown) s"
+        case .hold:
+            motion.set(.held)
+            return "the nodes' time is held"
+        case .step:
+            motion.set(.stepping)
+            return "one step, to the next message"
+        case .drop(let id):
+            guard motion.drop(id) else { throw NodeHostError("the message is no longer on its way: hold the time first") }
+            return "the message is lost"
+        case .fireTimer(let id): return try fireTimer(of: id)
+        }
+    }
+
+    private func fireTimer(of id: MemberID) throws -> String {
+        let raft = try running(id).status?.raft
+        if lives.withLockedValue({ $0[id]?.process }) == .paused {
+            throw NodeHostError("\(name(id)) is paused, and so is its timer: resume it first")
+        }
+        guard let raft, raft.electionDeadline != .distantFuture else {
+            let reason = raft?.role == .leader ? "leads" : "does not vote"
+            throw NodeHostError("\(name(id)) \(reason), so it has no election timer: choose a follower")
+        }
+        cluster.fireTimer(of: id)
+        return "\(name(id))'s election timer has run out"
+    }
+
     // MARK: The end
 
     func shutDown() async {

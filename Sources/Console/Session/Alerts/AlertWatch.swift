@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 
 /// Collects everything that is reported about a cluster into the rows that alert rules read. A value without clock or I/O.
@@ -36,6 +37,8 @@ struct AlertWatch: Sendable {
     /// Events are numbered. A repeated number is an update of the same event.
     private var lastEvent: UInt64 = 0
     private var rowStart: Moment
+    /// Slow motion runs now, and has run since the last row.
+    private var slowMotion = (isOn: false, isInRow: false)
 
     init(now: Moment) { rowStart = now }
 
@@ -59,6 +62,9 @@ struct AlertWatch: Sendable {
                 default: break
                 }
             }
+        case .time(let time):
+            if slowMotion.isOn || time.mode != .normal { (slowMotion.isInRow, actedAt, problems) = (true, now, [:]) }
+            slowMotion.isOn = time.mode != .normal
         case .members(.deployment(_?)): actedAt = now
         case .metrics(let samples):
             for sample in samples {
@@ -121,6 +127,11 @@ struct AlertWatch: Sendable {
     /// Closes a row with everything since the last one, and drops rows that are too old for any rule.
     mutating func close(at now: Moment) {
         defer { (growth, elections, rowStart) = ([:], 0, now) }
+        // Slow motion stretches every figure and every problem, so the alerts stay as they were before it.
+        if exchange(&slowMotion.isInRow, with: slowMotion.isOn) {
+            lastTerm = cluster?.members.compactMap(\.term).max() ?? lastTerm
+            return
+        }
         // The state of a cluster that does not answer is not known.
         guard let cluster, cluster.isSeen else {
             (window, problems) = ([], [:])

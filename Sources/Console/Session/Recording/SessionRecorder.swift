@@ -19,9 +19,12 @@ final class SessionRecorder: Sendable {
         var isCanaryOn = false
         var scenario: ScenarioProgress?
         var samples: [MemberID: NodeSample] = [:]
+        var frames: [MemberID: NodeFrame] = [:]
+        var time: ClusterTime?
         // The last written states, to skip updates without news.
         var writtenCluster: (state: ClusterState, at: Moment)?
         var writtenSamples: [MemberID: NodeSample] = [:]
+        var thinner = FrameThinner()
     }
 
     /// Confined to `queue`.
@@ -68,6 +71,10 @@ final class SessionRecorder: Sendable {
             case .faultSupport(let support): state.faultSupport = support
             case .isCanaryOn(let isOn): state.isCanaryOn = isOn
             case .scenario(let progress): state.scenario = progress
+            case .time(let time): state.time = time
+            case .frames(let frames):
+                for frame in frames { state.frames[frame.node] = frame }
+                if state.isRecording { kept = .frames(frames.map { state.thinner.thinned($0) }) }
             case .samples(let samples):
                 var news: [NodeSample] = []
                 for sample in samples {
@@ -133,6 +140,9 @@ final class SessionRecorder: Sendable {
             if state.isCanaryOn { first(.isCanaryOn(true)) }
             if let scenario = state.scenario { first(.scenario(scenario)) }
             if !state.samples.isEmpty { first(.samples(state.samples.values.sorted { $0.node < $1.node })) }
+            if let time = state.time { first(.time(time)) }
+            state.thinner = FrameThinner()
+            if !state.frames.isEmpty { first(.frames(state.frames.values.sorted { $0.node < $1.node })) }
             state.writtenCluster = (cluster, now)
             return RecordingHeader(program: program, start: now, cluster: cluster)
         }

@@ -5,6 +5,7 @@ import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSimulation
 import QuarterdeckSystem
+import Replica
 import Server
 
 /// Turns a simulated run into a recording for `quarterdeck replay`. The members' reports take the same way as those of real nodes.
@@ -33,6 +34,7 @@ package final class SimulationRecording {
     private var lastFault = 0
     private var sampledAt: [MemberID: Moment] = [:]
     private var stateAt = SimulationRecording.origin
+    private var frames = SimulatedFrames()
     /// By term: the time of the first campaign, and the number of candidates. A term with a winner is removed.
     private var campaigns: [Term: (at: Moment, candidates: Int)] = [:]
 
@@ -83,6 +85,8 @@ package final class SimulationRecording {
 
     private func add(_ event: DataEvent) { events.append(RecordedEvent(at: now, event: event)) }
 
+    private func add(_ frames: [NodeFrame]) { if !frames.isEmpty { add(.frames(frames)) } }
+
     private func take(_ event: SimulationEvent, microseconds: Int64) {
         now = Moment(milliseconds: microseconds / 1_000)
         if case .started(let id, let name, _) = event {
@@ -100,15 +104,19 @@ package final class SimulationRecording {
             start(id)
             if let lost { noteLoss(lost, of: name) }
         case .ended(let id, let reason):
+            frames.end(id)
             set(id, .dead(reason: reason))
             setFaults(faults.map(\.fault).filter { $0 != .pause(id) } + [.kill(id)])
         case .paused(let id, let isPaused):
             set(id, isPaused ? .paused : .running)
             setFaults(faults.map(\.fault).filter { $0 != .pause(id) } + (isPaused ? [.pause(id)] : []))
-        case .turned(let id, let notes, let status, let time):
+        case .turned(let replica, let batch, let effects, let time, let reaches):
+            add(frames.take(.init(replica, events: batch, effects: effects, now: time), at: microseconds, reaches))
+            let id = replica.id
+            let notes = effects.notes.compactMap { if case .raft(let note) = $0 { note } else { nil } }
             isNews = !notes.isEmpty
             guard isNews || now - (sampledAt[id] ?? Self.origin) >= Self.figuresMilliseconds else { return }
-            let status = status()
+            let status = replica.status()
             tracker?.sawRevision(status.revision)
             report(MemberObservation(ObserverMessage.response(member: id, notes: notes, status: status, at: time, wallMicroseconds: microseconds)))
         case .membersChanged(let ids): setMembers(ids)

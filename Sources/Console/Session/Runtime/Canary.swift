@@ -25,6 +25,8 @@ final class Canary: Sendable {
         /// Runs by itself until this time, in nanoseconds.
         var armedUntil: Int64 = 0
         var isRunning = false
+        /// It makes no writes during slow motion: they would fill the logs, and all miss their time limit.
+        var isResting = false
         /// The client of the current run.
         var client: EtcdClient?
         var key: String?
@@ -69,9 +71,14 @@ final class Canary: Sendable {
 
     /// Call this before an action on the nodes.
     func arm() {
+        guard !isResting else { return }
         state.withLock { $0.armedUntil = max($0.armedUntil, Clock.monotonicNanoseconds() + quietNanoseconds) }
         start()
     }
+
+    func setResting(_ isResting: Bool) { state.withLock { $0.isResting = isResting } }
+
+    private var isResting: Bool { state.withLock { $0.isResting } }
 
     func logIn(as user: String, password: String) {
         let client = state.withLock { state in
@@ -125,6 +132,11 @@ final class Canary: Sendable {
             var tellDue = due + Canary.batchNanoseconds
             var number = 0
             while isWanted {
+                if isResting {
+                    await rest()
+                    due = Clock.monotonicNanoseconds()
+                    continue
+                }
                 let this = (number: number, due: due)
                 state.withLock { $0.writes.append(nil) }
                 group.addTask { await self.write(this.number, this.due, key, client, firstAnswer) }
@@ -155,6 +167,15 @@ final class Canary: Sendable {
         }
     }
 
+    /// Returns when the rest is over. The writes that still wait are not counted.
+    private func rest() async {
+        tell()
+        state.withLock { $0.firstWrite += exchange(&$0.writes, with: []).count }
+        outages.leave()
+        while isResting, !Task.isCancelled { try? await Task.sleep(for: .milliseconds(100)) }
+        outages.join()
+    }
+
     private func ended() {
         let mustRunAgain = state.withLock { state in
             (state.isRunning, state.client, state.key) = (false, nil, nil)
@@ -173,7 +194,8 @@ final class Canary: Sendable {
             timeout: TimeSpan(nanoseconds: Canary.timeoutNanoseconds),
             onAttempts: { count in attempts.withLock { $0 = count } })
         let answer = try? await client.put(Array(key.utf8), Array("canary \(number)".utf8), options: options)
-        outages.ended(due, succeeded: answer != nil)
+        let isCounted = state.withLock { number >= $0.firstWrite }
+        if isCounted { outages.ended(due, succeeded: answer != nil) } else { outages.forget(due) }
         let took = Clock.microseconds(since: due)
         let write = CanaryWrite(
             dueMicroseconds: dueWall, tookMicroseconds: Int64(took),

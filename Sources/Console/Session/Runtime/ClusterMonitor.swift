@@ -15,6 +15,7 @@ final class ClusterMonitor: Sendable {
         var revisions = RevisionClock()
         var lostAt: [MemberID: Moment] = [:]
         var isRefused = false
+        var isSlowed = false
     }
 
     let observer: LiveObserver
@@ -44,7 +45,7 @@ final class ClusterMonitor: Sendable {
             }
         }
         observer = LiveObserver(client, cluster: cluster, options: options, in: tasks) { host?.statuses() ?? [] }
-        feed = ObserverFeed(client: client, observer: observer, mailbox: mailbox, in: tasks)
+        feed = ObserverFeed(client: client, observer: observer, mailbox: mailbox, wantsFrames: !isUnattended, in: tasks)
         observer.listen({ [weak self] in self?.post($0) }, onLost: { [weak self] in self?.lose($0, at: Clock.now()) })
         mailbox.subscribe { [weak self] in self?.receive($0) }
         mailbox.tap("monitor") { [weak self] in self?.receive($0) }
@@ -85,6 +86,13 @@ final class ClusterMonitor: Sendable {
 
     /// The user is changing the member, so it may be slow or gone for this long.
     func excuse(_ member: MemberID, seconds: Int64) { observer.send(.excuse(member, milliseconds: seconds * 1_000)) }
+
+    /// Whether the nodes of the playground run in slow motion, or are held.
+    func setSlowed(_ isSlowed: Bool) {
+        guard state.withLock({ exchange(&$0.isSlowed, with: isSlowed) }) != isSlowed else { return }
+        observer.send(.slowMotion(isSlowed))
+        mailbox.note(isSlowed ? "slow motion begins: it stretches all durations" : "slow motion ends", isBad: false)
+    }
 
     /// Polls the members now.
     func refresh() { observer.send(.refresh) }

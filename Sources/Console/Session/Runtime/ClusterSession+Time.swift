@@ -1,12 +1,79 @@
+import Base
+import Client
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckPlayground
+import QuarterdeckSystem
 
+// Slow motion, and the single write with which a person tries it out.
 extension ClusterSession {
+    static let entryKey = Key.consolePrefix + "entry"
+    /// In the nodes' time. A node proposes a write again while its caller waits, so the console gives up before the
+    /// others can have elected a leader.
+    private static let entryPatience = TimeSpan.seconds(1)
+
+    /// Passes each report on, and lets the parts that go by the real clock rest.
+    func observeTime(of host: any NodeHost) {
+        host.observeTime { [mailbox, canary, monitor] time in
+            let isSlowed = time.mode != .normal
+            canary.setResting(isSlowed)
+            monitor.setSlowed(isSlowed)
+            mailbox.post(.time(time))
+        }
+    }
+
+    /// Commands take effect in the order of the calls.
     func changeTime(_ id: RequestID, _ command: TimeCommand) {
-        finish(id, .failed("these nodes do not have slow motion"), since: Clock.monotonicNanoseconds())
+        let start = Clock.monotonicNanoseconds()
+        do {
+            guard let host else { throw NodeHostError.noSlowMotion }
+            finish(id, .done(revision: nil, detail: try host.changeTime(command)), since: start)
+        } catch {
+            finish(id, .failed(Self.text(of: error)), since: start)
+        }
     }
 
     func write(_ id: RequestID, through member: MemberID) {
-        finish(id, .failed("only a playground takes this write"), since: Clock.monotonicNanoseconds())
+        let start = Clock.monotonicNanoseconds()
+        let name = monitor.name(of: member)
+        guard let host, let endpoint = monitor.endpoint(of: member) else {
+            return finish(id, .failed("this write is only for the nodes of a playground"), since: start)
+        }
+        if case .dead? = host.statuses().first(where: { $0.id == member })?.process {
+            return finish(id, .failed("\(name) does not run: choose another node"), since: start)
+        }
+        tasks.add { [self] in
+            let outcome = await withTaskGroup(of: CommandResult.Outcome.self) { group in
+                group.addTask { await self.putEntry(at: endpoint, of: name) }
+                group.addTask {
+                    await Self.wait(Self.entryPatience, on: host)
+                    return .unknown("\(name) did not answer in 1 s of its time. The write may still take effect")
+                }
+                defer { group.cancelAll() }
+                return await group.next() ?? .failed("cancelled")
+            }
+            finish(id, outcome, since: start)
+        }
+    }
+
+    private func putEntry(at endpoint: Endpoint, of name: String) async -> CommandResult.Outcome {
+        let options = CallOptions(timeout: .seconds(86_400), endpoint: endpoint)
+        do {
+            let answer = try await client.put(Array(Self.entryKey.utf8), Array(name.utf8), options: options)
+            return .done(revision: answer.header.revision, detail: "\(name) acknowledged the put of \(Self.entryKey)")
+        } catch let error as EtcdError where error.leavesWriteOpen {
+            return .unknown("\(name) did not answer (\(Self.text(of: error))). The write may still take effect")
+        } catch {
+            return .failed(Self.text(of: error))
+        }
+    }
+
+    /// Returns when the nodes' clocks have advanced by `span`, or the task is cancelled.
+    private static func wait(_ span: TimeSpan, on host: any NodeHost) async {
+        func now() -> Int64 { Clock.monotonicNanoseconds() - host.timeLag.nanoseconds }
+        let end = now() + span.nanoseconds
+        while now() < end, !Task.isCancelled {
+            try? await Task.sleep(for: .nanoseconds(max(end - now(), 20_000_000)))
+        }
     }
 }

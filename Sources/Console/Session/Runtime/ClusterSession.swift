@@ -141,6 +141,7 @@ package final class ClusterSession: CommandRunner {
         scope.onChange { [weak self] access in self?.accessChanged(access) }
         if let host {
             mailbox.post(.faultSupport(host.faultSupport))
+            observeTime(of: host)
             host.observe { [mailbox, weak faults] event in
                 faults?.receive(event)
                 mailbox.publish(.node(event))

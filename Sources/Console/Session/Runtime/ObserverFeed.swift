@@ -24,8 +24,11 @@ final class ObserverFeed: Sendable {
     private let observer: LiveObserver
     private let tasks: TaskTree
     private let pending = Mutex(Pending())
+    /// nil: no screen shows frames.
+    private let frames: FrameFeed?
 
-    init(client: EtcdClient, observer: LiveObserver, mailbox: Mailbox, in tasks: TaskTree) {
+    init(client: EtcdClient, observer: LiveObserver, mailbox: Mailbox, wantsFrames: Bool, in tasks: TaskTree) {
+        frames = wantsFrames ? FrameFeed(client: client, mailbox: mailbox, in: tasks) : nil
         self.observer = observer
         self.tasks = tasks
         self.client = client
@@ -39,6 +42,9 @@ final class ObserverFeed: Sendable {
         while !Task.isCancelled, let endpoint = observer.read({ $0.endpoint(of: member) }) {
             var clock = ClockCorrection()
             var isOpen = false
+            // The stream of frames lives as long as this one.
+            var follower: ChildTask<Void>?
+            defer { follower?.cancel() }
             do {
                 for try await update in client.observe(endpoint, after: position) {
                     // Another member uses this address now. It has its own stream.
@@ -48,6 +54,7 @@ final class ObserverFeed: Sendable {
                         isOpen = true
                         wait = ObserverFeed.shortestWaitMilliseconds
                         observer.send(.report(.streamOpened(member)))
+                        follower = frames.map { feed in tasks.start { await feed.follow(member, at: endpoint) } }
                     }
                     take(update, &clock)
                 }
@@ -81,6 +88,7 @@ final class ObserverFeed: Sendable {
         }
         if let state = update.state {
             hold(NodeSample(state, node: node, correction: correction))
+            frames?.correct(node, by: correction)
             let offset = clock.offset(correctedBy: correction)
             if exchange(&clock.reported, with: offset) != offset { observer.send(.report(.clock(node, offset))) }
         }

@@ -11,6 +11,7 @@ final class OutageMeter: Sendable {
 
     func join() { ledger.withLock { $0.join() } }
     func leave() { tell { $0.leave() } }
+    func forget(_ due: Int64) { ledger.withLock { $0.forget(due) } }
     func look() { tell { $0.look(at: Clock.monotonicNanoseconds()) } }
     func began(_ due: Int64) { tell { $0.began(due, at: Clock.monotonicNanoseconds()) } }
     func ended(_ due: Int64, succeeded: Bool) { tell { $0.ended(due, succeeded: succeeded, at: Clock.monotonicNanoseconds()) } }
