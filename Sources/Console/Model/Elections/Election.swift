@@ -30,6 +30,8 @@ package struct Election: Hashable, Sendable, Identifiable {
         package var glyph: Unicode.Scalar
         package var tone: EventTone
         package var text: String
+        /// In a step of several nodes, the time of the last one.
+        package var lastAt: Int64?
 
         package init(at: Int64, glyph: Unicode.Scalar, tone: EventTone, text: String) {
             self.at = at
@@ -93,6 +95,8 @@ package struct Election: Hashable, Sendable, Identifiable {
     package var toleranceMilliseconds: Int64?
     /// Only the outcome is known, without phases and votes.
     package var isOutline = false
+    /// A part of it ran in slow motion or was held, so that its times say nothing about a real failover.
+    package var isSlowed = false
     package var clients: ClientCost?
     package var check: WriteCheck?
     /// The time without a successful write, from the cluster's event, so that all pages show the same figure. nil: not known, or not yet.
@@ -179,6 +183,7 @@ struct ElectionFacts {
     /// Transfers that a person asked for.
     var requests: [Int64]
     var before: Election?
+    var time = TimeHistory()
 
     /// Campaigns further apart than this are not of one election: the longest timer is two election timeouts.
     private static let seriesGap: Int64 = 5_000_000
@@ -213,7 +218,8 @@ struct ElectionFacts {
         for event in mine.reversed() where event.atMicroseconds <= end {
             // A node that is cut off campaigns in vain all the time.
             guard isCampaign(event), lanes.first(where: { $0.member == event.node })?.state(at: event.atMicroseconds) != .cutOff else { continue }
-            if let last = series.last, last.atMicroseconds - event.atMicroseconds > ElectionFacts.seriesGap { break }
+            let gap = series.last.map { time.nodeMicroseconds(from: event.atMicroseconds, to: $0.atMicroseconds) }
+            if gap ?? 0 > ElectionFacts.seriesGap { break }
             series.append(event)
         }
         series.reverse()
@@ -239,7 +245,8 @@ struct ElectionFacts {
         }
         let rounds = Set(series.compactMap { event -> Term? in if case .voteAsked = event.kind { event.term } else { nil } })
         election.splitVotes = rounds.count { $0 > (fromTerm ?? 0) && (term == nil || $0 < election.term) }
-        election.remark = remark(election, series)
+        election.isSlowed = time.wasSlowed(from: election.lostAt, to: election.committedAt ?? end)
+        election.remark = election.isSlowed ? nil : remark(election, series)
         election.steps = steps(election, mine, now)
         return election
     }
@@ -261,7 +268,8 @@ struct ElectionFacts {
         }
         let transfer = mine.last { event in
             guard case .transferStarted = event.kind else { return false }
-            return event.node == previous && event.atMicroseconds <= end && end - event.atMicroseconds < ElectionFacts.transferLimit
+            return event.node == previous && event.atMicroseconds <= end
+                && time.nodeMicroseconds(from: event.atMicroseconds, to: end) < ElectionFacts.transferLimit
         }
         let steppedDown = mine.last { event in
             guard case .steppedDown = event.kind else { return false }
@@ -370,6 +378,7 @@ struct ElectionFacts {
         var tone: EventTone
         var nodes: [MemberID]
         var text: (String) -> String
+        var lastAt: Int64?
     }
 
     private func steps(_ election: Election, _ mine: [RaftEvent], _ now: Int64) -> [Election.Step] {
@@ -384,7 +393,10 @@ struct ElectionFacts {
             _ text: @escaping (String) -> String
         ) {
             if let index = groups[key] {
-                if !drafts[index].nodes.contains(node) { drafts[index].nodes.append(node) }
+                if !drafts[index].nodes.contains(node) {
+                    drafts[index].nodes.append(node)
+                    drafts[index].lastAt = at
+                }
             } else {
                 groups[key] = drafts.count
                 drafts.append(Draft(at: at, glyph: glyph, tone: tone, nodes: [node], text: text))
@@ -451,7 +463,9 @@ struct ElectionFacts {
         }
         let sorted = drafts.enumerated().sorted { $0.element.at != $1.element.at ? $0.element.at < $1.element.at : $0.offset < $1.offset }.map(\.element)
         return sorted.prefix(ElectionFacts.stepLimit).map {
-            Election.Step(at: $0.at, glyph: $0.glyph, tone: $0.tone, text: $0.text(names.list($0.nodes)))
+            var step = Election.Step(at: $0.at, glyph: $0.glyph, tone: $0.tone, text: $0.text(names.list($0.nodes)))
+            step.lastAt = $0.lastAt
+            return step
         }
     }
 

@@ -46,6 +46,11 @@ package struct ElectionHistory: Hashable, Sendable {
     /// The election under way. nil: there is a leader, as far as is known.
     package private(set) var pending: Election?
     package var clock: Int64 = 0
+    package private(set) var frames = FrameHistory()
+    package private(set) var time = TimeHistory()
+    /// The cluster reports its time, so that it has slow motion.
+    package private(set) var hasTime = false
+    private(set) var castVotes: [CastVote] = []
 
     /// Writes at the front that are kept only because they belong to elections.
     private var keptWrites = 0
@@ -69,6 +74,7 @@ package struct ElectionHistory: Hashable, Sendable {
         let at = now.microseconds
         clock = max(clock, at)
         lanes.removeAll { lane in !cluster.members.contains { $0.id == lane.member } }
+        frames.keep(only: cluster.members.map(\.id))
         let verdict = cluster.verdict(at: now)
         for (index, member) in cluster.members.enumerated() {
             names.names[member.id] = member.name
@@ -138,7 +144,9 @@ package struct ElectionHistory: Hashable, Sendable {
                 }
             }
             switch event.kind {
-            case .voteCast(_, let isPreVote):
+            case .voteAsked: cast(event, for: event.node)
+            case .voteCast(let candidate, let isPreVote):
+                if !isPreVote, candidate != event.node { cast(event, for: candidate) }
                 votes.append(VoteMark(at: event.atMicroseconds, voter: event.node, isPreVote: isPreVote), limit: ElectionHistory.markLimit)
             case .elected, .roleChanged(.leader):
                 affected.insert(event.term)
@@ -151,6 +159,29 @@ package struct ElectionHistory: Hashable, Sendable {
         for election in elections.suffix(3) where !election.isOutline || events.contains(where: { $0.term == election.term }) { affected.insert(election.term) }
         for term in affected.sorted() { assemble(term) }
         refreshPending()
+    }
+
+    private mutating func cast(_ event: RaftEvent, for candidate: MemberID) {
+        let vote = CastVote(at: event.atMicroseconds, term: event.term, voter: event.node, candidate: candidate)
+        castVotes.append(vote, limit: ElectionHistory.eventLimit)
+    }
+
+    package mutating func heard(_ fresh: [NodeFrame]) {
+        let (over, pending) = (elections, pending)
+        for frame in fresh {
+            clock = max(clock, frame.atMicroseconds)
+            frames.take(frame) {
+                over.map { $0.lostAt...max($0.lostAt, $0.end, $0.steps.last?.at ?? 0) }
+                    + (pending.map { [$0.lostAt...Int64.max] } ?? [])
+            }
+        }
+    }
+
+    package mutating func heard(_ report: ClusterTime) {
+        hasTime = true
+        clock = max(clock, report.atMicroseconds)
+        time.take(report)
+        frames.take(report)
     }
 
     package mutating func heard(_ samples: [NodeSample]) {
@@ -308,7 +339,7 @@ package struct ElectionHistory: Hashable, Sendable {
     private func facts(_ term: Term?) -> ElectionFacts {
         ElectionFacts(
             names: names, voters: lanes.count, events: log, marks: marks, lanes: lanes, timers: timers, requests: requests,
-            before: predecessor(term))
+            before: predecessor(term), time: time)
     }
 
     private mutating func assemble(_ term: Term) {
@@ -403,9 +434,9 @@ package struct ElectionHistory: Hashable, Sendable {
         return steps
     }
 
-    /// The middle of all elections with a loss and an end, first leaders left out.
+    /// The middle of all elections with a loss and an end, without first leaders and slow motion.
     package func median(_ value: (Election) -> Int64?) -> Int64? {
-        let values = changes.compactMap(value).sorted()
+        let values = changes.filter { !$0.isSlowed }.compactMap(value).sorted()
         return values.isEmpty ? nil : values[values.count / 2]
     }
 

@@ -67,6 +67,10 @@ package struct NodeLane: Hashable, Sendable {
         return result
     }
 
+    func wasDown(after start: Int64, until end: Int64) -> Bool {
+        healths.reversed().prefix { $0.at > start }.contains { $0.state == .down && $0.at <= end }
+    }
+
     /// The last time before `at` that it went down, paused or was cut off, if it still was so then.
     func lossBefore(_ at: Int64) -> Change? {
         guard let last = healths.last(where: { $0.at <= at }), last.state != .starting else { return nil }

@@ -21,7 +21,9 @@ extension Model {
         case .samples(let fresh):
             for sample in fresh { world.samples[sample.node] = sample }
             world.elections.heard(fresh)
-        case .metrics, .timings, .frames, .time: break
+        case .frames(let frames): world.elections.heard(frames)
+        case .time(let time): world.elections.heard(time)
+        case .metrics, .timings: break
         case .clients(let news): world.clients.hear(news)
         case .canary(let writes): world.elections.heard(writes)
         case .isCanaryOn(let isOn): world.isCanaryOn = isOn
