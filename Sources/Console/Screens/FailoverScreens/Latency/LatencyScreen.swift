@@ -51,6 +51,13 @@ struct LatencyScreen: Screen {
                 .bad, "The workload found \(count) that broke the guarantees.", "Writes were lost, or reads were wrong."
             )
         }
+        let judged = judgedSeconds
+        if world.elections.time.wasSlowed(from: judged.lowerBound * 1_000_000, to: (judged.upperBound + 1) * 1_000_000)
+        {
+            return Sentence(
+                .neutral, "These figures were taken in slow motion. They show its delay, and not the cluster's speed.",
+                "These figures were taken in slow motion.", "Figures of slow motion")
+        }
         let trouble = presentTrouble
         guard trouble.tone != .bad || state.cursor != nil, let diagnosis = state.diagnosis else { return trouble }
         let text = LatencyText(diagnosis, latency, zone: timeZoneOffsetSeconds)
