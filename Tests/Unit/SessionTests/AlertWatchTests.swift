@@ -55,6 +55,21 @@ import Testing
         #expect(watch.window.isEmpty)
     }
 
+    @Test func slowMotionAddsNoRow() {
+        var watch = AlertWatch(now: Self.at(0))
+        var leaderless = Self.cluster()
+        leaderless.members[0].hearsLeader = false
+        watch.receive(.time(ClusterTime(mode: .held)), at: Self.at(1))
+        watch.receive(.cluster(leaderless), at: Self.at(2))
+        for row in 1...60 { watch.close(at: Self.at(Int64(row) * 10)) }
+        watch.receive(.time(ClusterTime(mode: .normal)), at: Self.at(605))
+        watch.close(at: Self.at(610))
+        #expect(watch.window.isEmpty)
+        watch.close(at: Self.at(620))
+        #expect(watch.window.count == 1 && watch.window[0].problems.count > 0)
+        #expect(watch.window[0].problems.allSatisfy { $0.kind == .unseen || $0.since ?? Self.at(0) > Self.at(600) })
+    }
+
     /// The alerts after four elections in two minutes, each a second after `cause`.
     private static func alerts(afterElectionsWith cause: ClusterEvent.Kind, termsEach: UInt64 = 1) -> [Alert.Rule] {
         var watch = AlertWatch(now: at(0))

@@ -112,6 +112,7 @@ struct Timeline {
 
     /// The real time until `takeArrivals` has something to do. nil: not without a change.
     func wait(at real: Instant) -> TimeSpan? {
+        if mode == .normal { return flights.isEmpty ? nil : .zero }
         let due = flights.first.flatMap { hasArrived($0, at: .distantFuture) ? $0.due : nil }
         return [due, step?.limit].compactMap(\.self).min().flatMap { realTime(for: max(.zero, $0 - now(real))) }
     }

@@ -1,0 +1,175 @@
+import Base
+import Foundation
+import QuarterdeckTestSupport
+import Raft
+import Testing
+
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
+@testable import QuarterdeckSimulation
+
+/// Compares the picture of Elections with the simulator's true state, after every step of generated runs.
+///
+/// The picture comes from a recording of the run: frames, the stream's format, the file's format, and the console's
+/// history. The truth comes from a second run of the seed, and from the simulator's own copy of each log.
+@Suite struct PictureTruthTests {
+    private static let origin: Int64 = 1_700_006_400_000_000
+    /// A calm node reports four times a second, after the next turn of any node.
+    private static let calmMicroseconds: Int64 = 250_000
+
+    private struct Truth: Equatable {
+        var role: Role
+        var term: UInt64
+        var vote: UInt64
+        var commit: UInt64
+        var last: UInt64
+        /// The terms of the last entries, backwards.
+        var terms: [UInt64?]
+
+        init(_ process: SimulatedNode.Process) {
+            let log = process.shadow
+            (role, term, vote) = (process.seen.role, log.hardState.term.rawValue, log.hardState.vote.rawValue)
+            (commit, last) = (process.seen.commit, log.last)
+            terms = (0..<min(12, last)).map { log.term(at: log.last - $0) }
+        }
+
+        func hasElectionState(of node: ClusterPicture.Node) -> Bool {
+            let roles: [Role: [ObservedRole]] = [
+                .follower: [.follower, .learner], .preCandidate: [.preCandidate], .candidate: [.candidate],
+                .leader: [.leader],
+            ]
+            return node.term?.rawValue == term && node.vote?.rawValue == vote
+                && roles[role, default: []].contains { $0 == node.frame?.role }
+        }
+
+        /// The node and the simulator forget old entries at different times.
+        func hasLog(of node: ClusterPicture.Node) -> Bool {
+            guard node.commit == commit, node.lastIndex == last else { return false }
+            return terms.enumerated().allSatisfy { back, term in
+                guard let shown = node.entry(at: last - UInt64(back)) else { return last - UInt64(back) < commit }
+                return term == nil || shown.term.rawValue == term
+            }
+        }
+    }
+
+    /// A console that plays the recording, up to any time.
+    private struct Player {
+        private(set) var history = ElectionHistory()
+        private(set) var frames: [NodeFrame] = []
+        private var cluster = ClusterState(name: "", kind: .playground)
+        private var events: ArraySlice<RecordedEvent>
+
+        init(seed: UInt64, profile: Profile, span: TimeSpan) throws {
+            let path = NSTemporaryDirectory() + "picture-\(UUID().uuidString).jsonl"
+            defer { unlink(path) }
+            try SimulationRecording(seed: seed, profile: profile, simulated: span).write(to: path)
+            let lines = try Data(contentsOf: URL(fileURLWithPath: path)).split(separator: 10).dropFirst()
+            events = try lines.map { try JSONDecoder().decode(RecordedEvent.self, from: $0) }[...]
+        }
+
+        mutating func play(until microseconds: Int64) {
+            while let next = events.first, next.at.milliseconds <= microseconds / 1_000 {
+                events.removeFirst()
+                switch next.event {
+                case .cluster(let state):
+                    cluster = state
+                    history.observe(state, at: next.at)
+                case .raft(let fresh): history.heard(fresh, cluster: cluster)
+                case .frames(let fresh):
+                    history.heard(fresh)
+                    frames += fresh
+                default: break
+                }
+            }
+        }
+    }
+
+    /// - Returns: the numbers of compared nodes, of those with an exact log, and of terms.
+    private static func compare(seed: UInt64, profile: Profile, seconds: Int64) throws -> [Int] {
+        let span = TimeSpan.seconds(seconds)
+        var player = try Player(seed: seed, profile: profile, span: span)
+        let simulation = Simulation(seed: seed, profile: profile)
+        simulation.span = span
+        var turned: Set<MemberID> = []
+        var links = LinkCounts()
+        simulation.observer = { _, event in
+            guard case .turned(let replica, _, _, _, _) = event else { return }
+            turned.insert(replica.id)
+        }
+        var past: [MemberID: [(at: Int64, truth: Truth)]] = [:]
+        var counts = (compared: 0, exact: 0, terms: Set<UInt64>())
+        while let next = simulation.queue.nextAt, next <= span.nanoseconds {
+            try #require(simulation.run(until: next, events: simulation.events + 1))
+            let now = origin + simulation.time / 1_000
+            for node in simulation.nodes {
+                guard let process = node.process else {
+                    past[node.id] = nil
+                    continue
+                }
+                if turned.remove(node.id) != nil { past[node.id, default: []].append((now, Truth(process))) }
+            }
+            // The picture has one state for each microsecond.
+            guard (simulation.queue.nextAt ?? .max) / 1_000 > simulation.time / 1_000 else { continue }
+            player.play(until: now)
+            for node in player.history.picture(at: now).nodes {
+                guard let states = past[node.id], let truth = states.last?.truth else { continue }
+                let place = "seed \(seed), \(now - origin) µs"
+                try #require(truth.hasElectionState(of: node), "\(place): \(truth) is drawn as \(node)")
+                counts.compared += 1
+                counts.terms.insert(truth.term)
+                if truth.hasLog(of: node) {
+                    counts.exact += 1
+                    continue
+                }
+                // Otherwise the picture is a true state of the last moments, and no election has happened since.
+                let shown = try #require(
+                    states.lastIndex { $0.truth.hasLog(of: node) }, "\(place): \(node) is invented")
+                let newest = past.values.compactMap(\.last?.at).max() ?? now
+                try #require(newest - states[shown + 1].at <= calmMicroseconds, "\(place): \(node) is old")
+            }
+        }
+        for frame in player.frames { links.take(frame) }
+        #expect(links.votesReceived.allSatisfy(links.votesSent.contains), "seed \(seed): a vote that no node sent")
+        return [counts.compared, counts.exact, counts.terms.count]
+    }
+
+    /// Every message of an election is reported, by its sender and its receiver.
+    private struct LinkCounts {
+        var votesSent: Set<FrameMessage> = []
+        var votesReceived: Set<FrameMessage> = []
+
+        mutating func take(_ frame: NodeFrame) {
+            for message in frame.messages {
+                switch message.kind {
+                case .voteRequest, .voteReply:
+                    if message.to == frame.node { votesReceived.insert(message) } else { votesSent.insert(message) }
+                default: break
+                }
+            }
+        }
+    }
+
+    private static func compare(_ profile: Profile, seeds: ClosedRange<UInt64>, seconds: Int64) async throws {
+        var sums = [0, 0, 0]
+        for seed in seeds {
+            // A run needs a large stack.
+            let counts: [Int] = try await withCheckedThrowingContinuation { continuation in
+                let thread = Thread {
+                    continuation.resume(with: Result { try compare(seed: seed, profile: profile, seconds: seconds) })
+                }
+                thread.stackSize = 8 << 20
+                thread.start()
+            }
+            sums = zip(sums, counts).map(+)
+        }
+        print("\(profile): \(sums[0]) nodes compared, \(sums[1]) with the log of that step, \(sums[2]) terms")
+        #expect(sums[0] > 100 * seeds.count && sums[2] > seeds.count)
+    }
+
+    @Test func aShortRunIsDrawnTruly() async throws { try await Self.compare(.ambush, seeds: 1...1, seconds: 3) }
+
+    @Test(arguments: [Profile.ambush, .swarm, .restarts])
+    func generatedRunsAreDrawnTruly(profile: Profile) async throws {
+        try await Self.compare(profile, seeds: 2...7, seconds: 20)
+    }
+}
