@@ -284,6 +284,8 @@ package final class ClusterSession: CommandRunner {
 
     private func shutDown() async {
         recorder.end()
+        // Services may need the cluster while they end.
+        _ = try? host?.changeTime(.normal)
         let workload = state.withLock { $0.workload }
         let canaryKey = canary.key
         let lesson = scenarios?.close()
