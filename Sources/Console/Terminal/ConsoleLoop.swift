@@ -21,6 +21,8 @@ package final class ConsoleLoop {
         static let input: Int64 = 33_000_000
     }
 
+    /// Monotonic nanoseconds. nil: nothing is animated.
+    private var nextAnimation: Int64?
     private let terminal: Terminal
     private let signals: SignalInbox
     private var mailbox: Mailbox
@@ -92,7 +94,15 @@ package final class ConsoleLoop {
             if end == nil, let opened = clusters.takeOpened() { go(to: opened) }
         }
         if let deadline = model.nextDeadline, deadline <= runner.now() { apply(.tick) }
+        animateIfDue()
         drawIfDue()
+    }
+
+    private func animateIfDue() {
+        let now = Clock.monotonicNanoseconds()
+        if let due = nextAnimation, now < due { return }
+        if nextAnimation != nil { apply(.animate) }
+        nextAnimation = model.isAnimated ? now + Model.animationMilliseconds * 1_000_000 : nil
     }
 
     private func take(from mailbox: Mailbox) -> [DataEvent] {
@@ -104,6 +114,7 @@ package final class ConsoleLoop {
     private func timeoutNanoseconds() -> Int64 {
         var timeout = Int64.max
         if let deadline = model.nextDeadline { timeout = runner.nanoseconds(until: deadline) }
+        if let nextAnimation { timeout = min(timeout, max(0, nextAnimation - Clock.monotonicNanoseconds())) }
         if needsFrame { timeout = min(timeout, max(0, frameDue() - Clock.monotonicNanoseconds())) }
         return timeout == .max ? -1 : timeout
     }

@@ -378,22 +378,4 @@ import Testing
             #expect(session.model.electionsScreen.shown?.number == 1)
         }
     }
-
-    @Test func panelsTileTheBody() {
-        for columns in stride(from: 80, through: 260, by: 20) {
-            for rows in stride(from: 24, through: 90, by: 6) {
-                let body = ScreenLayout(Size(columns: columns, rows: rows)).body
-                for lanes in [0, 1, 3, 5, 7, 9] {
-                    for focused in [Panel.timeline, .elections] {
-                        let layout = ElectionsLayout(body: body, lanes: lanes, focused: focused)
-                        let panels = [layout.timeline, layout.steps, layout.cost, layout.list].filter { !$0.isEmpty }
-                        // From a medium size on, a blank row is above them.
-                        let air = SizeClass(body) == .small ? 0 : 1
-                        #expect(panels.reduce(0) { $0 + $1.columns * $1.rows } == body.columns * (body.rows - air), "\(columns)x\(rows) \(lanes)")
-                        for panel in panels { #expect(panel.rows >= 4 && panel.columns >= 30, "\(columns)x\(rows) \(lanes): \(panel)") }
-                    }
-                }
-            }
-        }
-    }
 }

@@ -19,7 +19,7 @@ import Testing
         expectGolden(Scene.play(scene, Size(columns: 80, rows: 24)).grid.styleMap, "\(scene.rawValue)-80x24-styles")
     }
 
-    @Test(arguments: [Scene.overview, .keys, .watch, .help, .chaos, .chaosForm, .log, .elections])
+    @Test(arguments: [Scene.overview, .keys, .watch, .help, .chaos, .chaosForm, .log, .elections, .electionsSplit])
     func asciiScreenIsAsRecorded(scene: Scene) {
         let session = Scene.play(scene, Size(columns: 80, rows: 24), glyphs: .ascii)
         expectGolden(session.screen, "\(scene.rawValue)-80x24-ascii")

@@ -8,6 +8,7 @@ import Base
 enum Scene: String, CaseIterable {
     case first, overview, attached, node, keys, search, edit, conflict, delete, watch, help, helpKeys, palette, quit, lost
     case electionsEmpty, elections, electionsLive, electionsSteps, electionsCompare, electionsPolled, replay
+    case electionsSlow, electionsSplit, electionsReplaced, electionsPlayed
     case chaos, chaosQuiet, chaosForm, chaosLocked, scenario, log, logHeld, logAttached, mosaic
     case oneReached, noRights, majorityLost
     case clients, clientsAlone, clientsOutside, electionsPrograms, latencyPrograms
@@ -57,6 +58,15 @@ enum Scene: String, CaseIterable {
         case .electionsSteps:
             run(.elections, &s)
             s.press(KeyPress(.down), KeyPress(.down), KeyPress(.down), KeyPress(.down))
+        case .electionsSlow:
+            FrameScript.show(until: FrameScript.stranded, in: &s)
+            s.press(KeyPress(.down), KeyPress(.down), KeyPress(.enter))
+        case .electionsSplit: FrameScript.show(until: FrameScript.asking, in: &s)
+        case .electionsReplaced: FrameScript.show(until: FrameScript.replaced, in: &s)
+        case .electionsPlayed:
+            run(.electionsReplaced, &s)
+            s.press(KeyPress("p"))
+            for _ in 0..<210 { s.act(.animate) }
         case .electionsCompare:
             run(.elections, &s)
             s.press(KeyPress("b"), KeyPress(")"), KeyPress("c"))

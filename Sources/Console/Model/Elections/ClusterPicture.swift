@@ -23,7 +23,9 @@ package struct ClusterPicture: Hashable, Sendable {
         package var takesPart: Bool { !isOld && ![.down, .paused, .hung, .cutOff].contains(state) }
         package var isVoter: Bool { state != .learner && frame?.role != .learner }
 
-        package func entry(at index: UInt64) -> EntryID? { frame?.term(at: index).map { .init(index: index, term: $0) } }
+        package func entry(at index: UInt64) -> EntryID? {
+            frame?.term(at: index).map { .init(index: index, term: $0) }
+        }
         package func has(_ entry: EntryID) -> Bool { frame?.term(at: entry.index) == entry.term }
     }
 

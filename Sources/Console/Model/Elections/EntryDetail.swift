@@ -65,7 +65,8 @@ extension ClusterPicture {
         let others = nodes.filter { $0.id != node.id && $0.state != .cutOff }.compactMap(\.frame)
         guard !others.isEmpty else { return nil }
         // Logs can begin to differ only where a run begins or a log ends.
-        let edges = [frame.commit + 1] + frame.runs.map(\.first)
+        let edges =
+            [frame.commit + 1] + frame.runs.map(\.first)
             + others.flatMap { [$0.lastIndex + 1] + $0.runs.map(\.first) }
         let first = edges.filter { index in
             guard index > frame.commit, let term = frame.term(at: index) else { return false }

@@ -46,6 +46,10 @@ public struct Model: Sendable {
         if let wanted = shownScreen.due(in: self) { due = min(due, wanted) }
         return max(due, now.advanced(byMilliseconds: 1))
     }
+
+    /// The real time between two `.animate` actions, which the runtime sends while `isAnimated` is true.
+    package static let animationMilliseconds: Int64 = 50
+    package var isAnimated: Bool { shownScreen.isAnimated(in: self) }
 }
 
 extension Model: ConsoleUser {

@@ -66,6 +66,9 @@ package protocol Screen: ConsoleUser, Sendable {
     mutating func settle()
     /// When time will bring something about; nil: nothing waits.
     var due: Moment? { get }
+    /// It plays something at the user's pace, and wants `animate` regularly, also while a recording is paused.
+    var isAnimated: Bool { get }
+    mutating func animate()
 
     /// Where its panels are. Those that have no room are empty or missing.
     func places(_ body: Rect) -> [(panel: Panel, rect: Rect)]
@@ -102,6 +105,8 @@ extension Screen {
     package mutating func advance() {}
     package mutating func settle() {}
     package var due: Moment? { nil }
+    package var isAnimated: Bool { false }
+    package mutating func animate() {}
     package var sentence: Sentence { clusterSentence }
     package func hint(of verb: Verb) -> String? { nil }
 
@@ -141,6 +146,8 @@ extension Screen {
             screen.fitLists()
         }
     }
+    package static func isAnimated(in model: Model) -> Bool { seen(in: model).isAnimated }
+    package static func animate(in model: inout Model) { act(in: &model) { $0.animate() } }
     package static func due(in model: Model) -> Moment? { seen(in: model).due }
     package static func obstacle(to verb: Verb, in model: Model) -> String? { obstacles(in: model)(verb) }
     /// Answers for many verbs with one copy of the screen.

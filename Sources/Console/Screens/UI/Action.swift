@@ -13,6 +13,8 @@ public enum Action: Sendable {
     case focused(Bool)
     /// Time passed: at least once a second for the clock, and when `Model.nextDeadline` is due.
     case tick
+    /// The next picture of an animation is due. It does not depend on the clock, which a paused recording stops.
+    case animate
     case data(DataEvent)
     /// The colours that `ConsoleCommand.useTheme` asked for.
     case theme(Theme)

@@ -54,15 +54,17 @@ extension Model {
         let kind = replay != nil ? "recording" : cluster.file != nil ? "snapshot" : cluster.kind == .playground ? "playground" : "attached"
         let modeStyle = ink(mode == .readWrite ? .ok : .warn, .bold)
         let mark = cluster.colour?.slot ?? .accent
+        // The warning of slow motion needs the room.
+        let isSlowed = elections.time.now.mode != .normal
         var left: [Span]
-        if isWide {
+        if isWide, !isSlowed || rect.columns >= 150 {
             left = [Span("◆ ", ink(mark)), Span("quarterdeck", ink(.headerText, .bold)), Span("   ", ink(.faint))]
             // A playground that was not given a name is called one: say it once.
             if cluster.name != kind { left += [Span(Format.fitted(cluster.name, 24), cluster.colour == nil ? ink(.headerText) : ink(mark, .bold)), Span(" ▸ ", ink(.faint))] }
             left += [Span(kind, ink(.headerText)), Span(cluster.engine.map { " · \($0)" } ?? "", ink(.dim)), Span(" ▸ ", ink(.faint)),
                     Span(cluster.members.isEmpty ? "…" : Format.plural(Int64(cluster.members.count), "node"), ink(.headerText)), Span("   ", ink(.faint)), Span(modeText, modeStyle)]
             if rect.columns >= 150, let version = cluster.serverVersion, version != cluster.engine { left.append(Span("   \(version)", ink(.dim))) }
-        } else if isNarrow {
+        } else if isNarrow || isSlowed {
             // The colour shows the kind.
             left = [Span("◆ ", ink(.accent)), Span(Format.fitted(cluster.name, 12), ink(.headerText, .bold)), Span(" ", ink(.faint)), Span(modeText, modeStyle)]
         } else {
@@ -71,6 +73,11 @@ extension Model {
         }
         if !faults.isEmpty { left += [Span(isWide ? "   " : " ", ink(.faint)), Span(isNarrow ? "▲\(faults.count)" : "CHAOS \(faults.count) on", ink(.warn, .bold))] }
         left += renewingSpans.map { Span($0.text, $0.style.on(background)) }
+        // The leader stays in sight.
+        let room = rect.columns - left.cellWidth - (isNarrow ? 2 : 16)
+        if let notice = timeNotices.first(where: { $0.cellWidth <= room - (isSlowed ? 0 : 9) }) {
+            left += [Span("  ", ink(.faint)), Span(notice, isSlowed ? ink(.warn, .bold) : ink(.dim))]
+        }
         let end = canvas.spans(left, rect.column, rect.row, width: rect.columns)
 
         // Right: items with a priority; the least important are shed first.

@@ -16,6 +16,7 @@ public func update(_ model: inout Model, _ action: Action, at now: Moment) -> [C
     case .resized(let size): model.world.resize(to: size)
     case .focused(let isFocused): model.isFocused = isFocused
     case .tick: break
+    case .animate: model.shownScreen.animate(in: &model)
     case .data(let event): model.receive(event)
     case .theme(let theme):
         model.theme = theme

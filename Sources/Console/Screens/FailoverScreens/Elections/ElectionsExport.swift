@@ -33,6 +33,7 @@ extension ElectionsScreen {
         out.member("leader", name(election.leader))
         out.member("cause", election.causeText)
         out.member("exact", !election.isOutline)
+        if election.isSlowed { out.member("slowMotion", true) }
         out.member("toleranceMicroseconds", election.toleranceMilliseconds.map { $0 * 1_000 })
         out.member("votes", election.votes > 0 ? Int64(election.votes) : nil)
         out.member("voters", election.voters > 0 ? Int64(election.voters) : nil)

@@ -1,7 +1,8 @@
 import QuarterdeckModel
 import QuarterdeckScreenKit
 
-/// How leaders were lost and found: lanes over time, and each election with its steps and what it cost.
+/// How leaders were lost and found: the nodes and their messages, lanes over time, and each election with its steps
+/// and its cost.
 struct ElectionsScreen: Screen {
     var state: ElectionsState
     let world: World
@@ -9,11 +10,13 @@ struct ElectionsScreen: Screen {
     var console: Console
 
     static let id = ViewID.elections
-    static let panels: [Panel] = [.timeline, .steps, .cost, .elections]
+    static let panels: [Panel] = [.nodes, .messages, .timeline, .steps, .cost, .elections]
     static let mainPanel = Panel.elections
     static let contexts: [Context] = [.elections]
     static let lists: [Panel: PanelList<ElectionsScreen>] = [
         .steps: PanelList(\.state.steps, head: 0, resting: .marked), .elections: PanelList(\.state.list.cursor, resting: .marked),
+        .nodes: PanelList(\.console.members.cursor, hasFoot: true, resting: .marked),
+        .messages: PanelList(\.state.messages.cursor, head: 0, resting: .marked),
     ]
     static let initial = ElectionsState()
 
@@ -28,11 +31,28 @@ struct ElectionsScreen: Screen {
         return (own.verb as? ElectionsVerb).flatMap { obstacle(to: $0) }
     }
 
-    /// The timeline moves by columns.
-    var due: Moment? { state.right == nil ? now.advanced(byMilliseconds: max(250, state.perColumn / 1_000)) : nil }
+    /// Timers and messages move smoothly in slow motion and during an election. Otherwise only the timeline moves,
+    /// by columns.
+    var due: Moment? {
+        let isRunning = timeMode == .slow || timeMode == .normal && elections.pending != nil
+        if isRunning, state.step == nil, picture.hasFrames {
+            return now.advanced(byMilliseconds: Model.animationMilliseconds)
+        }
+        return state.right == nil ? now.advanced(byMilliseconds: max(250, state.perColumn / 1_000)) : nil
+    }
+
+    func hint(of verb: Verb) -> String? {
+        guard case .own(let own) = verb, timeMode != .normal else { return nil }
+        return switch own.verb as? ElectionsVerb {
+        case .slowMotion: timeMode == .slow ? "normal" : "slow"
+        case .holdTime: isHeld ? "run" : "hold time"
+        default: nil
+        }
+    }
 }
 
 extension Panel {
+    static let messages = Panel("messages")
     static let timeline = Panel("timeline")
     static let steps = Panel("steps")
     static let cost = Panel("cost")

@@ -1,3 +1,4 @@
+import QuarterdeckModel
 import QuarterdeckScreenKit
 
 /// The part of the timeline and the election that the person looks at.
@@ -22,6 +23,19 @@ struct ElectionsState: Hashable, Sendable {
     /// The election that is compared with the shown one; nil: the median of all.
     var compared: Int?
 
+    /// The nodes, their messages and their votes at the moment that is shown. `settle` derives them.
+    var picture = ClusterPicture()
+    var traffic: [Transit] = []
+    var ballots: [Ballot] = []
+    var messages = ListPanel<UInt64>()
+    /// The open entry. It stays open when its node loses it.
+    var entry: EntryID?
+    /// The ticks since a replay has reached the selected step. nil: the election is not being played.
+    var playedTicks: Int?
+    /// The time ran slowly before it was held.
+    var runsSlowly = false
+    var experiment: Experiment?
+
     /// Microseconds a column.
     static let zooms: [Int64] = [
         100, 200, 300, 500, 700, 1_000, 2_000, 3_000, 5_000, 7_000, 10_000, 15_000, 25_000, 50_000, 100_000, 250_000, 500_000, 1_000_000, 2_500_000, 5_000_000, 15_000_000,
@@ -29,6 +43,7 @@ struct ElectionsState: Hashable, Sendable {
     ]
     /// A failover of a second is ten columns.
     static let liveZoom = zooms.firstIndex(of: 100_000)!
+    static let slowZoom = zooms.firstIndex(of: 500_000)!
 
     init() { steps.isUnmarked = true }
 

@@ -5,6 +5,9 @@ import QuarterdeckWidgets
 extension ElectionsScreen {
     func draw(_ canvas: inout Canvas, _ body: Rect) {
         let layout = layout
+        drawNodes(&canvas, layout.nodes)
+        drawMessages(&canvas, layout.messages)
+        drawDetail(&canvas, layout.detail)
         if let compared = elections.election(state.compared), let shown, compared.number != shown.number { drawComparison(&canvas, layout.timeline, shown, compared) } else { drawTimeline(&canvas, layout.timeline) }
         drawSteps(&canvas, layout.steps)
         drawCost(&canvas, layout.cost)
@@ -15,19 +18,40 @@ extension ElectionsScreen {
 
     // MARK: The sentence
 
-    /// The cost of the election for the clients. Trouble that lasts is more important than an election that is over.
+    /// An election that is under way in the picture comes first. The news of the logs replace the second line.
     var sentence: Sentence {
+        let news = logNews.map { Sentence.Line(tone: .warning, texts: $0) }
+        if let election = moment == nil ? elections.pending : shown, let line = headline(of: election) {
+            return Sentence(line: line, next: news ?? Sentence.Line(tone: .neutral, texts: story(of: election)))
+        }
+        var sentence = reportSentence
+        guard let news else { return sentence }
+        // A first line that needs both rows would hide the news.
+        if !sentence.line.texts.contains(where: { $0.cellWidth <= size.columns - 2 * Rect.marginColumns }) || isSmall {
+            return Sentence(line: news, next: sentence.line)
+        }
+        sentence.next = news
+        return sentence
+    }
+
+    /// The cost of the election for the clients. Trouble that lasts is more important than an election that is over.
+    private var reportSentence: Sentence {
         let sentence = clusterSentence
         guard sentence.tone != .bad, let election = state.selection == nil ? elections.pending : shown else {
             guard sentence.next == nil, let last = elections.elections.last(where: { $0.cause != .firstLeader }) else { return sentence }
             var result = sentence
-            result.next = Sentence.Line(tone: .neutral, texts: ["Last election \(Format.age(milliseconds: (elections.clock - last.end) / 1_000)) ago: \(name(last.previous)) → \(name(last.leader))\(last.noLeader.map { ", no leader for \(Format.exact($0))" } ?? "")."])
+            let age = Format.age(milliseconds: (elections.clock - last.end) / 1_000)
+            let gap = last.noLeader.map { ", no leader for \(Format.exact($0))" } ?? ""
+            let mark = last.isSlowed ? ", in slow motion" : ""
+            let text = "Last election \(age) ago: \(name(last.previous)) → \(name(last.leader))\(gap)\(mark)."
+            result.next = Sentence.Line(tone: .neutral, texts: [text])
             return result
         }
         guard election.electedAt != nil else {
             return Sentence(.bad, "No leader for \(Format.span(milliseconds: (elections.clock - election.lostAt) / 1_000)): writes wait.", next: Sentence.Line(tone: .neutral, texts: story(of: election)))
         }
         if election.cause == .firstLeader { return Sentence(.good, "\(name(election.leader)) leads term \(election.term), the first leader of this session.", "\(name(election.leader)) leads term \(election.term).") }
+        if election.isSlowed { return slowedSentence(of: election) }
         if election.check?.lost ?? 0 == 0, let line = programSentence(of: election) {
             return Sentence(line: line, next: Sentence.Line(tone: .neutral, texts: story(of: election)))
         }
@@ -45,6 +69,25 @@ extension ElectionsScreen {
         let tail = rest.isEmpty ? "" : " \(rest.joined(separator: failed == 0 || lost ?? 0 == 0 ? ", and " : ", "))."
         let isLong = election.noWrites ?? 0 >= Self.longWaitMicroseconds
         return Sentence(lost ?? 0 > 0 ? .bad : failed > 0 || isLong ? .warning : .good, "\(wait).\(tail)", "\(wait).", next: Sentence.Line(tone: .neutral, texts: story(of: election)))
+    }
+
+    /// Programs wait in real time, so their figures are marked.
+    private func slowedSentence(of election: Election) -> Sentence {
+        let story = Sentence.Line(tone: .neutral, texts: story(of: election))
+        if var line = programSentence(of: election) {
+            line.texts = line.texts.map { "In slow motion: " + $0 }
+            return Sentence(line: line, next: story)
+        }
+        let leads = "\(name(election.leader)) leads"
+        let after = "after \(Format.exact(nodesTime(of: election))) by the nodes' clocks"
+        let real = Format.span(milliseconds: (election.noLeader ?? 0) / 1_000)
+        return Sentence(
+            .neutral, "\(leads) \(after): \(real) in slow motion.", "\(leads) \(after).", leads + ".", next: story)
+    }
+
+    /// The time without a leader, by the nodes' clocks.
+    private func nodesTime(of election: Election) -> Int64 {
+        elections.time.nodeMicroseconds(from: election.lostAt, to: election.electedAt ?? elections.clock)
     }
 
     /// The usual time limit of a request.
@@ -141,8 +184,13 @@ extension ElectionsScreen {
             Column("", 8, rank: 0, isFlexible: true) { .text(steps[$0].text, steps[$0].slot == .dim ? .dim : .text) },
         ]
         drawList(
-            &canvas, rect, .steps, title: [Span("Steps", .title, .bold)], right: steps.isEmpty ? [] : [Span("↑↓", .key, .bold), Span(" follow them above", .dim)],
+            &canvas, rect, .steps, title: [Span("Steps", .title, .bold), Self.slowMark(election)],
+            keys: steps.isEmpty ? [] : Self.marked(panel == .nodes ? "`p` play" : "`↑↓` follow  `p` play"),
             Table(steps.indices, columns, empty: [[Span(empty, .dim)]]))
+    }
+
+    private static func slowMark(_ election: Election?) -> Span {
+        Span(election?.isSlowed == true ? " in slow motion" : "", .warn)
     }
 
     // MARK: Cost
@@ -158,9 +206,13 @@ extension ElectionsScreen {
 
     private func drawCost(_ canvas: inout Canvas, _ rect: Rect) {
         guard !rect.isEmpty else { return }
-        let other = elections.election(state.compared).flatMap { $0.number == shown?.number ? nil : $0 }, count = elections.elections.count { $0.cause != .firstLeader }
+        let other = elections.election(state.compared).flatMap { $0.number == shown?.number ? nil : $0 }
+        let count = elections.changes.count { !$0.isSlowed }
         let isWide = rect.columns >= 44, hasReference = isWide && (other != nil || count > 1)
-        let inside = canvas.panel(rect, isFocused: panel == .cost, title: [Span("Cost", .title, .bold)], right: hasReference ? [Span(other.map { "right: election \($0.number)" } ?? "right: median of \(count) elections", .dim)] : [])
+        let reference = other.map { "right: election \($0.number)" } ?? "right: median of \(count) elections"
+        let inside = canvas.panel(
+            rect, isFocused: panel == .cost, title: [Span("Cost", .title, .bold), Self.slowMark(shown)],
+            right: hasReference ? [Span(reference, .dim)] : [])
         guard let election = shown else { return drawPlaceholder(&canvas, inside, "The cost of each election for the clients.") }
         let referenceWidth = hasReference ? 12 : 0
         var row = inside.row
@@ -200,6 +252,10 @@ extension ElectionsScreen {
             Cost(title: "lost writes", text: count(election.check?.lost), slot: election.check?.lost ?? 0 > 0 ? .bad : .ok, reference: count(other?.check?.lost)),
             Cost(title: "acknowledged and checked", text: count(election.check?.checked), slot: .dim),
         ]
+        if election.isSlowed {
+            let own = Cost(title: "no leader, by the nodes' clocks", text: Format.exact(nodesTime(of: election)))
+            list.insert(own, at: 0)
+        }
         if election.votes > 0 { list.append(Cost(title: "votes", text: "\(election.votes) of \(election.voters)", slot: .dim)) }
         if election.splitVotes > 0 { list.append(Cost(title: "split votes", text: count(election.splitVotes), slot: .warn)) }
         if SizeClass(bodyRect) == .large, !election.isOutline {
@@ -224,10 +280,14 @@ extension ElectionsScreen {
             },
             Column("CAUSE", 20, rank: 4, isFlexible: true) { .text(cause(of: $0) + ($0.splitVotes > 0 ? ", split vote ×\($0.splitVotes)" : ""), .dim) },
             Column("NO LEADER", 10, .right, rank: 1) { election in
+                if election.isSlowed { return .text("slowed", .warn) }
                 if election.electedAt == nil { return .text(Format.span(milliseconds: (elections.clock - election.lostAt) / 1_000), .bad) }
                 return election.cause == .firstLeader ? .empty : exact(election.noLeader, isRough: election.toleranceMilliseconds != nil, .dim)
             },
-            Column("NO WRITES", 10, .right, rank: 3) { $0.cause == .firstLeader ? .empty : exact($0.noWrites, isRough: $0.toleranceMilliseconds != nil) },
+            Column("NO WRITES", 10, .right, rank: 3) { election in
+                if election.cause == .firstLeader || election.isSlowed { return .empty }
+                return exact(election.noWrites, isRough: election.toleranceMilliseconds != nil)
+            },
             Column("FAILED", 6, .right, rank: 6) { election in
                 let counts = impacts(of: election).map(\.failedCount) + [election.clients?.failed].compactMap(\.self)
                 let sum = counts.reduce(0, +)

@@ -5,8 +5,16 @@ import QuarterdeckWidgets
 /// Roles, votes, clients and phases on one time axis. It shows the present, or one election over the whole width.
 extension ElectionsScreen {
     var layout: ElectionsLayout {
-        let lanes = elections.lanes.count + programLanes.count
-        return ElectionsLayout(body: bodyRect, lanes: lanes, focused: panel, enlarged: enlargedPanel)
+        let contents = ElectionsLayout.Contents(
+            subject: subject, nodes: elections.lanes.count, clientLanes: programLanes.count + 1,
+            detailRows: detailRows, hasMessages: picture.hasFrames)
+        return ElectionsLayout(body: bodyRect, contents, focused: panel, enlarged: enlargedPanel)
+    }
+
+    private var subject: ElectionsLayout.Subject {
+        if state.step != nil, picture.hasFrames { return .step }
+        guard panel == .nodes || panel == .messages else { return .report }
+        return timeMode == .normal ? .present : .slowMotion
     }
 
     // MARK: Time and columns

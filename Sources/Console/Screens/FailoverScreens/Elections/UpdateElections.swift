@@ -7,6 +7,7 @@ enum ElectionsVerb: ScreenVerb {
     case zoomIn, zoomOut, earlier, later, hold
     case bookmark, compare, export, record
     case killLeader, pauseLeader, cutOffLeader, restartDown, moveLeader, healAll, canary
+    case play, experiment, slowMotion, holdTime, stepTime, dropMessage, fireTimer, killNode, writeEntry
 }
 
 extension ElectionsScreen {
@@ -27,7 +28,25 @@ extension ElectionsScreen {
         ElectionsVerb.row(.moveLeader, "move-leader", .elections, "L", "move", "move leadership to the most up-to-date follower", rank: 17),
         ElectionsVerb.row(.healAll, "heal-all", .elections, "H", "heal", "end every fault that is on", rank: 23),
         ElectionsVerb.row(.canary, "canary", .elections, "C", "canary", "switch the canary on or off: small writes that show what clients feel", rank: 16),
+    ] + pictureEntries
+
+    private static let pictureEntries: [CatalogueEntry] = [
+        row(.play, "play-election", "p", "play", "play this election again in the picture, step by step", 12),
+        row(.experiment, "experiment", "e", nil, "guide me to a split vote, a short log, a vanishing write", 30),
+        row(.slowMotion, "slow-motion", "S", "slow", "slow the nodes' time to a tenth, or return to normal speed", 20),
+        row(.holdTime, "hold-time", "Z", "hold time", "hold the nodes' time, or let it run again", 27),
+        row(.stepTime, "step-time", "A", nil, "advance the nodes' time to the next message, and hold it", 28),
+        row(.dropMessage, "drop-message", "D", nil, "drop the selected message on its way", 29),
+        row(.fireTimer, "fire-timer", "F", nil, "let the election timer of the selected node run out now", 29),
+        row(.killNode, "kill-selected", "O", nil, "kill the selected node", 29),
+        row(.writeEntry, "write-entry", "E", nil, "write one entry through the selected node", 29),
     ]
+
+    private static func row(
+        _ verb: ElectionsVerb, _ name: String, _ key: KeyPress, _ hint: String?, _ help: String, _ rank: Int
+    ) -> CatalogueEntry {
+        ElectionsVerb.row(verb, name, .elections, key, hint, help, rank: rank)
+    }
 }
 
 extension ElectionsScreen {
@@ -78,14 +97,20 @@ extension ElectionsScreen {
             if cluster.kind == .attached { return Self.ownNodesOnly }
             return faults.isEmpty ? "no fault is on" : nil
         case .canary: return cluster.members.isEmpty ? "no node yet" : nil
+        case .play, .experiment, .slowMotion, .holdTime, .stepTime, .dropMessage, .fireTimer, .killNode, .writeEntry:
+            return obstacleInPicture(to: verb)
         }
     }
 
     mutating func perform(_ verb: Verb) {
+        // An election that has just ended gives way to the present, unless the key is about it.
+        if state.passing != nil, verb == .open && panel == .nodes || state.entry != nil { follow() }
         state.passing = nil
         switch verb {
-        case .left: pan(-1)
-        case .right: pan(1)
+        case .left: if let entry = state.entry { openEntry(near: entry.index - 1) } else { pan(-1) }
+        case .right: if let entry = state.entry { openEntry(near: entry.index + 1) } else { pan(1) }
+        case .open where panel == .nodes: if state.entry == nil { openEntry() } else { state.entry = nil }
+        case .open where panel == .messages: break
         case .open:
             if panel == .elections { panel = .steps }
             show(shown)
@@ -143,12 +168,15 @@ extension ElectionsScreen {
         case .healAll: healAll()
         case .canary:
             if !isCanaryOn, cluster.kind == .attached { askToWrite("canary", "It writes one small key of its own many times a second,") { $0.switchCanary() } } else { switchCanary() }
+        case .play, .experiment, .slowMotion, .holdTime, .stepTime, .dropMessage, .fireTimer, .killNode, .writeEntry:
+            performInPicture(verb)
         }
     }
 
     // MARK: Moving
 
     mutating func settle() {
+        defer { settlePicture() }
         state.list.show(elections.listed.map(\.number))
         guard let shown else { return }
         state.list.select(shown.number)
@@ -158,7 +186,10 @@ extension ElectionsScreen {
     }
 
     mutating func moved(in panel: Panel) {
+        if panel == .nodes, let entry = state.entry { openEntry(near: entry.index) }
+        guard panel != .nodes, panel != .messages else { return }
         state.passing = nil
+        state.playedTicks = nil
         if panel == .elections {
             // Above the newest: back to now.
             if state.list.beyond < 0 { return follow() }
@@ -167,6 +198,8 @@ extension ElectionsScreen {
         } else if let election = shown, let step = state.step {
             let steps = elections.steps(of: election)
             guard steps.indices.contains(step) else { return }
+            // The picture needs the timeline's place in a narrow window.
+            if self.panel == .timeline, picture.hasFrames, !isSmall, !isEnlarged { self.panel = .steps }
             // The timeline is held still while the person follows the steps.
             if state.selection == nil { state.selection = election.number }
             let width = Int64(timelineWidth) * state.perColumn, right = state.right ?? elections.clock
@@ -176,6 +209,7 @@ extension ElectionsScreen {
     }
 
     private mutating func selectElection(_ rows: Int) {
+        if panel == .nodes || panel == .messages { panel = .timeline }
         // The newest election is shown already, but its row has no mark in the other panels.
         if state.selection == nil, rows > 0, panel != .elections { return show(shown) }
         state.list.cursor.move(by: rows)
@@ -219,6 +253,7 @@ extension ElectionsScreen {
         state.selection = nil
         state.passing = nil
         state.step = nil
+        state.playedTicks = nil
     }
 
     private mutating func pan(_ direction: Int64) {
@@ -266,13 +301,22 @@ extension ElectionsScreen {
     /// One step back inside the view; false when there is none.
     mutating func stepBack() -> Bool {
         if state.compared != nil { state.compared = nil; return true }
+        if state.entry.take() != nil { return true }
+        state.playedTicks = nil
         if state.step != nil { state.step = nil; return true }
-        if state.right != nil || state.selection != nil { follow(); return true }
-        if panel != .timeline { panel = .timeline; return true }
+        if state.right != nil || state.selection != nil || panel != .nodes {
+            follow()
+            panel = .nodes
+            return true
+        }
+        if state.experiment.take() != nil { return true }
         return false
     }
 
-    func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] { [(.steps, layout.steps), (.elections, layout.list)] }
+    func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
+        let layout = layout
+        return [(.nodes, layout.nodes), (.messages, layout.messages), (.steps, layout.steps), (.elections, layout.list)]
+    }
 
     mutating func point(at position: Position, step: Int, in body: Rect) {
         state.passing = nil

@@ -130,8 +130,11 @@ extension ClusterReader {
 
     /// Whether a key that is refused for this reason can never work in this session. Hints leave such keys out.
     package func isLasting(_ reason: String) -> Bool {
-        reason == readOnlyReason || reason == Self.playgroundOnly || reason == Self.ownNodesOnly || faultSupport.reasons.values.contains(reason)
+        reason == readOnlyReason || [Self.playgroundOnly, Self.ownNodesOnly, Self.embeddedOnly].contains(reason)
+            || faultSupport.reasons.values.contains(reason)
     }
+
+    package static var embeddedOnly: String { "this needs a playground whose nodes run inside the console" }
 
     /// Why a fault cannot be switched on now; nil: it can.
     package func obstacle(to fault: Fault) -> String? {

@@ -56,6 +56,14 @@ extension Glossary {
             "There were several candidates at the same time, and none got a majority. Each waits for a random time before it tries again, so the next round usually has a winner.",
         "heartbeat | heartbeats":
             "A short message by which the leader shows the others that it works, ten times a second unless set otherwise. Its row has dots while they were sent.",
+        "slow motion | SLOW MOTION | TIME HELD":
+            "The nodes' clocks run at a tenth of their speed or stand still, and each message travels for 50 ms of "
+            + "their time. Programs keep their own clocks, so their calls may time out.",
+        "log | LOG | @elections":
+            "The end of each node's log: a column is an index, and a cell shows the term of that entry. Brackets mark "
+            + "entries that the node does not know to be committed.",
+        "last entry | LAST ENTRY | @elections":
+            "The index of the newest entry in the member's log. It may not be committed yet.",
         "lane | @elections":
             "A program, the canary or the workload over time: ─ no call waited, ╌ it waited, ✕ a call failed. "
             + "Programs are measured at the nodes, which cannot see a call that waits for a connection.",
@@ -78,7 +86,7 @@ extension Glossary {
     private static let log: KeyValuePairs = [
         "log entry | entry | entries":
             "One change, with its number in the order that the leader gave it. All members carry out the same entries in the same order, and so hold the same data.",
-        "commit | committed | COMMIT | commit index":
+        "commit | committed | COMMIT | COMMITTED | commit index":
             "An entry is committed when a majority has it on disk: from then on no election can undo it. The number is that of the last entry which the member knows to be committed.",
         "applied | APPLIED | applied index | INDEX | raft index":
             "The last entry that the member has carried out in its own copy of the data. Answers that it gives without asking the others are as old as that.",

@@ -1,0 +1,110 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The panel beside the messages: the open entry, or else the votes by term.
+extension ElectionsScreen {
+    private static let shownTerms = 3
+
+    var detailRows: Int {
+        if state.entry != nil { return 3 }
+        let ballots = state.ballots
+        let isWorthIt = ballots.count > 1 || ballots.contains { $0.candidates.count > 1 }
+        // A small window has room for one panel.
+        return isWorthIt && !isSmall ? min(ballots.count, Self.shownTerms) + 1 : 0
+    }
+
+    func drawDetail(_ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty else { return }
+        if let entry = state.entry { drawEntry(entry, &canvas, rect) } else { drawVotes(&canvas, rect) }
+    }
+
+    // MARK: An entry
+
+    private func drawEntry(_ id: EntryID, _ canvas: inout Canvas, _ rect: Rect) {
+        let title = [Span("Entry \(Format.count(id.index))", .title, .bold), Span(" of term \(id.term)", .dim)]
+        let keys = Self.marked(replay == nil ? "`←→` others  `Esc` close" : "`h` `l` others  `Esc` close")
+        let hasRoom = (title + keys).cellWidth + 10 <= rect.columns
+        let inside = canvas.panel(rect, title: title, keys: hasRoom ? keys : [])
+        let detail = elections.detail(of: id, in: picture)
+        let lines = [(content(of: detail), Slot.text), (copies(of: detail), .dim), fate(of: detail)]
+        for (row, (texts, slot)) in zip(inside.row..<inside.endRow, lines) {
+            let text = texts.first { $0.cellWidth <= inside.columns } ?? texts.last ?? ""
+            canvas.text(text, inside.column, row, width: inside.columns, .ink(slot))
+        }
+    }
+
+    /// `put /orders/8812`
+    static func call(of entry: FrameEntry) -> String {
+        let key = Format.fitted(ClientText.safe(entry.key), 40)
+        return ClientText.safe(entry.operation) + (key.isEmpty ? "" : " " + key)
+    }
+
+    private func content(of detail: EntryDetail) -> [String] {
+        guard let entry = detail.entry else {
+            return ["The nodes describe only their newest entries.", "Its content is not reported."]
+        }
+        let call = Self.call(of: entry)
+        guard entry.proposer != .none else { return ["\(call), written by the cluster itself", call] }
+        let node = name(of: entry.proposer)
+        guard let waiter = detail.waiter else { return ["\(call), sent to \(node). No caller waits for it.", call] }
+        let caller = waiter.isEmpty ? "its caller" : ClientText.safe(waiter)
+        return ["\(call), sent to \(node): \(caller) still waits.", "\(call): \(caller) waits.", call]
+    }
+
+    private func copies(of detail: EntryDetail) -> [String] {
+        func names(_ nodes: [MemberID]) -> String { Format.list(nodes.map(name(of:))) }
+        let writing = detail.writing.isEmpty ? "" : " \(names(detail.writing)): not on disk yet."
+        guard !detail.stored.isEmpty else { return ["No node has it on disk." + writing, "No node has it on disk."] }
+        let share = "\(detail.stored.count) of \(picture.nodes.count) nodes"
+        let whole = "Stored on \(names(detail.stored)): \(share)."
+        return [whole + writing, whole, "Stored on \(share)."]
+    }
+
+    private func fate(of detail: EntryDetail) -> ([String], Slot) {
+        switch detail.fate {
+        case .committed: return (["Committed: every later leader has it.", "Committed."], .ok)
+        case .open:
+            let need = "Not committed yet: the leader needs it on \(picture.quorum) nodes."
+            return ([need, "Not committed yet."], .warn)
+        case .overruled(let node):
+            let other = name(of: node)
+            return (
+                ["\(other) has committed other entries, so this one will be replaced.", "It will be replaced."], .warn
+            )
+        case .gone:
+            guard let leader = detail.loss?.leader else { return (["Gone. It was never committed."], .bad) }
+            let whole = "Replaced by the log of \(name(of: leader)). It was never committed."
+            return ([whole, "Replaced. It was never committed."], .bad)
+        }
+    }
+
+    // MARK: Votes
+
+    private func drawVotes(_ canvas: inout Canvas, _ rect: Rect) {
+        let ballots = state.ballots
+        let earlier = ballots.count - Self.shownTerms
+        let right = earlier > 0 ? Format.plural(Int64(earlier), "earlier term") : "\(picture.quorum) votes win"
+        var inside = canvas.panel(rect, title: [Span("Votes by term", .title, .bold)], right: [Span(right, .dim)])
+        let voters = picture.nodes.filter(\.isVoter)
+        let width = min(10, voters.map(\.name.cellWidth).max() ?? 2) + 1
+        var columns = [Column<Ballot>("TERM", 5, rank: 0) { .text("\($0.term)") }]
+        columns += voters.map { voter in
+            Column(Format.fitted(voter.name, width), width, rank: 1) { ballot in
+                guard let choice = ballot.votes[voter.id] else { return .text("·", .faint) }
+                return .tail(name(of: choice), .ink(choice == voter.id ? .candidate : .text))
+            }
+        }
+        columns.append(
+            Column("", 10, rank: 0, isFlexible: true) { ballot in
+                switch ballot.outcome {
+                case .open: .text("open", .dim)
+                case .won(let leader): .text("\(name(of: leader)) won", .ok)
+                case .split: .text("split vote", .warn, .bold)
+                case .failed: .text("no winner", .warn)
+                }
+            })
+        _ = inside.takeTop(1)
+        canvas.list(Table(ballots.suffix(Self.shownTerms), columns), ListCursor(isPage: true), inside)
+    }
+}

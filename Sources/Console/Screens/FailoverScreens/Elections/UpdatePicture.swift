@@ -1,0 +1,169 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The moment of the picture, its open entry, the replay of an election, and the keys of slow motion.
+extension ElectionsScreen {
+    var picture: ClusterPicture { state.picture }
+    var timeMode: ClusterTime.Mode { elections.time.now.mode }
+    var isHeld: Bool { timeMode == .held || timeMode == .stepping }
+
+    // MARK: The moment
+
+    /// A replay rests on each step for so many ticks of `Model.animationMilliseconds`.
+    private static let restTicks = 18
+
+    /// The time that the picture shows. nil: the present.
+    var moment: Int64? {
+        guard let step = state.step, let election = shown else { return nil }
+        let steps = elections.steps(of: election)
+        guard steps.indices.contains(step) else { return nil }
+        let start = Self.moment(of: step, in: steps)
+        guard let ticks = state.playedTicks, ticks > Self.restTicks, step + 1 < steps.count else { return start }
+        let gap = max(0, steps[step + 1].at - 1 - start)
+        return start + gap * Int64(min(ticks - Self.restTicks, ticksToCross(gap))) / Int64(ticksToCross(gap))
+    }
+
+    /// A step of several nodes shows the last of them, unless the next step comes first.
+    private static func moment(of step: Int, in steps: [Election.Step]) -> Int64 {
+        let limit = step + 1 < steps.count ? steps[step + 1].at - 1 : .max
+        return max(steps[step].at, min(steps[step].lastAt ?? .min, limit))
+    }
+
+    /// Steps are microseconds or seconds apart. A long gap gets the time to show the timers running.
+    private func ticksToCross(_ gap: Int64) -> Int { gap >= 100_000 ? 50 : 10 }
+
+    var isAnimated: Bool { state.playedTicks != nil }
+
+    mutating func animate() {
+        guard let ticks = state.playedTicks else { return }
+        let steps = shown.map { elections.steps(of: $0) } ?? []
+        guard let step = state.step, step + 1 < steps.count else { return state.playedTicks = nil }
+        let gap = max(0, steps[step + 1].at - 1 - Self.moment(of: step, in: steps))
+        let isOver = ticks >= Self.restTicks + ticksToCross(gap)
+        if isOver { state.step = step + 1 }
+        state.playedTicks = isOver ? 0 : ticks + 1
+    }
+
+    /// Plays the election from the selected step, or from its start.
+    mutating func switchPlay() {
+        guard state.playedTicks == nil, let election = shown else { return state.playedTicks = nil }
+        if state.step.map({ $0 + 1 >= elections.steps(of: election).count }) ?? true { state.step = 0 }
+        moved(in: .steps)
+        state.playedTicks = 0
+        panel = isSmall && elections.picture(at: election.lostAt).hasFrames ? .nodes : .steps
+    }
+
+    mutating func settlePicture() {
+        let moment = moment
+        // The console's clock has whole milliseconds.
+        state.picture = elections.picture(at: moment ?? elections.clock + 999)
+        if moment == nil { state.picture.complete(from: cluster, samples: samples) }
+        let recent = elections.elections.last.flatMap { isNews($0.end) ? $0 : nil }
+        let election = state.selection == nil ? elections.pending ?? recent : shown
+        state.ballots = election.map { elections.ballots(of: $0, in: picture) } ?? []
+        state.traffic = moment != nil || timeMode != .normal || panel == .messages ? orderedTraffic : []
+        state.messages.show(state.traffic.enumerated().map { $1.flight ?? .max - UInt64($0) }, at: now)
+        if panel != .messages { state.messages.cursor.select(0) }
+        state.messages.cursor.isUnmarked = panel != .messages && (moment != nil || !isHeld)
+        settleSpeed()
+        settleExperiment()
+    }
+
+    /// In slow motion the timeline shows more time, so that a failover still fits.
+    private mutating func settleSpeed() {
+        guard !isHeld, state.runsSlowly != (timeMode == .slow) else { return }
+        state.runsSlowly.toggle()
+        state.liveZoomNow = state.runsSlowly ? ElectionsState.slowZoom : ElectionsState.liveZoom
+        if state.right == nil { state.zoom = state.liveZoomNow }
+    }
+
+    // MARK: The open entry
+
+    var selectedNode: ClusterPicture.Node? { selectedMember.flatMap { picture[$0.id] } }
+
+    /// Opens an entry of the selected node: the nearest to `index`, or else its first uncommitted or its last one.
+    mutating func openEntry(near index: UInt64? = nil) {
+        guard let node = selectedNode, let frame = node.frame, let first = frame.runs.first?.first else {
+            if index == nil { say("this node does not report the entries of its log", .dim) }
+            return
+        }
+        state.entry = node.entry(at: max(1, first, min(index ?? frame.commit + 1, frame.lastIndex))) ?? state.entry
+    }
+
+    // MARK: Slow motion
+
+    var obstacleToTime: String? { elections.hasTime ? nil : Self.embeddedOnly }
+
+    func obstacleInPicture(to verb: ElectionsVerb) -> String? {
+        switch verb {
+        case .play: return shown.map { elections.steps(of: $0).isEmpty } ?? true ? "no election has steps yet" : nil
+        case .killNode: return nodeObstacle(to: .kill, selectedMember)
+        default: if let obstacleToTime { return obstacleToTime }
+        }
+        switch verb {
+        case .experiment:
+            return readOnlyReason ?? (cluster.members.count < 3 ? "the experiments need three nodes or more" : nil)
+        case .dropMessage:
+            if timeMode == .normal { return "messages are too quick at normal speed: S slows them, Z holds them" }
+            if moment != nil { return "this is the past: Esc returns to the present" }
+            guard selectedMessage?.flight != nil else { return "no message that is on its way is selected" }
+            return panel == .messages ? state.messages.obstacle(at: now) : nil
+        case .fireTimer, .writeEntry:
+            guard let member = selectedMember else { return "no node yet" }
+            let node = elections.picture(at: elections.clock + 999)[member.id]
+            if node?.state == .down { return "\(member.name) is down: R restarts it" }
+            guard verb == .fireTimer, node?.timer == nil else { return nil }
+            return "\(member.name) has no running election timer: ↑↓ select a follower"
+        default: return nil
+        }
+    }
+
+    mutating func performInPicture(_ verb: ElectionsVerb) {
+        switch verb {
+        case .play: return switchPlay()
+        case .experiment: return nextExperiment()
+        case .slowMotion: change(timeMode == .slow ? .normal : .slow)
+        case .holdTime: change(!isHeld ? .hold : state.runsSlowly ? .slow : .normal)
+        case .stepTime: change(.step)
+        case .dropMessage: if let flight = selectedMessage?.flight { change(.drop(flight)) }
+        case .fireTimer: if let member = selectedMember { change(.fireTimer(member.id)) }
+        case .killNode: if let member = selectedMember { strike("kill", .kill(member.id), member) }
+        case .writeEntry: if let member = selectedMember { write(through: member) }
+        default: break
+        }
+        follow()
+        if panel != .messages { panel = .nodes }
+    }
+
+    private mutating func change(_ command: TimeCommand) {
+        let act =
+            switch command {
+            case .normal: "normal speed"
+            case .slow: "slow motion"
+            case .hold: "hold"
+            case .step: "step"
+            case .drop: "drop the message"
+            case .fireTimer(let node): "fire the timer of \(name(of: node))"
+            }
+        send(Errand(act, receipt: act) { .time($0, command) })
+    }
+
+    private mutating func write(through member: MemberState) {
+        send(WriteThrough(node: member.id, name: member.name))
+    }
+}
+
+/// One write that only this node gets. Its failure is what an experiment expects.
+private struct WriteThrough: Request {
+    var node: MemberID
+    var name: String
+
+    var verb: String { "write through \(name)" }
+    func command(_ id: RequestID) -> Command { .cluster(.writeThrough(id, node)) }
+    func done(_ answer: Answer, in model: inout Model) { model.say("the write through \(name) was acknowledged") }
+
+    func unknown(_ message: String, in model: inout Model) {
+        model.say("the write through \(name) was not acknowledged: it may still be committed, or disappear", .warn)
+    }
+}
