@@ -9,7 +9,7 @@ steps:
     put: /app/greeting hello
 
   - say: >
-      The leader also sends a heartbeat ten times a second. Each follower has an election timer of 1 to 2 s, and every heartbeat restarts it.
+      The leader also sends a heartbeat ten times a second. Each follower has an election timer of 1 to 2 s, and every heartbeat restarts it: see the column TIMER.
       This is term {{term}}. A term begins with an election, and has one leader at most.
     view: elections
     pick: {first: leader}
@@ -27,7 +27,7 @@ steps:
   - say: >
       That was luck: any follower with the whole log can win. {{first to notice}} missed the leader first, by {{noticed by}}.
       Each follower then waits for a random time, and the one that asks first usually wins. {{leader}} got the votes of {{voters}}: two of three are a majority.
-      The term grew from {{before}} to {{term}}, and writes waited for {{outage}}. The view lists each vote.
+      The term grew from {{before}} to {{term}}, and writes waited for {{outage}}. That was too quick to see, so `p` plays it again, vote by vote.
     reveal: "{{leader}}"
 
   - say: "{{first}} still has its data on disk. It will start as a follower, learn of the new term from a heartbeat, and fetch the entries that it has missed."
@@ -43,21 +43,28 @@ steps:
   - ask: How will a follower notice that {{second}} hangs?
     choices: [a closed connection, its timer, a message from the leader]
 
-  - say: A pause stops the process, and leaves its connections open.
+  - say: >
+      A pause stops the process, and leaves its connections open. The nodes now run in slow motion, so you can see each heartbeat on its way.
+      The failover will take about 15 s. `Z` holds the time, `A` then delivers one message, and `Z` lets it run again.
     view: elections
-    task: Pause the leader with `P`, and watch the timers.
+    time: slow
+  - task: Pause the leader with `P`, and watch the timers.
     until: another leader
     solution:
       - fault: pause second
+  - time: normal
 
   - say: >
-      No heartbeat came, so the timer of {{first to notice}} ran out. This time writes waited for {{outage}}. A shorter timer would shorten that,
-      but then a slow network would start elections for no reason. The term is {{term}}: it grows when a node stands for election, and at no other time.
+      No heartbeat came, so the timer of {{first to notice}} ran out. It asked whether the others would vote for it, and then for their votes.
+      At normal speed, writes wait 1 to 2 s for that. A shorter timer would shorten the wait, but then a slow network would start elections for no reason. The term is {{term}}: it grows when a node stands for election, and at no other time.
     reveal: "{{noticed by}}"
   - heal: all
   - wait: {for: all follow}
 
-  - say: Now the logs will differ. One follower is stopped, and the other two take five writes without it.
+  - say: >
+      Now the logs will differ. One follower is stopped, and the other two take five writes without it.
+      Each cell under LOG is an entry, and shows the term in which it was written.
+    view: elections
     pick: {third: leader, behind: any follower}
   - fault: stop behind
   - wait: {for: behind down}
@@ -70,6 +77,7 @@ steps:
   - say: >
       This was no luck. A node votes only for a candidate whose log is at least as new as its own, so {{ahead}} would never vote for {{behind}}.
       Every acknowledged write is on a majority, and a winner needs a majority. So the winner always has all acknowledged writes.
+      After the lesson, `e` in this view guides you to such a refusal.
     fault: kill third
   - restart: behind
   - wait: {for: another leader, within: 20s}

@@ -70,16 +70,21 @@ steps:
     prints: alice
   - reveal: an error
 
-  - say: "{{old}} and {{friend}} still have the write of mallory in their logs."
+  - say: >
+      {{old}} and {{friend}} still have the write of mallory in their logs. Its cell is in brackets, since it is not committed.
+      The others have an entry of a later term at that index. Select {{old}} with the arrows, and `Enter` opens the entry.
+    view: elections
     ask: What will they hold when the network heals?
     choices: [alice, mallory, bob]
 
-  - say: The cut links carry messages again when the fault ends.
+  - say: The cut links carry messages again when the fault ends. The nodes now run in slow motion, so watch the logs of {{old}} and {{friend}}.
     view: elections
-    task: Heal the network with `H`.
+    time: slow
+  - task: Heal the network with `H`.
     until: [no fault, all caught up]
     solution:
       - heal: all
+  - time: normal
 
   - say: >
       {{old}} gave up its leadership when it had not heard from a quorum for a second. Now it has seen the higher term {{term}}, and follows {{leader}}.
@@ -109,5 +114,6 @@ steps:
   - say: >
       An election can fail, too. In a split vote, several nodes stand at once and none gets a quorum. That is rare, so this is a recording from the
       simulator, which runs the same code. Press `'` for each next event, and `;` to go back. Each candidate waits for a new random time, and a later term has a winner.
+      The table shows the votes of each term. In a playground, `e` in this view guides you to a split vote of your own.
     view: elections
     simulate: {find: split-vote, seed: 212}

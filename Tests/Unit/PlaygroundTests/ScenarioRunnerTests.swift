@@ -16,6 +16,9 @@ private func words(_ fault: Fault) -> String {
 
 /// Five nodes that do as told: node 1 leads until it dies, then the first that lives.
 private final class FakeStage: ScenarioStage {
+    var timeMode: ClusterTime.Mode? { nil }
+    func changeTime(_ command: TimeCommand) async throws {}
+
     struct State {
         var down: Set<MemberID> = []
         var paused: Set<MemberID> = []

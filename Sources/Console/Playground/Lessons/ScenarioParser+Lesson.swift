@@ -17,7 +17,7 @@ extension ScenarioParser {
         var unknownPlaceholder: ScenarioFailure?
     }
 
-    static let lessonActions = ["task", "ask", "reveal", "note", "ctl", "run", "end", "spare", "simulate"]
+    static let lessonActions = ["task", "ask", "reveal", "note", "ctl", "run", "end", "spare", "simulate", "time"]
     /// Further entries of a step, each with the action that it belongs to.
     static let lessonDetails: KeyValuePairs = [
         "until": "task", "solution": "task", "choices": "ask", "on": "ctl", "input": "ctl", "prints": "ctl", "fails": "ctl", "background": "ctl",
@@ -57,6 +57,12 @@ extension ScenarioParser {
             let name = try text(value, what)
             guard lesson.commands.remove(name) != nil else { throw failure(value, "\(what): no command runs as \"\(name)\"; start one with background: \(name)") }
             return .end(name)
+        case "time":
+            switch try text(value, what) {
+            case "slow": return .time(.slow)
+            case "normal": return .time(.normal)
+            case let speed: throw failure(value, "\(what): \(speed) is neither slow nor normal")
+            }
         case "spare": return .spare(try spare(value, what))
         default: return .simulate(try wish(value, what))
         }

@@ -42,6 +42,8 @@ package struct Scenario: Hashable, Sendable {
         case lead(Selector)
         case put(key: String, value: String, times: Int)
         case compact
+        /// Changes the speed of the nodes' time, if a person is watching and the nodes have slow motion.
+        case time(TimeCommand)
         case wait(Condition, withinMilliseconds: Int64)
         /// Waits also without an audience, so that faults last for this long.
         case hold(milliseconds: Int64)

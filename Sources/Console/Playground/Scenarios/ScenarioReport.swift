@@ -111,6 +111,7 @@ package enum ScenarioText {
         case .lead: "lead"
         case .put: "put"
         case .compact: "compact"
+        case .time: "time"
         case .wait: "wait"
         case .hold: "hold"
         case .pause: "pause"

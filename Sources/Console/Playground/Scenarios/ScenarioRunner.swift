@@ -238,11 +238,18 @@ package final class ScenarioRunner: Sendable {
     func until(_ what: String, _ milliseconds: Int64, _ condition: () async throws -> Bool) async throws -> Int64 {
         let start = Clock.monotonicNanoseconds()
         var told: Int64 = -200
+        // The limit is in the nodes' time, which slow motion stretches.
+        var (looked, counted): (Int64, Int64) = (0, 0)
         while true {
             // Measure the time before the check, so that a machine that stalls never turns a true condition into a failure.
             let waited = (Clock.monotonicNanoseconds() - start) / 1_000_000
+            counted += (stage.timeMode ?? .normal).nodeMicroseconds(in: (waited - looked) * 1_000)
+            looked = waited
             if try await condition() { return (Clock.monotonicNanoseconds() - start) / 1_000_000 }
-            guard waited < milliseconds else { throw Late(description: "waited \(ScenarioText.milliseconds(milliseconds)) in vain \(what)\(situation())") }
+            guard counted < milliseconds * 1_000 else {
+                let limit = ScenarioText.milliseconds(milliseconds)
+                throw Late(description: "waited \(limit) in vain \(what)\(situation())")
+            }
             if waited - told >= 200 {
                 told = waited
                 let tenths = waited / 100
@@ -335,6 +342,11 @@ package final class ScenarioRunner: Sendable {
             for number in 1...times { try await stage.put(times > 1 ? "\(key)/\(number)" : key, value, timeoutMilliseconds: 5_000) }
             return times > 1 ? "\(times) keys put below \(key)" : "\(key) put"
         case .compact: return "compacted up to revision \(try await stage.compact())"
+        case .time(let command):
+            let isWatched = reader != nil && !state.withLock(\.isPreparing)
+            guard stage.timeMode != nil, isWatched || command == .normal else { return "the time stays as it is" }
+            try await stage.changeTime(command)
+            return command == .normal ? "normal speed" : "slow motion"
         case .wait(let condition, let within):
             let waited = try await wait(condition, within)
             let leader = stage.views().agreedLeader.map { ", \(name($0.id)) leads term \($0.term)" } ?? ""

@@ -21,6 +21,10 @@ package protocol ScenarioStage: AnyObject, Sendable {
     func restart(_ node: MemberID) async throws
     func transferLeadership(to node: MemberID) async throws
 
+    /// The speed of the nodes' time. nil: these nodes do not have slow motion.
+    var timeMode: ClusterTime.Mode? { get }
+    func changeTime(_ command: TimeCommand) async throws
+
     /// nil: stops the load, and returns when everything that it wrote has been read back.
     func setLoad(_ settings: WorkloadSettings?) async throws
     /// Writes through the leader, or through any node if there is no leader.

@@ -148,6 +148,10 @@ package final class SessionStage: ScenarioStage {
 
     // MARK: The end
 
+    package var timeMode: ClusterTime.Mode? { host.time?.mode }
+
+    package func changeTime(_ command: TimeCommand) async throws { _ = try host.changeTime(command) }
+
     package func end() async {
         let (tasks, isLoading, hasWritten, isAbandoned) = state.withLock { state in
             defer { state.tasks = [] }
@@ -158,6 +162,7 @@ package final class SessionStage: ScenarioStage {
             session.mailbox.tap("scenario", nil)
         }
         if isAbandoned { return }
+        if timeMode ?? .normal != .normal { try? await changeTime(.normal) }
         if isLoading {
             state.withLock { $0.isLoading = false }
             session.stopLoad()
