@@ -5,14 +5,22 @@ import QuarterdeckWidgets
 /// Roles, votes, clients and phases on one time axis. It shows the present, or one election over the whole width.
 extension ElectionsScreen {
     var layout: ElectionsLayout {
-        let lanes = elections.lanes.count + programLanes.count
-        return ElectionsLayout(body: bodyRect, lanes: lanes, focused: panel, enlarged: enlargedPanel)
+        let contents = ElectionsLayout.Contents(
+            subject: subject, nodes: elections.lanes.count, clientLanes: programLanes.count + 1,
+            detailRows: detailRows, hasMessages: picture.hasFrames)
+        return ElectionsLayout(body: bodyRect, contents, focused: panel, enlarged: enlargedPanel)
+    }
+
+    private var subject: ElectionsLayout.Subject {
+        if state.step != nil, picture.hasFrames { return .step }
+        guard panel == .nodes || panel == .messages else { return .report }
+        return timeMode == .normal ? .present : .slowMotion
     }
 
     // MARK: Time and columns
 
     private var labelWidth: Int {
-        let names = elections.lanes.map(\.name) + programLanes.map(\.program.label)
+        let names = elections.lanes.map(\.name) + programLanes.map(\.label)
         return max(bodyRect.columns >= 110 ? 12 : 9, min(16, names.map(\.cellWidth).max() ?? 0) + 2)
     }
 
@@ -71,7 +79,7 @@ extension ElectionsScreen {
             draw(&canvas, row)
             row += 1
         }
-        for impact in programLanes { next(impact.program.label) { drawLane(of: impact, &$0, axis, $1) } }
+        for lane in programLanes { next(lane.label) { drawLane(of: lane, &$0, axis, $1) } }
         if programLanes.isEmpty || isCanaryOn || hasOwnWrites(axis) {
             next(writer(from: axis.start, to: axis.end).label) { drawClients(&$0, axis, $1) }
         }
