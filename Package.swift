@@ -130,6 +130,7 @@ let engine = [
     module("ClusterCore/LMDBBackend", ["Base", "CLMDB", "Platform", "Store"], settings: core),
     module("ClusterCore/Ledger", ["Base", "Wire", "DequeModule"], exclude: ["DESIGN.md"], settings: core),
     module("ClusterCore/Faults", ["Base", "Ledger"]),
+    module("ClusterCore/Frames", ["Base", "Ledger"]),
     module("ClusterCore/Log", ["Base", "Raft"], exclude: ["DESIGN.md"], settings: core),
     module("ClusterCore/PosixDisk", ["Log"]),
     module(
@@ -138,8 +139,8 @@ let engine = [
     module(
         "ClusterCore/Server",
         [
-            "Auth", "Base", "BoltFile", "CCrypt", "Crypto", "Faults", "GRPC", "GatewayJSON", "LMDBBackend", "Ledger",
-            "Log",
+            "Auth", "Base", "BoltFile", "CCrypt", "Crypto", "Faults", "Frames", "GRPC", "GatewayJSON", "LMDBBackend",
+            "Ledger", "Log",
             "Platform", "PosixDisk", "Raft", "Replica", "Store", "TLS", "Wire", "Algorithms", "DequeModule", "Logging",
             "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOTLS", "NIOWebSocket",
         ], exclude: ["API/DESIGN.md", "DESIGN.md"], settings: hot),
@@ -172,7 +173,7 @@ let console = [
     cModule("Console/Support/CProcesses"),
     cModule("Console/Support/CNcurses", ["CProcesses"], links: ["ncursesw", "tinfo"]),
     cModule("Console/Support/CResolver", links: ["resolv"]),
-    module("Console/Model", ["Auth", "Base", "Client", "Faults", "Ledger", "Algorithms"]),
+    module("Console/Model", ["Auth", "Base", "Client", "Faults", "Frames", "Ledger", "Algorithms"]),
     module("Console/Support/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
     module("Console/Support/YAML", ["CYAML"]),
     module("Console/Shop", ["Client"]),
@@ -250,9 +251,8 @@ let console = [
         "Console/Session",
         [
             "Auth", "Backup", "Base", "CProcesses", "Client", "Connections", "HTTP", "Incidents", "Kubernetes",
-            "Ledger",
-            "Model", "Platform", "Playground", "Processes", "Server", "Simulation", "Store", "System", "Transfer",
-            "Shop", "Values", "YAML", "Algorithms", "HeapModule",
+            "Ledger", "Model", "Platform", "Playground", "Processes", "Replica", "Server", "Simulation", "Store",
+            "System", "Transfer", "Shop", "Values", "YAML", "Algorithms", "HeapModule",
         ]),
     module(
         "Console/Terminal",
@@ -384,8 +384,8 @@ let suites = [
     tests(
         "SessionTests",
         [
-            "Base", "Client", "Connections", "Incidents", "Model", "Playground", "ScreenKit", "Serve", "Server",
-            "Session", "System", "TestServers", "UI", "Widgets", "Wire",
+            "Base", "Client", "Connections", "Frames", "Incidents", "Model", "Playground", "Raft", "ScreenKit", "Serve",
+            "Server", "Session", "Simulation", "System", "TestServers", "UI", "Widgets", "Wire",
         ]),
     tests("SimulationTests", ["Auth", "Base", "Log", "Raft", "Replica", "Simulation", "Store"]),
     tests("StoreTests", ["Base", "Store"]),

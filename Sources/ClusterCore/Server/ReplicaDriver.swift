@@ -182,6 +182,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
             replica.work(at: now, into: &effects)
             isBusy = replica.hasBackgroundWork
         }
+        if publisher.frames != nil { sendFrame(of: events, at: now) }
         // The events' payloads are released here, off the other threads; the array is used again.
         spareEvents = events
         spareEvents.removeAll(keepingCapacity: true)
@@ -368,7 +369,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     }
 
     private func publish(at now: Instant) {
-        guard publishesAtOnce || now - lastPublished >= ReplicaDriver.publishInterval else {
+        guard publishesAtOnce || now - lastPublished >= ReplicaDriver.publishInterval || isSlowed else {
             isPublishDue = true
             return
         }

@@ -21,6 +21,8 @@ extension Model {
         case .samples(let fresh):
             for sample in fresh { world.samples[sample.node] = sample }
             world.elections.heard(fresh)
+        case .frames(let frames): world.elections.heard(frames)
+        case .time(let time): world.elections.heard(time)
         case .metrics, .timings: break
         case .clients(let news): world.clients.hear(news)
         case .canary(let writes): world.elections.heard(writes)

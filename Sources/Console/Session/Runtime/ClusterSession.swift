@@ -141,6 +141,7 @@ package final class ClusterSession: CommandRunner {
         scope.onChange { [weak self] access in self?.accessChanged(access) }
         if let host {
             mailbox.post(.faultSupport(host.faultSupport))
+            observeTime(of: host)
             host.observe { [mailbox, weak faults] event in
                 faults?.receive(event)
                 mailbox.publish(.node(event))
@@ -221,6 +222,8 @@ package final class ClusterSession: CommandRunner {
         case .healAllFaults(let id): control(id) { try await $0.healAll() }
         case .runScenario(let id, let name): runScenario(id, name)
         case .stopScenario(let id): tasks.add { await self.stopScenario(id) }
+        case .time(let id, let command): changeTime(id, command)
+        case .writeThrough(let id, let member): write(id, through: member)
         case .setShop(let id, let isOpen):
             tasks.add { await self.setShop(id, isOpen: isOpen, start: self.playgroundStart) }
         case .lesson(let control): scenarios?.perform(control, in: self)
@@ -281,6 +284,8 @@ package final class ClusterSession: CommandRunner {
 
     private func shutDown() async {
         recorder.end()
+        // Services may need the cluster while they end.
+        _ = try? host?.changeTime(.normal)
         let workload = state.withLock { $0.workload }
         let canaryKey = canary.key
         let lesson = scenarios?.close()
