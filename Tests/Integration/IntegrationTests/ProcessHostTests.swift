@@ -58,6 +58,20 @@ extension Integration {
             #expect(host.processID(node.id) == nil)
             await host.shutDown()
         }
+
+        @Test(arguments: [false, true]) func aRestoreReplacesTheDataOfAllNodesOrOfNone(works: Bool) async throws {
+            let scratch = try Scratch()
+            let nodes = (1...2).map { HostedNode(id: MemberID($0), name: "n\($0)", clientEndpoint: "", peerEndpoint: "") }
+            for node in nodes {
+                try FileManager.default.createDirectory(atPath: scratch.file(node.name + "/old"), withIntermediateDirectories: true)
+            }
+            // The words are `snapshot restore FILE --name NAME --data-dir FOLDER`.
+            let tool = ["/bin/sh", "-c", "mkdir -p \"$7/new\" && { \(works) || [ $5 = n1 ]; }", "sh"]
+            let result = try? await PlaygroundSite.of(nodes, in: scratch).restore(from: "file", with: tool)
+            let left = try FileManager.default.subpathsOfDirectory(atPath: scratch.path).filter { $0.hasPrefix("n") }
+            let data = works ? "new" : "old"
+            #expect((result != nil) == works && left.sorted() == ["n1", "n1/\(data)", "n2", "n2/\(data)"], "\(left)")
+        }
     }
 }
 

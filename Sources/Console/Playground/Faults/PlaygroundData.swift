@@ -182,23 +182,16 @@ package struct PlaygroundData: Sendable {
     /// No node may run. After an error the nodes have their data as before.
     /// - Parameter snapshot: nil: the nodes found a new, empty cluster at their next start.
     package func restore(from snapshot: String?) async throws {
-        let folders = host.nodes.map { host.dataDirectory.joined(path: $0.name) }
-        func remove(_ path: String) { try? FileManager.default.removeItem(atPath: path) }
-        for folder in folders {
-            remove(folder + ".old")
-            rename(folder, folder + ".old")
-        }
-        do {
-            if let snapshot { try await host.restore(from: snapshot) }
-        } catch {
-            for folder in folders {
-                remove(folder)
-                rename(folder + ".old", folder)
+        if let snapshot {
+            do { try await host.restore(from: snapshot) } catch {
+                let advice = host.engine?.hasPrefix("etcd") == true ? " etcd 3.6 needs etcdutl in PATH." : ""
+                throw NodeHostError("\("\(error)".trimmed) (The data are unchanged.\(advice))")
             }
-            let advice = host.engine?.hasPrefix("etcd") == true ? " etcd 3.6 needs etcdutl in PATH." : ""
-            throw NodeHostError("\("\(error)".trimmed) (The data are unchanged.\(advice))")
+        } else {
+            for node in host.nodes {
+                try? FileManager.default.removeItem(atPath: host.dataDirectory.joined(path: node.name))
+            }
         }
-        for folder in folders { remove(folder + ".old") }
         // etcd lets a call wait until its log has reached the index in the call's token, and the new log is short.
         guard let password = host.credentials.password else { return }
         client.logIn(as: PlaygroundCredentials.administrator, password: password)

@@ -38,9 +38,9 @@ struct PlaygroundSite: Sendable {
     func peerAddress(of node: HostedNode) -> InnerAddress { relay?.inner[node.id] ?? InnerAddress(port: node.peerPort) }
 
     /// The flags with which etcd, `serve` and a restore know a node and its peers.
-    func membershipArguments(of node: HostedNode) -> [String] {
+    func membershipArguments(of node: HostedNode, in folder: String? = nil) -> [String] {
         [
-            "--name", node.name, "--data-dir", directory(of: node),
+            "--name", node.name, "--data-dir", folder ?? directory(of: node),
             "--initial-advertise-peer-urls", "http://\(node.peerEndpoint)",
             "--initial-cluster", nodes.map { "\($0.name)=http://\($0.peerEndpoint)" }.joined(separator: ","),
             "--initial-cluster-token", PlaygroundLauncher.token,
@@ -109,15 +109,35 @@ struct PlaygroundSite: Sendable {
         return ports
     }
 
-    /// Replaces the data of each node.
+    /// Replaces the data of each node, once the snapshot is restored for all of them. After an error they have their
+    /// data as before.
     /// - Parameter program: the words before `snapshot restore`.
     func restore(from snapshot: String, with program: [String]) async throws {
+        let folders = nodes.map(directory)
+        func remove(_ suffix: String) {
+            for folder in folders { try? FileManager.default.removeItem(atPath: folder + suffix) }
+        }
+        remove(".new")
+        defer { remove(".new") }
         try await withThrowingDiscardingTaskGroup { group in
-            for node in nodes {
-                try? FileManager.default.removeItem(atPath: directory(of: node))
-                let command = program + ["snapshot", "restore", snapshot] + membershipArguments(of: node)
+            for (node, folder) in zip(nodes, folders) {
+                let place = membershipArguments(of: node, in: folder + ".new")
+                let command = program + ["snapshot", "restore", snapshot] + place
                 group.addTask { try await Self.run(command + (skipsHashCheck ? ["--skip-hash-check"] : [])) }
             }
+        }
+        remove(".old")
+        let asides = folders.filter { access($0, F_OK) == 0 }.map { (from: $0, to: $0 + ".old") }
+        try Self.renameAll(asides + folders.map { (from: $0 + ".new", to: $0) })
+        remove(".old")
+    }
+
+    /// Takes all renames back if one fails.
+    private static func renameAll(_ moves: [(from: String, to: String)]) throws {
+        for (index, move) in moves.enumerated() where rename(move.from, move.to) != 0 {
+            let failure = FileFailure(path: move.from, number: errno)
+            for done in moves[..<index].reversed() { rename(done.to, done.from) }
+            throw NodeHostError("the snapshot was not restored: \(failure)")
         }
     }
 
