@@ -93,6 +93,6 @@ steps:
   - reveal: "yes"
 
   - say: >
-      `quarterdeck test -- ./your-program` plays these faults and seven others on your own program, in any language. It finds the cluster in
+      `quarterdeck test -- ./your-program` plays these faults and eight others on your own program, in any language. It finds the cluster in
       ETCDCTL_ENDPOINTS. The test says which faults it survives, and how programs usually fix the rest. `--screen` shows it in this console.
     view: clients

@@ -34,7 +34,7 @@ struct ForegroundCommand {
     }
 
     /// `./a=b` is a program. `become_command` has the same rule.
-    private static func isAssignment(_ word: String) -> Bool {
+    static func isAssignment(_ word: String) -> Bool {
         let name = word.utf8.prefix { $0 != UInt8(ascii: "=") }
         return !name.isEmpty && name.count < word.utf8.count && !name.contains(UInt8(ascii: "/"))
     }

@@ -12,7 +12,8 @@ struct ReplayCommand: ParsableCommand {
         discussion: """
             A recording is the directory of `quarterdeck record`, or a session (r in the Elections view, or --record). \
             space plays and pauses, left and right scrub, comma and full stop change the speed, { and } jump to \
-            elections and incidents, ~ to a time, ! lists the incidents. Nothing can be changed in a recording.
+            elections and incidents, ~ to a time, ! lists the incidents. Nothing can be changed in a recording. \
+            A recording of `quarterdeck test` opens at its first failed step.
 
             Example:
               quarterdeck replay night --at 03:12
@@ -35,7 +36,8 @@ struct ReplayCommand: ParsableCommand {
             runner = try ReplayRunner(folder, at: try at.map { try RecordingArgument.moment($0, end: folder.end ?? Clock.now()) }, mailbox: mailbox)
         } else {
             let recording = try Recording(path: file)
-            runner = ReplayRunner(recording, at: try at.map { try RecordingArgument.moment($0, end: recording.end) }, mailbox: mailbox)
+            let moment = try at.map { try RecordingArgument.moment($0, end: recording.end) }
+            runner = ReplayRunner(recording, at: moment ?? Tester.firstFailure(in: recording), mailbox: mailbox)
         }
         try ConsoleSession(flags: console, signals: signals, mailbox: mailbox, runner: runner, cluster: runner.cluster).run()
         if let damage = runner.damage { throw damage }

@@ -14,8 +14,9 @@ struct TestCommand: ParsableCommand {
         abstract: "Test your program with faults that break clients.",
         discussion: """
             It runs the program on a playground. The program finds the cluster in ETCDCTL_ENDPOINTS, and must keep \
-            running. The test learns its watches, leases, locks and calls, and plays the steps that apply: \
-            \(TestStep.names). Ends with status 0, with 1 if a step failed, or with 2 if it could not test.
+            running; a short job goes into --drive. The test learns its watches, leases, locks and calls, and plays \
+            the steps that apply: \(TestStep.names). Ends with status 0, with 1 if a step failed, or with 2 if it \
+            could not test.
 
             Example:
               quarterdeck test --junit etcd.xml -- ./orders-api
@@ -28,19 +29,41 @@ struct TestCommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp("Play only these steps, separated by commas.", valueName: "steps"),
-        completion: .list(TestStep.allCases.map(\.rawValue)))
+        completion: TestStep.completion)
     var only: [String] = []
+    @Option(help: ArgumentHelp("Do not play these steps.", valueName: "steps"), completion: TestStep.completion)
+    var skip: [String] = []
+    @Option(
+        help: ArgumentHelp("These steps fail if they cannot be tried.", valueName: "steps"),
+        completion: TestStep.completion)
+    var require: [String] = []
+    @Option(
+        help: ArgumentHelp("A failure of these steps does not change the status.", valueName: "steps"),
+        completion: TestStep.completion)
+    var knownFailure: [String] = []
+    @Flag(help: "Start the program again when it ends, as its supervisor would.")
+    var supervised = false
+    @Option(
+        help: ArgumentHelp(
+            "A line for the shell, such as a request to the program, that runs again and again. "
+                + "Its failures and times count.", valueName: "command"))
+    var drive: String?
     @Option(help: ArgumentHelp("A line for the shell that must succeed after each step.", valueName: "command"))
     var check: String?
     @Option(
         help: ArgumentHelp(
             "Change this key twice a second during each step; {n} in the value counts. Several are possible. "
+                + "With --check, keys beside it are created and deleted; {key} in the key places their names. "
                 + "(default: nothing is written where the program watches)", valueName: "key=value"))
     var put: [String] = []
     @Option(help: ArgumentHelp("The value with which the test holds the program's lock.", valueName: "value"))
     var rival = "quarterdeck-test"
     @Option(help: ArgumentHelp("The time that the program has to recover. (default: 20s)", valueName: "time"))
     var patience: GoDuration?
+    @Option(
+        help: ArgumentHelp(
+            "The length of the long outage. (default: 3 times its lease, from 30s to 1m)", valueName: "time"))
+    var outage: GoDuration?
     @Option(help: ArgumentHelp("Learn what the program uses for at least this long. (default: 3s)", valueName: "time"))
     var learn: GoDuration?
     @Option(help: ArgumentHelp("Repeat the choices of an earlier run. (default: a random one)", valueName: "n"))
@@ -54,11 +77,13 @@ struct TestCommand: ParsableCommand {
     var screen = false
     @OptionGroup var playground: PlaygroundFlags
     @OptionGroup var console: ConsoleFlags
-    @Argument(parsing: .postTerminator, help: "After --, the program with its arguments.")
+    @Argument(
+        parsing: .postTerminator,
+        help: "After --, the program with its arguments. Words NAME=VALUE before it set its variables.")
     var command: [String] = []
 
     func validate() throws {
-        guard !command.isEmpty else {
+        guard !command.isEmpty || drive != nil else {
             throw ValidationError("give the program after --: quarterdeck test -- ./program")
         }
         guard !console.isReadOnly else {
@@ -70,22 +95,44 @@ struct TestCommand: ParsableCommand {
             throw ValidationError("--junit \(junit): its folder does not exist, or cannot be written")
         }
         guard !(screen && console.plain) else { throw ValidationError("--screen and --plain exclude each other") }
-        for (flag, time) in [("--patience", patience), ("--learn", learn)] {
+        for (flag, time) in [("--patience", patience), ("--learn", learn), ("--outage", outage)] {
             guard let time, !(1_000_000_000...3_600_000_000_000).contains(time.nanoseconds) else { continue }
             throw ValidationError("\(flag): give a time from 1s to 1h")
         }
-        _ = try steps()
+        guard drive?.trimmed != "" else {
+            throw ValidationError("--drive: give a command, such as 'curl -fsS localhost:8080/orders'")
+        }
+        guard !supervised || !command.isEmpty else { throw ValidationError("--supervised: give the program after --") }
+        _ = try expectations()
         _ = try puts()
     }
 
-    private func steps() throws -> [TestStep] {
-        let words = only.flatMap { $0.split(separator: ",", omittingEmptySubsequences: false).map(\.trimmedOfBlanks) }
+    private func steps(_ values: [String], of flag: String) throws -> Set<TestStep> {
+        let words = values.flatMap { $0.split(separator: ",", omittingEmptySubsequences: false).map(\.trimmedOfBlanks) }
         for word in words where TestStep(rawValue: word) == nil {
             let near = Spelling.nearest(to: word, in: TestStep.allCases.map(\.rawValue))
             let hint = near.map { "Did you mean \($0)?" } ?? "The steps are \(TestStep.names)"
-            throw ValidationError("--only: \"\(word)\" is not a step. \(hint)")
+            throw ValidationError("\(flag): \"\(word)\" is not a step. \(hint)")
         }
-        return TestStep.allCases.filter { words.isEmpty || words.contains($0.rawValue) }
+        return Set(words.compactMap(TestStep.init))
+    }
+
+    private func steps() throws -> [TestStep] {
+        let chosen = try steps(only, of: "--only")
+        return TestStep.allCases.filter { chosen.isEmpty || chosen.contains($0) }
+    }
+
+    private func expectations() throws -> TestExpectations {
+        var expectations = TestExpectations()
+        expectations.skipped = try steps(skip, of: "--skip")
+        expectations.required = try steps(require, of: "--require")
+        expectations.knownFailures = try steps(knownFailure, of: "--known-failure")
+        let played = try steps().filter { !expectations.skipped.contains($0) }
+        guard !played.isEmpty else { throw ValidationError("--skip: no step is left") }
+        if let step = TestStep.allCases.first(where: { expectations.required.contains($0) && !played.contains($0) }) {
+            throw ValidationError("--require \(step.rawValue): --only or --skip leaves this step out")
+        }
+        return expectations
     }
 
     private func puts() throws -> [TestPlan.Put] {
@@ -98,10 +145,18 @@ struct TestCommand: ParsableCommand {
     }
 
     private func plan() throws -> TestPlan {
+        let words = command.isEmpty ? [] : try ForegroundCommand.resolve(afterAssignments: command)
+        let assignments = words.prefix(while: ForegroundCommand.isAssignment)
         var plan = TestPlan(
-            command: try ForegroundCommand.resolve(command), environment: ProcessInfo.processInfo.environment,
+            command: Array(words[assignments.endIndex...]), environment: ProcessInfo.processInfo.environment,
             seed: seed ?? .random(in: 1..<100_000))
+        for word in assignments {
+            let name = word.unicodeScalars.prefix { $0 != "=" }
+            plan.variables[String(name)] = String(word.unicodeScalars.dropFirst(name.count + 1))
+        }
         (plan.steps, plan.puts, plan.check, plan.rival) = (try steps(), try puts(), check, rival)
+        (plan.expectations, plan.drive, plan.isSupervised) = (try expectations(), drive, supervised)
+        plan.outageMilliseconds = outage.map { $0.nanoseconds / 1_000_000 }
         if let patience { plan.patienceMilliseconds = patience.nanoseconds / 1_000_000 }
         if let learn { plan.learnMilliseconds = learn.nanoseconds / 1_000_000 }
         return plan
@@ -109,8 +164,9 @@ struct TestCommand: ParsableCommand {
 
     func run() throws {
         var report: TestReport
+        var interruption: ExitCode?
         do {
-            report = try test()
+            (report, interruption) = try test()
         } catch let failure as CommandFailure {
             report = TestReport(seed: seed ?? 0)
             (report.program, report.obstacle) = (name, failure.description)
@@ -123,12 +179,13 @@ struct TestCommand: ParsableCommand {
             for line in report.output.suffix(10) { Say.error("  | " + line) }
         }
         if let junit { try write(report.junit, to: junit) }
-        throw ExitCode(report.status)
+        throw interruption ?? ExitCode(report.status)
     }
 
-    private var name: String { command[0].fileName }
+    private var name: String { command.first { !ForegroundCommand.isAssignment($0) }?.fileName ?? "the program" }
 
-    private func test() throws -> TestReport {
+    /// Also returns the status for the signal that has ended it.
+    private func test() throws -> (TestReport, ExitCode?) {
         let plan = try plan()
         try playground.refuseKeptData(to: "a test would change")
         let setup = try playground.setup()
@@ -145,19 +202,24 @@ struct TestCommand: ParsableCommand {
         console.record = console.record ?? folder?.joined(path: "recording")
         let opened = try OpenedCluster(playground: options, start: start, tap: tester.recorder, mailbox: mailbox)
         let session = try PlaygroundCommand.session(opened, console, signals)
-        if screen {
-            try session.run()
-        } else {
-            _ = try session.startAndWait(for: start)
-            try session.finish(session.wait(for: tester.isOver).map { .signal($0) } ?? .quit)
+        var interruption: ExitCode?
+        do {
+            if screen {
+                try session.run()
+            } else {
+                _ = try session.startAndWait(for: start)
+                try session.finish(session.wait(for: tester.isOver).map { .signal($0) } ?? .quit)
+            }
+        } catch let status as ExitCode {
+            interruption = status
         }
-        guard var report = tester.report else { throw CommandFailure(description: "it was stopped") }
+        var report = tester.report
         if report.program.isEmpty { report.program = name }
         report.engine = opened.cluster.engine ?? "embedded"
         report.recording = folder == nil ? console.record : console.record.flatMap { keep($0, of: report) }
         if screen { printer.repeatAll(of: report) }
         printer.conclude(report, again: again(report))
-        return report
+        return (report, interruption)
     }
 
     // MARK: Files
@@ -190,21 +252,25 @@ struct TestCommand: ParsableCommand {
     /// The command line that plays the steps to look into again.
     private func again(_ report: TestReport) -> String? {
         let outcome: StepResult.Outcome = report.count(.failed) > 0 ? .failed : .toLookAt
-        let steps = report.steps.filter { $0.outcome == outcome }.map(\.step.rawValue)
+        let steps = report.steps.filter { $0.outcome == outcome && !$0.isKnownFailure }.map(\.step.rawValue)
         guard !steps.isEmpty else { return nil }
-        // The files of these flags exist now.
-        let replaced = ["--only", "--seed", "--record", "--junit", "--data-dir"]
+        // The files of the last three exist now.
+        let replaced = ["--only", "--seed", "--skip", "--require", "--record", "--junit", "--data-dir"]
         var kept: [String] = []
-        var rest = CommandLine.arguments.dropFirst(2).dropLast(command.count + 1)
+        var rest = CommandLine.arguments.dropFirst(2).prefix { $0 != "--" }
         while let word = rest.popFirst() {
             if replaced.contains(word) { rest = rest.dropFirst() }
             if !replaced.contains(String(word.prefix { $0 != "=" })) { kept.append(word) }
         }
-        let own = ["--only", steps.joined(separator: ","), "--seed", "\(report.seed)", "--"]
-        return "\(OwnExecutable.calledAs) test " + ForeignText.masked(ShellText.line(kept + own + command))
+        let own = ["--only", steps.joined(separator: ","), "--seed", "\(report.seed)"]
+        let required = steps.filter { step in require.contains { $0.split(separator: ",").contains(step[...]) } }
+        let demand = required.isEmpty ? [] : ["--require", required.joined(separator: ",")]
+        let program = command.isEmpty ? [] : ["--"] + command
+        return "\(OwnExecutable.calledAs) test " + ForeignText.masked(ShellText.line(kept + own + demand + program))
     }
 }
 
 extension TestStep {
     fileprivate static let names = Format.list(allCases.map(\.rawValue))
+    fileprivate static var completion: CompletionKind { .list(allCases.map(\.rawValue)) }
 }

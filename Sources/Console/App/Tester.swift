@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckPlatform
 import QuarterdeckPlayground
 import QuarterdeckProgramTest
 import QuarterdeckSession
@@ -9,6 +10,8 @@ import Synchronization
 
 /// Runs a `TestRun` beside a playground's session, and gives its news to the screen, the recording and the printer.
 final class Tester: PlaygroundCompanion {
+    private static let scenarioName = "test"
+
     let recorder = TraceRecorder()
     let isOver = Completion()
     private let plan: TestPlan
@@ -17,7 +20,7 @@ final class Tester: PlaygroundCompanion {
     private let logs: LogFunnel
     private let printer: TestPrinter?
     private let tasks = TaskTree.started()
-    private let result = Mutex<TestReport?>(nil)
+    private let result: Mutex<TestReport>
 
     init(_ plan: TestPlan, program: String, mailbox: Mailbox, printer: TestPrinter?) {
         self.plan = plan
@@ -25,10 +28,13 @@ final class Tester: PlaygroundCompanion {
         self.mailbox = mailbox
         self.printer = printer
         logs = LogFunnel(mailbox)
+        var report = TestReport(seed: plan.seed)
+        report.obstacle = TestReport.stopped
+        result = Mutex(report)
     }
 
-    /// nil: the test has not ended.
-    var report: TestReport? { result.withLock(\.self) }
+    /// Before the test's end it has the steps so far.
+    var report: TestReport { result.withLock(\.self) }
 
     func begin(on playground: RunningPlayground) async throws {
         let cluster = TestCluster(
@@ -53,20 +59,56 @@ final class Tester: PlaygroundCompanion {
         case .output(let text, let isCheck):
             var reader = SourceLineReader(name: isCheck ? "check" : program)
             if let line = reader.line(text, names: [:], now: Clock.now()) { logs.add(line) }
-        case .learned(let name, let habits, _): mailbox.note("\(name ?? program) uses \(habits)", isBad: false)
+        case .learned(let name, let habits, _):
+            result.withLock { ($0.program, $0.uses) = (name ?? "", habits) }
+            mailbox.note("\(name ?? program) uses \(habits)", isBad: false)
         case .began(let step): narrate(step, step.title)
         case .ended(let result):
-            let line = "\(result.outcome.words): \(result.step.title): \(result.seen)"
-            mailbox.note(line, isBad: result.outcome == .failed)
+            self.result.withLock { report in
+                report.take(result)
+                report.seconds = report.steps.map(\.seconds).reduce(0, +)
+            }
+            mailbox.note(Self.line(result.words, result.step) + result.seen, isBad: result.outcome == .failed)
         }
     }
 
     private func narrate(_ step: TestStep?, _ caption: String, state: ScenarioProgress.State = .running) {
         let number = step.flatMap(plan.steps.firstIndex).map { $0 + 1 } ?? 1
         let progress = ScenarioProgress(
-            name: "test", title: "Test of \(program)", step: number, steps: plan.steps.count, caption: caption,
+            name: Self.scenarioName, title: "Test of \(program)", step: number, steps: plan.steps.count,
+            caption: caption,
             state: state)
         mailbox.post(.scenario(progress))
+    }
+}
+
+extension Tester {
+    /// The beginning of the note on a step's result.
+    private static func line(_ outcome: String, _ step: TestStep) -> String { "\(outcome): \(step.title): " }
+
+    /// The start of the first step that failed in a recording, or else of the first one to look at. nil: there is none,
+    /// or it is not the recording of a test.
+    static func firstFailure(in recording: Recording) -> Moment? {
+        // The first step is announced when the nodes have started. The lines with reports are longer than this.
+        let (startLimit, lineLimit) = (recording.header.start.advanced(byMilliseconds: 60_000), 8_000)
+        var starts: [String: Moment] = [:]
+        var notes: [String] = []
+        let decoder = JSONDecoder()
+        for index in recording.lines.indices where recording.lines[index].count < lineLimit {
+            guard let line = try? recording.decode(index, decoder), !starts.isEmpty || line.at < startLimit else {
+                break
+            }
+            switch line.event {
+            case .scenario(let progress) where progress.name == scenarioName: starts[progress.caption] = line.at
+            case .events(let events): for case .note(let text, _) in events.map(\.kind) { notes.append(text) }
+            default: break
+            }
+        }
+        for outcome in [StepResult.Outcome.failed, .toLookAt] {
+            let steps = TestStep.allCases.filter { step in notes.contains { $0.hasPrefix(line(outcome.words, step)) } }
+            if let start = steps.compactMap({ starts[$0.title] }).first { return start }
+        }
+        return nil
     }
 }
 

@@ -62,12 +62,32 @@ func connect(endpoints ...string) (*clientv3.Client, error) {
 	return client, err
 }
 
-// Whether the cluster has gone back behind a revision, as it does in a restore.
-func wentBack(client *clientv3.Client, known int64) bool {
+// A linearizable read fails on a member that hangs or is cut off, and shows a revision that went back.
+func probe(client *clientv3.Client, known int64) error {
+	if bug == "trusts-revisions" || bug == "no-pings" || bug == "no-leader-needed" {
+		return nil
+	}
 	ctx, cancel := limited()
 	defer cancel()
 	answer, err := client.Get(ctx, "/config/", clientv3.WithCountOnly())
-	return err == nil && answer.Header.Revision < known
+	if err == nil && answer.Header.Revision < known {
+		return errors.New("the revision went back")
+	}
+	return err
+}
+
+// Runs the work again after each error, with a new client on the next member. A client for all members sends its
+// calls to them in turn, so a third of them would meet a member that is cut off.
+func forever(work func(*clientv3.Client) error) {
+	for member := 0; ; member = (member + 1) % len(endpoints) {
+		client, err := connect(endpoints[member])
+		if err == nil {
+			err = work(client)
+			client.Close()
+		}
+		log.Print(err)
+		time.Sleep(pause)
+	}
 }
 
 // Returns the last revision that it has seen, when the watch has ended.
@@ -77,16 +97,13 @@ func watch(client *clientv3.Client, known int64) (int64, error) {
 	if bug != "no-leader-needed" {
 		ctx = clientv3.WithRequireLeader(ctx)
 	}
-	// A watcher of its own has a new stream, which may go to another member.
-	watcher := clientv3.NewWatcher(client)
-	defer watcher.Close()
 	start := known + 1
 	if known == 0 {
 		start = 0
 	}
-	changes := watcher.Watch(ctx, "/config/", clientv3.WithPrefix(), clientv3.WithRev(start))
-	probe := time.NewTicker(2 * time.Second)
-	defer probe.Stop()
+	changes := client.Watch(ctx, "/config/", clientv3.WithPrefix(), clientv3.WithRev(start))
+	ticker := time.NewTicker(2 * time.Second)
+	defer ticker.Stop()
 	for {
 		select {
 		case answer, isOpen := <-changes:
@@ -94,39 +111,38 @@ func watch(client *clientv3.Client, known int64) (int64, error) {
 				return known, answer.Err()
 			}
 			known = answer.Header.Revision
-		case <-probe.C:
-			if bug != "trusts-revisions" && wentBack(client, known) {
-				return known, errors.New("the revision went back")
+		case <-ticker.C:
+			if err := probe(client, known); err != nil {
+				return known, err
 			}
 		}
 	}
 }
 
-func follow(client *clientv3.Client) {
+func follow() {
 	// No error may lead these bugs to a second read, which would cure them.
 	readsOnce := bug == "gives-up-at-compaction" || bug == "trusts-revisions" || bug == "watches-from-now"
 	var known int64
-	for hasRead := false; ; time.Sleep(pause) {
+	hasRead := false
+	forever(func(client *clientv3.Client) (err error) {
 		if !hasRead || !readsOnce {
 			ctx, cancel := limited()
+			defer cancel()
 			listed, err := client.Get(ctx, "/config/", clientv3.WithPrefix())
-			cancel()
 			if err != nil {
-				log.Print("config: ", err)
-				continue
+				return err
 			}
 			known, hasRead = listed.Header.Revision, true
 		}
-		var err error
 		known, err = watch(client, known)
-		log.Print("config: ", err)
 		if errors.Is(err, rpctypes.ErrCompacted) && bug == "gives-up-at-compaction" {
-			return
+			select {}
 		}
 		if bug == "watches-from-now" {
 			known = 0
 		}
-	}
+		return err
+	})
 }
 
 func openSession(client *clientv3.Client) (*concurrency.Session, error) {
@@ -139,21 +155,14 @@ func openSession(client *clientv3.Client) (*concurrency.Session, error) {
 	return concurrency.NewSession(client, concurrency.WithLease(lease.ID), concurrency.WithContext(base))
 }
 
-// Each session has a client for one member, and the next session takes the next member. A client for all members sends
-// its calls to them in turn, so most attempts to set up a session would meet a member that is cut off.
 func withSession(work func(*concurrency.Session) error) {
-	for member := 0; ; member = (member + 1) % len(endpoints) {
-		client, err := connect(endpoints[member])
-		if err == nil {
-			var session *concurrency.Session
-			if session, err = openSession(client); err == nil {
-				err = work(session)
-			}
-			client.Close()
+	forever(func(client *clientv3.Client) error {
+		session, err := openSession(client)
+		if err != nil {
+			return err
 		}
-		log.Print("session: ", err)
-		time.Sleep(pause)
-	}
+		return work(session)
+	})
 }
 
 func register(session *concurrency.Session) error {
@@ -206,8 +215,10 @@ func workUnderLock(session *concurrency.Session) error {
 	}
 }
 
-func takeOrders(client *clientv3.Client) {
-	for order := time.Now().UnixMicro(); ; time.Sleep(pause) {
+var order = time.Now().UnixMicro()
+
+func takeOrders(client *clientv3.Client) error {
+	for ; ; time.Sleep(pause) {
 		key, value := fmt.Sprint("/orders/", order), fmt.Sprint("order ", order)
 		ctx, cancel := limited()
 		transaction := client.Txn(ctx)
@@ -223,6 +234,8 @@ func takeOrders(client *clientv3.Client) {
 			log.Fatal("order: ", err)
 		case bug == "stops-at-error":
 			select {}
+		default:
+			return err
 		}
 	}
 }
@@ -235,11 +248,9 @@ func main() {
 		}
 		time.Sleep(pause)
 	}
-	go follow(client)
+	client.Close()
+	go follow()
 	go withSession(register)
-	// Only one kind of write may be under way, if the lost answer is to be that of an order.
-	if len(os.Args) < 3 || os.Args[2] != "--no-lock" {
-		go withSession(workUnderLock)
-	}
-	takeOrders(client)
+	go withSession(workUnderLock)
+	forever(takeOrders)
 }

@@ -161,8 +161,7 @@ class Orders:
 def main() -> None:
     if BUG == "needs-cluster-at-start":
         connect(ENDPOINTS[0]).get("/probe")
-    # Only one kind of write may be under way, if the lost answer is to be that of an order.
-    for work in [Follower().follow, register] + ([] if "--no-lock" in sys.argv else [work_under_lock]):
+    for work in [Follower().follow, register, work_under_lock]:
         threading.Thread(target=forever, args=(work,), daemon=True).start()
     forever(Orders().take)
 

@@ -39,7 +39,7 @@ extension Integration.TestCommandTests {
         let reader = try ChildProcess(["/usr/bin/python3", "-c", count], directory: scratch.path, in: scratch)
         #expect(try await reader.exit() == 0 && reader.output == "[3, 1, 1]\n", "\(reader.errors)")
         let terminal = try PseudoTerminal([quarterdeck, "replay", scratch.file("quarterdeck-test-2.rec")])
-        try terminal.wait(for: "the leader is killed", seconds: 30)
+        try terminal.wait(for: "history is compacted", seconds: 30)
     }
 
     @Test func onlyTheUsersKeysAreWrittenWhereTheProgramWatches() async throws {
@@ -62,6 +62,27 @@ extension Integration.TestCommandTests {
         #expect(status == 1 && step["seen"].text == "the check ended with status 1: stale")
     }
 
+    @Test func aGateStatesItsExpectations() async throws {
+        let scratch = try Scratch()
+        let flags = [
+            "--json", "--only", "leader,compaction,lease", "--skip", "leader", "--known-failure", "compaction",
+        ]
+        let program = ["--", "KEY=/a", "sh", "-c", "exec etcdctl watch $KEY"]
+        let (status, process) = try await test(flags + program, in: scratch)
+        let report = try JSON(process.output)
+        #expect(status == 0 && report["uses"].text == "1 watch (/a)", "\(process.output)\(process.errors)")
+        #expect((0..<3).map { report["steps"][$0]["outcome"].text } == ["not-tried", "failed", "not-tried"])
+        #expect(try await test(["--only", "lease", "--require", "lease"] + program, in: scratch).status == 1)
+        #expect(try await test(["--only", "lease", "--require", "lock"] + program, in: scratch).status == 64)
+    }
+
+    @Test func aRestartIsShown() async throws {
+        let flags = ["--only", "compaction,outage", "--outage", "1s"]
+        let (_, process) = try await test(flags + Self.watcher, in: Scratch())
+        #expect(
+            process.output.contains("(The program was started again after the step compaction.)"), "\(process.output)")
+    }
+
     @Test(arguments: [
         (["--", "sh", "-c", "echo bye; exit 3"], "the program ended with status 3"),
         (["--", "./missing"], "no such file"), (["--only", "lock"] + watcher, "no step applies"),
@@ -71,17 +92,20 @@ extension Integration.TestCommandTests {
         #expect(status == 2 && process.errors.contains(reason), "\(process.errors)")
     }
 
-    @Test func aSignalEndsTheProgramAndItsChildren() async throws {
+    @Test func aSignalEndsTheProgramAndItsChildrenAndLeavesTheResults() async throws {
         let scratch = try Scratch()
         let script = "sleep 1000 & echo $! >pid; exec etcdctl watch /a"
         let process = try scratch.startQuarterdeck([
-            "test", "--base-port", "\(try TestPorts.base(3))", "--", "sh", "-c", script,
+            "test", "--base-port", "\(try TestPorts.base(3))", "--junit", "out.xml", "--", "sh", "-c", script,
         ])
-        try await eventually("the habits", seconds: 60) { process.output.contains("uses 1 watch") }
+        try await eventually("the first step", seconds: 60) { process.output.contains("the leader is killed") }
         let text = try String(contentsOfFile: scratch.file("pid"), encoding: .utf8)
         let child = try #require(pid_t(text.filter(\.isNumber)))
         process.signal(SIGINT)
         #expect(try await process.exit() == 130)
+        let results = try String(contentsOfFile: scratch.file("out.xml"), encoding: .utf8)
+        #expect(
+            results.contains("leader: the leader is killed") && results.contains(#"<error message="it was stopped""#))
         try await eventually("the end of the child") { kill(child, 0) != 0 }
     }
 }

@@ -45,11 +45,10 @@ import Testing
             finding.map { StepResult(step, $0) } ?? StepResult(step, .passed, "no finding")
         }
         switch input.judge {
-        case .recovery(let judge): return result(judge.findings(in: input.trace).first)
-        case .restart(let judge): return result(judge.findingAfterRestart(in: input.trace))
+        case .recovery(let judge): return result(try #require(judge.verdict(in: input.trace)).finding)
         case .lock(let judge): return judge.result(in: input.trace)
-        case .lostAnswer(let since):
-            switch try #require(WriteJudge.reactionToLostAnswer(in: input.trace, since: since)) {
+        case .lostAnswer(let call):
+            switch WriteJudge.reaction(to: call, in: input.trace) {
             case .safe: return result(nil)
             case .unclear(let finding): return result(finding)
             }

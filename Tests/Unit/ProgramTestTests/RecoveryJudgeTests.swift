@@ -3,55 +3,108 @@ import Testing
 
 @testable import QuarterdeckProgramTest
 
-/// A program renews lease 1 on an open stream. The fault comes at 1 s, and the verdict 20 s later.
+/// Processes 1 and 2 start at 0. The fault comes at 4 s, and the time to recover ends at 24 s.
 @Suite struct RecoveryJudgeTests {
-    private let key = Key("/services/a")
+    private let config = KeyRange.prefix(Key("/config/"))
     private var trace = CallTrace()
-    private var situation = Situation(since: 1_000, now: 21_000, names: [:])
-    private var habits: Habits
+    private var habits = Habits()
+    private var situation = Situation(since: 4_000, now: 25_000)
 
-    init() {
-        trace.renewalStreams = [1]
-        trace.change(lease: LeaseID(1), at: 0) { [key] lease in
-            lease.attach(key, lock: nil)
-            (lease.ttlSeconds, lease.renewedAt, lease.member, lease.stream) = (5, 500, MemberID(1), 1)
-        }
-        habits = Habits(trace, since: 0, at: 1_000)
+    init() { for process in [1, 2] { trace.meet(process, name: "service", at: 0) } }
+
+    private mutating func learn() { habits = Habits(trace, since: 0, at: 4_000) }
+    private var verdict: RecoveryJudge.Verdict? {
+        RecoveryJudge(habits: habits, situation: situation).verdict(in: trace)
+    }
+    private var seen: String? { verdict.map { $0.finding?.seen ?? "passed" } }
+
+    private mutating func endWatch(_ index: Int) {
+        (trace.watches[index].endedAt, trace.watches[index].endReason) = (4_100, "the connection ended")
     }
 
-    private var seen: [String] { RecoveryJudge(habits: habits, situation: situation).findings(in: trace).map(\.seen) }
+    @Test mutating func aSoundReplicaDoesNotHideADeadWatch() {
+        for process in [1, 2] { trace.watch(config, by: process, at: 0) }
+        learn()
+        for index in [0, 1] { endWatch(index) }
+        trace.watch(config, by: 1, at: 4_200)
+        #expect(seen?.hasPrefix("process 2 (service): the watch on /config/ ended") == true)
+        trace.watch(config, by: 2, at: 23_000)
+        #expect(verdict == nil)
+        situation.now = 26_000
+        #expect(verdict == .recovered(23_000))
+    }
+
+    @Test mutating func theRolesOfAnElectionMayBeExchanged() {
+        trace.register("/election/a1", lease: 0xa1, by: 1, at: 1_000)
+        trace.register("/election/b2", lease: 0xb2, by: 2, at: 1_100)
+        trace.watch(.single(Key("/election/a1")), by: 2, at: 1_200)
+        learn()
+        #expect(habits.text == "1 watch (/election/a1), 2 leases (5 s) and 1 lock (/election), in 2 processes")
+        trace.watches[0].endedAt = 4_100
+        situation.revokedLeases = [LeaseID(0xa1), LeaseID(0xb2)]
+        trace.register("/election/c3", lease: 0xc3, by: 2, at: 5_000)
+        trace.renew(0xc3, at: 24_000)
+        #expect(verdict?.finding?.isFailure == true)
+        trace.register("/election/d4", lease: 0xd4, by: 1, at: 6_000)
+        trace.renew(0xd4, at: 24_000)
+        trace.watch(.single(Key("/election/c3")), by: 1, at: 6_100)
+        #expect(seen == "passed")
+        let followed = RecoveryJudge(habits: habits, situation: situation).followed(in: trace)
+        #expect(
+            followed.watches.map(\.process) == [1] && followed.leases.map(\.lease) == [LeaseID(0xd4), LeaseID(0xc3)])
+    }
+
+    @Test mutating func aReplicaThatEndsIsNamed() {
+        trace.watch(config, by: 2, at: 0)
+        learn()
+        endWatch(0)
+        trace.noteEnd(of: 2, at: 4_100)
+        #expect(seen == "process 2 (service) ended" && verdict?.finding?.isEnd == true)
+        trace.meet(3, name: "service", at: 5_000)
+        trace.watch(config, by: 3, at: 5_000)
+        #expect(seen == "passed")
+    }
+
+    @Test mutating func theLockOfAShortJobIsNotAHabit() {
+        for job in 3...6 {
+            let (now, lease) = (Milliseconds(job * 500), Int64(job))
+            trace.meet(job, name: "report", at: now)
+            trace.register("/locks/report/\(job)", lease: lease, by: job, at: now)
+            guard job < 6 else { break }
+            trace.add(.leaseRevoke, by: job, at: now + 300) { $0.lease = LeaseID(lease) }
+            trace.noteEnd(of: job, at: now + 400)
+        }
+        learn()
+        #expect(habits.registrations.isEmpty && habits.passingLocks == [Key("/locks/report")])
+        #expect(Takeover(trace, habits, live: nil)?.holder == 6)
+    }
 
     @Test mutating func aRevokedLeaseIsGoneEvenIfTheClusterDoesNotAnswer() {
-        #expect(seen.isEmpty)
+        trace.register("/services/a", lease: 1, by: 1, at: 3_000)
+        learn()
+        #expect(seen == "process 1 (service): the lease of /services/a was not renewed for 22 s")
+        trace.renew(1, at: 24_000)
+        #expect(seen == "passed")
         situation.revokedLeases = [LeaseID(1)]
-        #expect(seen == ["/services/a went with its lease, and it granted no new one in 20 s"])
+        #expect(seen == "process 1 (service): /services/a went with its lease, and it was not put again in 21 s")
     }
 
-    @Test mutating func aLateLeaseIsNotCalledNeglectedForTheWholeTime() {
-        trace.renewalStreams = []
-        #expect(seen == ["the lease of /services/a was not renewed for 20 s"])
-        trace.change(lease: LeaseID(2), at: 20_500) { [key] in $0.attach(key, lock: nil) }
-        #expect(seen == ["/services/a got a new lease after 19 s, which had no renewal after 20 s"])
+    private mutating func drive(from start: Milliseconds, to end: Milliseconds, failing: (Int) -> Bool = { _ in false })
+    {
+        for (index, time) in stride(from: start, to: end, by: 500).enumerated() {
+            trace.runs.append(
+                DriveRun(began: time, ended: time + 50, failure: failing(index) ? "ended with status 28" : nil))
+        }
     }
 
-    @Test mutating func aSlowAnswerDelaysTheVerdictAndIsNotAFailure() {
-        habits.callPeriod = 100
-        trace.begin(0, TracedCall(method: .range, member: MemberID(1), began: 18_000))
-        trace.end(0, at: 18_900) { _ in }
-        trace.begin(1, TracedCall(method: .put, member: MemberID(1), began: 20_000))
-        #expect(seen == ["a put has waited for 1 for 1 s"])
-        situation.isFinal = true
-        #expect(seen.isEmpty)
-        situation.now = 26_000
-        #expect(seen == ["a put has waited for 1 for 6 s"])
-    }
-
-    @Test mutating func callsThatKeepTimingOutAreAFailure() {
-        habits.callPeriod = 100
-        situation.isFinal = true
-        trace.begin(0, TracedCall(method: .put, member: MemberID(1), began: 18_000))
-        trace.end(0, at: 20_000) { $0.failure = "it stopped waiting" }
-        trace.begin(1, TracedCall(method: .put, member: MemberID(1), began: 20_000))
-        #expect(seen == ["a put has waited for 1 for 1 s"])
+    @Test mutating func aDriveThatStillFailsNowAndThenFailsTheStep() {
+        drive(from: 0, to: 4_000)
+        learn()
+        situation.bad = .init(member: MemberID(2), trouble: .cutOff)
+        drive(from: 4_000, to: 25_000) { $0 % 3 == 2 }
+        #expect(seen == "4 of the last 12 runs of --drive failed or were slow; one ended with status 28")
+        trace.runs.removeAll { $0.began >= 4_000 }
+        drive(from: 4_000, to: 25_000) { $0 < 10 }
+        #expect(verdict == .recovered(8_550))
     }
 }

@@ -22,6 +22,14 @@ private struct ModelProgram {
         trace.watches[trace.watches.count - 1].progress = Revision(revision)
     }
 
+    /// Leaves the keys as they are.
+    mutating func read(_ extent: TracedCall.Extent, of range: KeyRange = Self.range) {
+        now += 1
+        trace.add(.range, at: now) { [revision] in
+            $0.reads = [.init(range: range, revision: Revision(revision), extent: extent)]
+        }
+    }
+
     mutating func read() {
         now += 1
         trace.begin(0, TracedCall(method: .range, member: MemberID(1), began: now))
@@ -58,7 +66,7 @@ private struct ModelProgram {
             program.disconnect()
             var changes: [Situation.Change] = []
             for _ in 0..<Int.random(in: 1...8, using: &dice) {
-                let act = Int.random(in: 0..<6, using: &dice)
+                let act = Int.random(in: 0..<7, using: &dice)
                 if act >= 2 { program.disconnect() }
                 // The judge must assume a change before each act of the program, and between two watches.
                 program.change()
@@ -68,24 +76,39 @@ private struct ModelProgram {
                 case 1: program.disconnect()
                 case 2: program.watch(from: 0)
                 case 3: program.watch(from: program.revision - Int64.random(in: -1...3, using: &dice))
+                case 4: program.read(Bool.random(using: &dice) ? .page : .sample)
                 default: program.watch(from: (program.received.max() ?? 0) + 1)
                 }
             }
-            var situation = Situation(since: since, now: program.now, names: [:])
+            var situation = Situation(since: since, now: program.now)
             situation.changes = changes
             let finding = WatchJudge(program.trace, situation).finding(for: ModelProgram.range)
             let isWell = program.hasAll && program.trace.watches.last?.isOpen == true
             #expect((finding == nil) == isWell, "seed \(seed): \(String(describing: finding))")
             if finding == nil { counts.passed += 1 } else if finding?.isFailure == true { counts.failed += 1 }
         }
-        #expect(counts.passed > 1_000 && counts.failed > 1_000, "\(counts)")
+        #expect(counts.passed > 700 && counts.failed > 1_000, "\(counts)")
+    }
+
+    @Test func aListInPagesCountsAtItsLastPage() {
+        var program = ModelProgram()
+        program.watch(from: 11)
+        program.disconnect()
+        let situation = Situation(since: program.now + 1, now: program.now)
+        program.revision = 20
+        program.read(.page)
+        program.watch(from: 21)
+        let seen = { WatchJudge(program.trace, situation).finding(for: ModelProgram.range)?.seen }
+        #expect(seen()?.contains("after a read with a limit") == true)
+        program.read(.whole, of: KeyRange(key: Array("/config/m".utf8), rangeEnd: ModelProgram.range.wireRangeEnd))
+        #expect(seen() == nil)
     }
 
     @Test func aWatchBeyondARestoredRevisionFails() {
         var program = ModelProgram()
         program.watch(from: 11)
         program.disconnect()
-        var situation = Situation(since: program.now + 1, now: program.now, names: [:])
+        var situation = Situation(since: program.now + 1, now: program.now)
         situation.isRestored = true
         program.revision = 4
         program.watch(from: 11)

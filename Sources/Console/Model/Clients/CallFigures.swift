@@ -1,6 +1,6 @@
 /// The calls of a program in a span of time, as the nodes saw them. Clients, Elections and `quarterdeck test` compare
 /// such figures from before a fault with those during and after it.
-package struct CallFigures: Hashable, Sendable {
+package struct CallFigures: Hashable, Codable, Sendable {
     /// A way in which a span is worse than the one before a fault. The worst comes first.
     package enum Setback: Hashable, Sendable {
         /// No call ended, although one was due.

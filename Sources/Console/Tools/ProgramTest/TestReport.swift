@@ -4,6 +4,9 @@ import QuarterdeckPlatform
 
 /// The result of `quarterdeck test`. `--json` prints it, and `docs/test.md` describes its fields.
 package struct TestReport: Codable, Sendable {
+    /// The obstacle after a signal.
+    package static let stopped = "it was stopped"
+
     @Masked package var program = ""
     package var engine = ""
     package var seed: UInt64
@@ -22,7 +25,20 @@ package struct TestReport: Codable, Sendable {
 
     package init(seed: UInt64) { self.seed = seed }
 
-    package func count(_ outcome: StepResult.Outcome) -> Int { steps.count { $0.outcome == outcome } }
+    /// Replaces an earlier result of the same step.
+    package mutating func take(_ result: StepResult) {
+        if let index = steps.firstIndex(where: { $0.step == result.step }) {
+            steps[index] = result
+        } else {
+            steps.append(result)
+        }
+    }
+
+    /// Known failures do not count.
+    package func count(_ outcome: StepResult.Outcome) -> Int {
+        steps.count { $0.outcome == outcome && !$0.isKnownFailure }
+    }
+    private var knownFailures: Int { steps.count(where: \.isKnownFailure) }
 
     /// 0: nothing failed. 1: a step failed. 2: the test could not run to its end.
     package var status: Int32 { count(.failed) > 0 ? 1 : obstacle != nil ? 2 : 0 }
@@ -30,14 +46,16 @@ package struct TestReport: Codable, Sendable {
     /// `2 failed, 3 passed, 1 to look at, 1 not tried, in 94 s.`
     package var summary: String {
         let counts = StepResult.Outcome.allCases.filter { count($0) > 0 }.map { "\(count($0)) \($0.words)" }
-        return (counts + ["in \(Int(seconds.rounded())) s."]).joined(separator: ", ")
+        let known = knownFailures > 0 ? [Format.plural(Int64(knownFailures), "known failure")] : []
+        return (counts + known + ["in \(Int(seconds.rounded())) s."]).joined(separator: ", ")
     }
 
-    /// A step to look at is skipped, since JUnit's only other choices are to pass and to fail.
+    /// A known failure and a step to look at are skipped, since JUnit's only other choices are to pass and to fail.
     package var junit: String {
         var cases = steps.map { result in
-            let message = result.outcome == .failed ? result.seen : "\(result.outcome.words): \(result.seen)"
-            let element = result.outcome == .failed ? "failure" : "skipped"
+            let isFailure = result.outcome == .failed && !result.isKnownFailure
+            let message = isFailure ? result.seen : "\(result.words): \(result.seen)"
+            let element = isFailure ? "failure" : "skipped"
             let verdict = result.outcome == .passed ? "" : Self.element(element, message: message, result.advice ?? "")
             let name = "\(result.step.rawValue): \(result.step.title)"
             return testCase(name, seconds: result.seconds, verdict, output: [result.seen] + result.output)
@@ -51,7 +69,7 @@ package struct TestReport: Codable, Sendable {
             <testsuites>
               <testsuite name="quarterdeck test: \(Self.escaped(program))" tests="\(cases.count)" \
             failures="\(count(.failed))" errors="\(obstacle == nil ? 0 : 1)" \
-            skipped="\(count(.toLookAt) + count(.notTried))" time="\(seconds)">
+            skipped="\(count(.toLookAt) + count(.notTried) + knownFailures)" time="\(seconds)">
                 <properties>
                   <property name="seed" value="\(seed)"/>
                   <property name="engine" value="\(Self.escaped(engine))"/>
@@ -95,6 +113,9 @@ extension StepResult {
     /// The column of the titles.
     private static let titleWidth = 40
 
+    /// Its outcome for a person.
+    package var words: String { isKnownFailure ? "known failure" : outcome.words }
+
     /// The step for a person: a line with the verdict, then the usual fix.
     /// - Parameter isASCII: use no other characters for the sign.
     package func lines(isASCII: Bool) -> [String] {
@@ -105,11 +126,12 @@ extension StepResult {
             case .toLookAt: ("?", "?")
             case .notTried: ("–", "-")
             }
-        let text = outcome == .notTried ? "not tried: \(seen)" : seen
+        let text = outcome == .notTried || isKnownFailure ? "\(words): \(seen)" : seen
         let first = "  \(isASCII ? signs.ascii : signs.unicode) \(step.title.padded(Self.titleWidth))\(text)"
         // Its own last words usually say why it has ended.
         let lastWords =
             seen.hasPrefix("it ended") ? output.filter { !$0.isEmpty }.suffix(3).map { "      | " + $0 } : []
-        return [first] + lastWords + (advice.map { ["      " + $0] } ?? [])
+        let before = restart.map { ["    (The program was started again \($0).)"] } ?? []
+        return before + [first] + lastWords + (advice.map { ["      " + $0] } ?? [])
     }
 }

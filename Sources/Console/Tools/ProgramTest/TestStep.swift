@@ -12,6 +12,7 @@ package enum TestStep: String, CaseIterable, Codable, Sendable {
     case lostAnswer = "lost-answer"
     case restore
     case quota
+    case outage
     case start
 
     package var title: String {
@@ -26,6 +27,7 @@ package enum TestStep: String, CaseIterable, Codable, Sendable {
         case .lostAnswer: "the answer to a write is lost"
         case .restore: "a restore takes the revision back"
         case .quota: "the quota is full"
+        case .outage: "the cluster is away for long"
         case .start: "the cluster is down at its start"
         }
     }
@@ -43,12 +45,16 @@ package enum TestStep: String, CaseIterable, Codable, Sendable {
         case .lostAnswer: ["lose answer NAME"]
         case .restore: ["save snapshot", "restore snapshot"]
         case .quota: ["fill quota for 2s"]
+        case .outage: ["cut client NAME", "kill all for 12s", "heal client"]
         case .start: ["kill all for 6s"]
         }
     }
 
     /// Whether it is a common design to end here, and to leave the rest to a supervisor.
-    var allowsEnd: Bool { [.lease, .lock, .restore].contains(self) }
+    var allowsEnd: Bool { [.lease, .lock, .restore, .outage].contains(self) }
+
+    /// Whether it changes the user's keys only while the program is away, so that the check sees what was missed.
+    var leavesEvidence: Bool { [.compaction, .restore, .outage].contains(self) }
 
     /// For a program that ends in this step.
     var advice: String {
@@ -56,8 +62,8 @@ package enum TestStep: String, CaseIterable, Codable, Sendable {
         case .hang: Advice.keepAlive
         case .compaction: Advice.relist
         case .token: Advice.logIn
-        case .start: Advice.connect
-        case .lease, .lock, .restore: "That is right if a supervisor starts it again."
+        case .start: Advice.connect + " If a supervisor starts it again, use --supervised."
+        case .lease, .lock, .restore, .outage: Advice.supervise
         case .leader, .cutOff, .lostAnswer, .quota: Advice.carryOn
         }
     }
@@ -68,11 +74,11 @@ package enum TestStep: String, CaseIterable, Codable, Sendable {
         case .hang, .cutOff: nodeCount < 3 ? "it needs three nodes or more" : nil
         case .compaction: habits.watches.isEmpty ? "it has no watch" : nil
         case .lease: habits.registrations.isEmpty ? "it renews no lease" : nil
-        case .lock: habits.lock == nil ? "it holds no lock" : nil
+        case .lock: habits.locks.isEmpty && habits.passingLocks.isEmpty ? "it holds no lock" : nil
         case .token: habits.logsIn && usesAuth ? nil : "it does not log in" + (usesAuth ? "" : " (use --auth)")
-        case .lostAnswer, .quota: habits.writePeriod == nil ? "it does not write regularly" : nil
+        case .lostAnswer, .quota: habits.writes.isEmpty ? "it does not write regularly" : nil
         case .restore: habits.watches.isEmpty && habits.registrations.isEmpty ? "it has no watch and no lease" : nil
-        case .leader, .start: nil
+        case .leader, .outage, .start: nil
         }
     }
 }
@@ -94,6 +100,20 @@ package struct StepResult: Codable, Sendable {
     package var seconds = 0.0
     /// The last lines of the program and of the check during a step that did not pass.
     package var output: [String] = []
+    package var figures: [StepFigures] = []
+    /// The reason why the program was started again before this step. nil: it was not.
+    package var restart: String? {
+        didSet { restart = restart.map { ForeignText.masked($0) } }
+    }
+    /// It has failed as `--known-failure` expects.
+    package var isKnownFailure = false
+    /// The user's check decides it.
+    var isForCheck = false
+
+    private enum CodingKeys: String, CodingKey {
+        case step, outcome, seen, advice, seconds, output, figures, restart
+        case isKnownFailure = "known"
+    }
 
     init(_ step: TestStep, _ outcome: Outcome, _ seen: String, advice: String? = nil) {
         self.step = step
@@ -105,5 +125,6 @@ package struct StepResult: Codable, Sendable {
     init(_ step: TestStep, _ finding: Finding) {
         self.init(
             step, finding.isFailure && !finding.isWeak ? .failed : .toLookAt, finding.seen, advice: finding.advice)
+        isForCheck = finding.isForCheck
     }
 }

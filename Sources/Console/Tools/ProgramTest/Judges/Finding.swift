@@ -9,6 +9,10 @@ struct Finding: Equatable {
     var advice: String?
     /// It is worth waiting for as a failure is, but is only a doubt if it lasts.
     var isWeak = false
+    /// Only the program knows the answer, so the user's check decides.
+    var isForCheck = false
+    /// A process has ended, which is right in some steps.
+    var isEnd = false
 
     static func failure(_ seen: String, _ advice: String) -> Finding {
         Finding(isFailure: true, seen: seen, advice: advice)
@@ -16,6 +20,25 @@ struct Finding: Equatable {
     static func doubt(_ seen: String, _ advice: String?) -> Finding {
         Finding(isFailure: false, seen: seen, advice: advice)
     }
+    static func suspicion(_ seen: String, _ advice: String?) -> Finding {
+        Finding(isFailure: true, seen: seen, advice: advice, isWeak: true)
+    }
+    static func question(_ seen: String, _ advice: String) -> Finding {
+        Finding(isFailure: false, seen: seen, advice: advice, isForCheck: true)
+    }
+}
+
+/// The state of one habit at one moment.
+enum Standing: Equatable {
+    /// It has been as before since this time.
+    case back(Milliseconds)
+    /// There are too few calls to tell.
+    case unknown
+    /// It is the verdict if the time to recover is over.
+    case wrong(Finding)
+
+    var finding: Finding? { if case .wrong(let finding) = self { finding } else { nil } }
+    var time: Milliseconds? { if case .back(let time) = self { time } else { nil } }
 }
 
 /// The facts about a fault that the judges need.
@@ -33,16 +56,23 @@ struct Situation: Codable {
         var revision: Revision
     }
 
+    /// The beginning of the fault.
     var since: Milliseconds
+    /// The time from which the program could work again. The time to recover counts from here.
+    var overAt: Milliseconds
+    var deadline: Milliseconds
+    /// The fault has more effects until this time, so the program cannot pass earlier.
+    var holdsUntil: Milliseconds = 0
     var now: Milliseconds
     var names: [MemberID: String]
     /// The member that the program must leave, since it stays in trouble.
     var bad: BadMember?
     /// The cluster has gone back to an earlier revision.
     var isRestored = false
-    var hasLostAnswer = false
-    /// The time to recover is over, so a failure is the verdict.
-    var isFinal = false
+    /// The test has started the program again, and the trace has only the new processes.
+    var isNewLife = false
+    /// There is no fault, so a recent call or renewal is as good as the next one.
+    var isCalm = false
     /// nil: the cluster did not answer.
     var liveLeases: Set<LeaseID>?
     /// The test has revoked these leases, so they are gone even if the cluster does not answer.
@@ -51,7 +81,7 @@ struct Situation: Codable {
 
     func mayExist(_ lease: LeaseID) -> Bool { !revokedLeases.contains(lease) && liveLeases?.contains(lease) != false }
     func name(_ member: MemberID) -> String { names[member] ?? Format.hex(member) }
-    var elapsed: String { Format.span(seconds: (now - since) / 1_000) }
+    var elapsed: String { Format.span(seconds: (now - overAt) / 1_000) }
 }
 
 /// The ways in which programs usually fix each kind of failure.
@@ -74,5 +104,8 @@ enum Advice {
     static let own =
         "Put or delete a lock's key only in a transaction that checks that the key is absent, or still yours."
     static let idempotent =
-        "Read the key before you repeat a write, or write in a transaction that compares the key's revision."
+        "Give each request an ID, and create a key with that ID in the same transaction, only if it is absent."
+    static let move = "After a call fails, stop calling that member. Go's client takes all of its endpoints in turn."
+    static let neverGiveUp = "Try again without a limit on the attempts or on the time, and limit only the pause."
+    static let supervise = "That is right if a supervisor starts it again: test that with --supervised."
 }

@@ -1,101 +1,252 @@
 import Base
 import QuarterdeckModel
 
-/// The things that a program keeps doing while nothing is wrong. After a fault it must do them again.
+/// The things that a program keeps doing while nothing is wrong. After a fault it must do them again. Each belongs to
+/// one process, and another process may take it over.
 struct Habits: Equatable, Codable {
-    /// A lease with keys that the program renews.
+    struct Watch: Hashable, Codable {
+        var process: ProcessID
+        var range: KeyRange
+        /// It waits for a lock, and fills no cache.
+        var isForLock = false
+    }
+
+    /// A key with a lease that a process renews.
     struct Registration: Equatable, Codable {
+        var process: ProcessID
         var lease: LeaseID
         var ttlSeconds: Int64
-        var keys: [Key]
-        var locks: [HeldKey]
+        var key: Key
+        var topic: Key
+        var lock: HeldKey?
+    }
+
+    /// Calls of one kind that come regularly.
+    struct Calls: Equatable, Codable {
+        var kind: CallKind
+        /// The number of workers that make them. The other fields are those of the slowest.
+        var workers = 1
+        var figures: CallFigures
+        var longestPause: Milliseconds
+        var beats: Int
+        /// The share of its time in which the worker has waited for answers.
+        var waitingShare: Double
+        /// A worker has spread them over several members.
+        var rotates: Bool
     }
 
     /// A watch that is younger, and the first of its range, may be a single wait.
-    static let steadyWatchAge: Milliseconds = 1_000
-    /// Calls that are closer together belong to one piece of work.
-    private static let burst: Milliseconds = 200
+    private static let steadyWatchAge: Milliseconds = 1_000
 
-    var watches: [KeyRange] = []
+    var watches: [Watch] = []
     var registrations: [Registration] = []
-    /// The mean time between its calls that use keys. nil: it makes none regularly.
-    var callPeriod: Double?
-    var writePeriod: Double?
-    var logsIn = false
-    /// It has made calls in one burst only, which may or may not be repeated.
-    private(set) var hasSingleBurst = false
+    var calls: [Calls] = []
+    /// The runs of `--drive`.
+    var drive: CallFigures?
+    /// The processes that keep running.
+    var residents: Set<ProcessID> = []
+    /// The names of short processes, each with the age up to which a process counts as one of them.
+    private(set) var jobs: [String: Milliseconds] = [:]
+    private(set) var families = KeyFamilies([])
+    /// The errors that it gets again and again from a healthy cluster.
+    private(set) var usualFailures: Set<String> = []
+    /// The topics of the locks that it takes and releases again and again.
+    private(set) var passingLocks: Set<Key> = []
+    private(set) var logsIn = false
 
-    /// - Parameter since: the beginning of the time in which its calls are counted.
+    init() {}
+
+    /// - Parameter since: the end of the program's start.
     init(_ trace: CallTrace, since: Milliseconds, at now: Milliseconds) {
-        refresh(from: trace, at: now)
-        let calls = trace.calls(endedSince: since).filter { $0.usesKeys && $0.hasSucceeded }
-        func period(of calls: [TracedCall]) -> Double? {
-            guard let first = calls.first, let last = calls.last, last.began - first.began >= Self.burst else {
-                return nil
-            }
-            return Double(now - since) / Double(calls.count)
-        }
-        callPeriod = period(of: calls)
-        let writes = calls.filter { !$0.writes.isEmpty }
-        writePeriod = period(of: writes)
-        hasSingleBurst = !calls.isEmpty && callPeriod == nil || !writes.isEmpty && writePeriod == nil
         logsIn = trace.hasLoggedIn
+        for (name, ended) in Dictionary(grouping: trace.processes.values.filter { $0.endedAt != nil }, by: \.name) {
+            let longest = ended.map { ($0.endedAt ?? now) - $0.firstCallAt }.max() ?? 0
+            if ended.count > 1 { jobs[name] = 2 * longest + 1_000 }
+        }
+        noteResidents(in: trace, at: now)
+        let passing = trace.releases.filter { $0.value.lastAt >= since }
+        passingLocks = Set(passing.filter { $0.value.isLock && $0.value.count > 1 }.keys)
+        registrations = trace.keptLeases(at: now).flatMap(\.registrations).filter {
+            residents.contains($0.process) && passing[$0.topic] == nil
+        }
+        learnWatches(trace, at: now)
+        learnCalls(trace, since: since, at: now)
+        let runs = trace.runs.reversed().drop { $0.ended == nil }.prefix { $0.failure == nil }
+        // The first runs may have waited for the program's start.
+        let settled = runs.prefix(max(3, runs.count { $0.began >= since }))
+        if settled.count >= 3, let first = settled.last { drive = CallFigures(settled, span: now - first.began) }
     }
 
-    /// Takes the watches and leases that the program has now.
-    mutating func refresh(from trace: CallTrace, at now: Milliseconds) {
-        let byRange = Dictionary(grouping: trace.watches, by: \.range)
-        watches = byRange.filter { _, all in
-            all.contains { $0.isOpen && (all.count > 1 || now - $0.requestedAt >= Self.steadyWatchAge) }
-        }.keys.sorted { ($0.start, Key($0.wireRangeEnd)) < ($1.start, Key($1.wireRangeEnd)) }
-        registrations = trace.keptLeases(at: now).map {
-            Registration(lease: $0.id, ttlSeconds: $0.ttlSeconds, keys: $0.keys, locks: $0.locks)
+    mutating func noteResidents(in trace: CallTrace, at now: Milliseconds) {
+        residents = []
+        residents = trace.running.filter { worker(of: $0, in: trace, at: now) == .process($0) }
+    }
+
+    private mutating func learnWatches(_ trace: CallTrace, at now: Milliseconds) {
+        let locks = registrations.compactMap(\.lock)
+        let all = Dictionary(grouping: trace.watches) { Watch(process: $0.process, range: $0.range) }
+        for (var watch, own) in all where residents.contains(watch.process) {
+            let isSteady = own.contains { $0.isOpen && (own.count > 1 || now - $0.requestedAt >= Self.steadyWatchAge) }
+            guard isSteady, !watch.range.start.pattern.isKey(ofLockIn: passingLocks) else { continue }
+            watch.isForLock = locks.contains { $0.range.covers(watch.range) }
+            watches.append(watch)
+        }
+        watches.sort()
+    }
+
+    private mutating func learnCalls(_ trace: CallTrace, since: Milliseconds, at now: Milliseconds) {
+        let answered = trace.calls.filter { $0.subject != nil && $0.hasSucceeded }
+        families = KeyFamilies(answered)
+        let failures = Dictionary(grouping: trace.calls(endedSince: since).compactMap(\.failure)) { $0 }
+        usualFailures = Set(failures.filter { $0.value.count >= 3 && $0.key != TracedCall.givenUp }.keys)
+        var found: [CallKind: [Calls]] = [:]
+        for (worker, kinds) in sorted(answered, in: trace, at: now) {
+            if case .process(let process) = worker, !residents.contains(process) { continue }
+            let all = kinds.values.joined()
+            for (kind, own) in kinds {
+                guard let rhythm = Rhythm(own.map(\.ended), since: since, at: now) else { continue }
+                let span = now - rhythm.start
+                let counted = own.filter { $0.ended >= rhythm.start }
+                let habit = Calls(
+                    kind: kind, figures: CallFigures(counted.dropFirst(), span: span),
+                    longestPause: rhythm.longestPause,
+                    beats: rhythm.beats, waitingShare: all.waitingShare(since: rhythm.start, at: now),
+                    rotates: counted.contains { $0.member != counted[0].member })
+                found[kind, default: []].append(habit)
+            }
+        }
+        for (_, all) in found.sorted(by: { $0.key < $1.key }) {
+            guard var slowest = all.min(by: { ($0.figures.rate, $0.beats) < ($1.figures.rate, $1.beats) }) else {
+                continue
+            }
+            (slowest.workers, slowest.longestPause) = (all.count, all.map(\.longestPause).max() ?? 0)
+            slowest.rotates = all.contains(where: \.rotates)
+            calls.append(slowest)
         }
     }
 
-    var isEmpty: Bool { watches.isEmpty && registrations.isEmpty && callPeriod == nil }
+    // MARK: Workers and kinds
+
+    func worker(of process: ProcessID, in trace: CallTrace, at now: Milliseconds) -> Worker {
+        guard !residents.contains(process), let known = trace.processes[process], let age = jobs[known.name],
+            known.endedAt != nil || now - known.firstCallAt <= age
+        else { return .process(process) }
+        return .jobs(known.name)
+    }
+
+    /// `process 4711 (scheduler)`, or nil for the only process of the program.
+    func name(of worker: Worker, in trace: CallTrace) -> String? {
+        residents.count + jobs.count > 1 ? trace.name(of: worker) : nil
+    }
+
+    /// Leaves out the calls without a key.
+    func sorted(_ calls: some Sequence<TracedCall>, in trace: CallTrace, at now: Milliseconds)
+        -> [Worker: [CallKind: [TracedCall]]]
+    {
+        var known: [Key: Key] = [:]
+        var result: [Worker: [CallKind: [TracedCall]]] = [:]
+        for call in calls {
+            guard let subject = call.subject else { continue }
+            let family = known[subject] ?? families.family(of: subject)
+            known[subject] = family
+            let kind = CallKind(family: family, isWrite: call.isWrite)
+            result[worker(of: call.process, in: trace, at: now), default: [:]][kind, default: []].append(call)
+        }
+        return result
+    }
+
+    // MARK: Summaries
+
+    var isEmpty: Bool { watches.isEmpty && registrations.isEmpty && calls.isEmpty }
     var longestTTLSeconds: Int64 { registrations.map(\.ttlSeconds).max() ?? 0 }
+    var longestPause: Milliseconds { calls.map(\.longestPause).max() ?? 0 }
+    var writes: [Calls] { calls.filter(\.kind.isWrite) }
+    var writeRate: Double { writes.map(\.rate).reduce(0, +) }
+    var locks: [HeldKey] { registrations.compactMap(\.lock).uniqued(by: \.name) }
+    var leases: [Registration] { registrations.uniqued(by: \.lease) }
+    /// The ranges of which it may keep a copy.
+    var cached: [KeyRange] { watches.filter { !$0.isForLock }.map(\.range).uniqued(by: \.self) }
 
-    var lock: (key: HeldKey, lease: Registration)? {
-        registrations.lazy.compactMap { lease in lease.locks.first.map { ($0, lease) } }.first
-    }
-
-    /// `1 watch (/config/), 1 lease (10 s) and about 10 calls a second`.
+    /// `1 watch (/config/), 1 lease (10 s) and about 10 calls a second (/orders/*)`.
     var text: String {
-        var parts: [String] = []
-        func add(_ count: Int, _ one: String, _ many: String, _ examples: [String]) {
-            guard count > 0 else { return }
-            let shown = examples.prefix(3).joined(separator: ", ") + (examples.count > 3 ? ", …" : "")
-            parts.append("\(Format.count(count)) \(count == 1 ? one : many) (\(shown))")
+        func examples(_ all: [String]) -> String {
+            let distinct = all.uniqued(by: \.self)
+            return "(" + distinct.prefix(3).joined(separator: ", ") + (distinct.count > 3 ? ", …)" : ")")
         }
-        add(watches.count, "watch", "watches", watches.map(\.text))
-        add(registrations.count, "lease", "leases", registrations.map { Format.span(seconds: $0.ttlSeconds) })
-        let locks = registrations.flatMap(\.locks)
-        add(locks.count, "lock", "locks", locks.map { Format.text($0.name) })
-        if logsIn { parts.append("a login") }
-        if let callPeriod {
-            let rate = Format.plural(Int64((1_000 / callPeriod).rounded()), "call")
-            let pause = Format.span(seconds: Int64((callPeriod / 1_000).rounded()))
-            parts.append(callPeriod < 1_500 ? "about \(rate) a second" : "a call about every \(pause)")
+        func counted(_ all: [String], _ one: String, _ many: String) -> String? {
+            all.isEmpty ? nil : "\(Format.count(all.count)) \(all.count == 1 ? one : many) \(examples(all))"
         }
-        return Format.list(parts)
+        let rate = calls.map(\.rate).reduce(0, +)
+        let parts = [
+            counted(watches.map(\.range.text), "watch", "watches"),
+            counted(leases.map { Format.span(seconds: $0.ttlSeconds) }, "lease", "leases"),
+            counted((locks.map(\.name) + passingLocks.sorted()).map { Format.text($0) }, "lock", "locks"),
+            logsIn ? "a login" : nil,
+            calls.isEmpty ? nil : "about \(StepFigures.text(ofRate: rate, "call")) \(examples(calls.map(\.kind.keys)))",
+        ]
+        return Format.list(parts.compactMap(\.self)) + (residents.count > 1 ? ", in \(residents.count) processes" : "")
+    }
+}
+
+extension Habits.Calls {
+    /// Of all its workers.
+    var rate: Double { figures.rate * Double(workers) }
+}
+
+extension Habits.Watch: Comparable {
+    static func < (a: Self, b: Self) -> Bool {
+        (a.range.start, Key(a.range.wireRangeEnd), a.process) < (b.range.start, Key(b.range.wireRangeEnd), b.process)
+    }
+}
+
+extension TracedLease {
+    /// One for each topic of its keys.
+    var registrations: [Habits.Registration] {
+        keys.map { key in
+            Habits.Registration(
+                process: process, lease: id, ttlSeconds: ttlSeconds, key: key, topic: topic(of: key),
+                lock: locks.first { $0.key == key })
+        }.uniqued(by: \.topic)
     }
 }
 
 extension CallTrace {
-    /// Whether a call or a new watch has waited for the cluster for over 1 s. The program may then lack some habits.
-    func wasKeptWaiting(since: Milliseconds, at now: Milliseconds) -> Bool {
-        let ended = calls(endedSince: since).filter { !$0.blocks }.map { $0.ended - $0.began }
-        let open = waiting.values.filter { !$0.blocks }.map { now - $0.began }
-        let requested = watches.filter { $0.createdRevision == nil && $0.endedAt == nil }.map { now - $0.requestedAt }
-        return (ended + open + requested).contains { $0 > 1_000 }
-    }
-
     /// The leases with keys that the program has renewed within their time, oldest first.
     func keptLeases(at now: Milliseconds) -> [TracedLease] {
         leases.values.filter { lease in
             guard let renewedAt = lease.renewedAt, !lease.isGone, !lease.keys.isEmpty else { return false }
-            return (now - renewedAt) / 1_000 < lease.ttlSeconds
+            return (now - renewedAt) / 1_000 < lease.ttlSeconds && !hasEnded(lease.process)
         }.sorted { ($0.grantedAt, $0.id.rawValue) < ($1.grantedAt, $1.id.rawValue) }
+    }
+
+    func name(of worker: Worker) -> String {
+        switch worker {
+        case .process(0): "an unknown process"
+        case .process(let process): "process \(process)" + (processes[process].map { " (\($0.name))" } ?? "")
+        case .jobs(let name): "the runs of \(name)"
+        }
+    }
+}
+
+extension Key {
+    /// Whether this pattern is one of these locks, or a key in the queue of one.
+    fileprivate func isKey(ofLockIn topics: Set<Key>) -> Bool {
+        topics.contains(self) || topics.contains(Key(Array(family.bytes.dropLast())))
+    }
+}
+
+extension Sequence {
+    /// The first element for each value, in their order.
+    func uniqued<Value: Hashable>(by value: (Element) -> Value) -> [Element] {
+        var seen: Set<Value> = []
+        return filter { seen.insert(value($0)).inserted }
+    }
+}
+
+extension Sequence<TracedCall> {
+    /// The share of this time in which these calls have waited for their answers. It is 0.9 at most.
+    func waitingShare(since: Milliseconds, at now: Milliseconds) -> Double {
+        let waited: Milliseconds = lazy.filter { $0.ended >= since }.map(\.wait).reduce(0, +)
+        return Swift.min(0.9, Double(waited) / Double(Swift.max(1, now - since)))
     }
 }

@@ -7,8 +7,7 @@ import QuarterdeckWire
 struct JudgeInput: Codable {
     enum Judge: Codable {
         case recovery(RecoveryJudge)
-        case restart(RecoveryJudge)
-        case lostAnswer(since: Milliseconds)
+        case lostAnswer(TracedCall)
         case lock(LockJudge)
     }
 

@@ -11,6 +11,8 @@ extension KeyRange {
         }
     }
 
+    var isSingle: Bool { if case .single = self { true } else { false } }
+
     func covers(_ other: KeyRange) -> Bool {
         start <= other.start && end.map { end in other.end.map { $0 <= end } ?? false } ?? true
     }
@@ -30,13 +32,28 @@ extension Key {
     /// Up to its last slash, or else up to its first digit. The keys that a program makes in a loop share it.
     var family: Key {
         if let slash = bytes.lastIndex(of: UInt8(ascii: "/")), slash > 0 { return Key(Array(bytes[...slash])) }
-        return Key(Array(bytes.prefix { !(UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }))
+        return Key(Array(bytes.prefix { !$0.isDigit }))
     }
 
-    /// Its first two levels without digits, such as `/registry/pods/`. Even a program that makes new folders has few.
-    var root: Key {
-        let levels = family.bytes.split(separator: UInt8(ascii: "/")).prefix(2)
-        let named = levels.prefix { !$0.contains { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) } }
-        return Key(Array(named.joined(separator: [UInt8(ascii: "/")])))
+    /// The key with `*` for each level that has a digit: `/orders/*/items`, `/app/result-*`.
+    var pattern: Key {
+        let levels = bytes.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false).map { level in
+            guard let digit = level.firstIndex(where: \.isDigit) else { return level }
+            let word = level[..<digit].firstIndex(where: "-_.:=".utf8.contains).map { level[...$0] } ?? []
+            // The first group of a UUID may have only letters.
+            let isName = word.dropLast().contains { !"abcdefABCDEF".utf8.contains($0) }
+            return (isName ? word : []) + [UInt8(ascii: "*")]
+        }
+        return Key(Array(levels.joined(separator: [UInt8(ascii: "/")])))
     }
+
+    /// Its folders from the top, and then the key itself.
+    var ancestry: [Key] {
+        let ends = bytes.indices.dropFirst().dropLast().filter { bytes[$0] == UInt8(ascii: "/") }
+        return ends.map { Key(Array(bytes[...$0])) } + [self]
+    }
+}
+
+extension UInt8 {
+    fileprivate var isDigit: Bool { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(self) }
 }

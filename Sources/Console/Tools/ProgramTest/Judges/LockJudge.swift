@@ -1,26 +1,28 @@
 import Base
 import QuarterdeckModel
 
-/// Decides whether a program has respected the rival that took its lock while it was paused.
+/// Decides whether a process has respected the rival that took its lock while it was paused. The trace has only the
+/// calls of that process and of its helpers.
 struct LockJudge: Codable {
-    /// The test's hold on the lock.
+    /// The hold of the test, or of another replica, on the lock.
     struct Rival: Codable {
         var lease: LeaseID
         var key: Key
         var revision: Revision
         /// false: the test has revoked the program's lease before its time.
         var hasExpired: Bool
+        var isReplica = false
     }
 
     let lock: HeldKey
     /// The number of locks that the program held.
     let lockCount: Int
     let rival: Rival
-    let callsBeforePause: Int
+    let pausedAt: Milliseconds
     let resumedAt: Milliseconds
     /// The end of the wait for the program's next attempt at the lock.
     let waitedUntil: Milliseconds
-    /// How the program has ended, such as `with status 1`. nil: it runs.
+    /// Such as `it ended with status 1`. nil: it runs.
     let end: String?
     /// The families of keys that the program also writes without the lock.
     var free: Set<Key> = []
@@ -36,11 +38,11 @@ struct LockJudge: Codable {
         if let theft = WriteJudge.theft(of: rival.key, in: trace, since: resumedAt) {
             let seen = "its \(theft.operation) took \(name) from the rival that held it"
             // With a condition it has read the rival's value, and may have treated it as damaged.
-            guard !theft.compared.contains(rival.key) else {
+            guard !theft.compared.contains(rival.key) || rival.isReplica else {
                 return StepResult(.lock, .doubt(seen, "Give the rival a value that the program accepts, with --rival."))
             }
             // The holder of one lock may announce itself in a key that only looks like a second one.
-            let isCertain = rival.hasExpired && lockCount == 1
+            let isCertain = rival.hasExpired && lockCount <= 1
             return StepResult(.lock, Finding(isFailure: isCertain, seen: seen, advice: Advice.own))
         }
         let late = workAfterPause(in: trace).filter { !free.contains($0.key.family) }
@@ -52,22 +54,22 @@ struct LockJudge: Codable {
         }
         let hasCompeted = WriteJudge.firstAttempt(at: lock, in: trace, since: resumedAt) ?? .max <= waitedUntil
         let reaction = Format.span(milliseconds: waitedUntil - resumedAt)
-        guard hasCompeted || end != nil else {
-            // Without a queue, a program that sees the rival has no reason to ask until the key is gone.
-            if WriteJudge.hasSeen(rival.key, at: rival.revision, in: trace, since: resumedAt), lock.queue == nil {
+        let isWaiting = isWaiting(in: trace)
+        guard hasCompeted || end != nil || isWaiting && rival.isReplica else {
+            if isWaiting {
                 let seen = "it saw the rival in \(name) and wrote nothing, but did not ask for the lock again"
-                return StepResult(.lock, .doubt(seen, "That is right if it has stopped its work, and now waits."))
+                return StepResult(.lock, .question(seen, "That is right if it has stopped its work, and now waits."))
             }
             let seen = "it neither ended nor asked for \(name) again in \(reaction)"
             return StepResult(
                 .lock, .failure(seen, "Watch the session of a lock (Go: session.Done()), and lock again."))
         }
-        let noticed = end.map { "it ended \($0)" } ?? "it asked for \(name) again after \(reaction)"
+        let noticed = end ?? (hasCompeted ? "it asked for \(name) again after \(reaction)" : "it saw the new holder")
         let work = workBeforePause(in: trace).filter { !free.contains($0.key.family) }
         guard !work.isEmpty else {
             let seen = "\(noticed), but its work under the lock is not in etcd"
             return StepResult(
-                .lock, .doubt(seen, "Check that the work stops, or is refused by the system that takes it."))
+                .lock, .question(seen, "See with --check that the work stops, or that its receiver refuses it."))
         }
         guard work.allSatisfy(\.isFenced) else {
             let seen = "\(noticed) and wrote nothing, but a pause just before a write would let that write through"
@@ -76,11 +78,19 @@ struct LockJudge: Codable {
         return StepResult(.lock, .passed, "\(noticed), and wrote nothing under it")
     }
 
+    /// Without a queue, a process that sees the rival has no reason to ask for the lock until the key is gone.
+    func isWaiting(in trace: CallTrace) -> Bool {
+        lock.queue == nil && WriteJudge.hasSeen(rival.key, at: rival.revision, in: trace, since: resumedAt)
+    }
+
     private func workBeforePause(in trace: CallTrace) -> [(key: Key, isFenced: Bool)] {
-        WriteJudge.work(in: trace.calls.prefix(callsBeforePause), under: lock)
+        WriteJudge.work(in: trace.calls.prefix { $0.ended <= pausedAt }, under: lock)
     }
 
     private func workAfterPause(in trace: CallTrace) -> [(key: Key, isFenced: Bool)] {
-        WriteJudge.work(in: trace.calls(endedSince: resumedAt), under: lock)
+        // A replica may pass the lock back at any time, and a fence then lets the write through.
+        WriteJudge.work(in: trace.calls(endedSince: resumedAt), under: lock).filter {
+            !(rival.isReplica && $0.isFenced)
+        }
     }
 }

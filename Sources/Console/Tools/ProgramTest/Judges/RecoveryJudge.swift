@@ -1,119 +1,139 @@
 import Base
 import QuarterdeckModel
 
-/// Decides whether a program has taken up its habits again after a fault.
+/// Decides whether all habits of a program are back after a fault, and have stayed so.
 struct RecoveryJudge: Codable {
-    /// A healthy playground answers far sooner.
-    private static let stuckAfter: Milliseconds = 500
-    /// A working member on an overloaded machine may take this long. That delays a verdict, but is not a failure.
-    private static let slowAnswer: Milliseconds = 5_000
+    enum Verdict: Equatable {
+        /// With the time since which all is as before.
+        case recovered(Milliseconds)
+        /// It works since this time, and the finding is a doubt.
+        case doubtful(Milliseconds, Finding)
+        case notRecovered(Finding)
+    }
+
+    /// A program must stay recovered for this long. It may end just after its first success.
+    static let steadyTime: Milliseconds = 3_000
 
     let habits: Habits
     let situation: Situation
 
-    /// Failures first. Empty: it has recovered.
-    func findings(in trace: CallTrace) -> [Finding] {
-        let judge = WatchJudge(trace, situation)
-        var watches = habits.watches.compactMap(judge.finding)
-        watches = watches.filter(\.isFailure) + watches.filter { !$0.isFailure }
-        if let first = watches.first, case let others = watches.count(where: { $0.isFailure == first.isFailure }) - 1,
-            others > 0
-        {
-            watches[0].seen +=
-                "; \(Format.count(others)) more \(others == 1 ? "watch" : "watches") did not recover either"
+    /// nil: it is too early to tell.
+    func verdict(in trace: CallTrace) -> Verdict? {
+        let now = situation.now
+        let drive = habits.drive.map { DriveJudge(before: $0, situation: situation).standing(in: trace) }
+        let calls = CallJudge(trace, habits, situation).standings(isDriveBack: drive?.time != nil)
+        let all = watchStandings(trace) + LeaseJudge(trace, habits, situation).standings + calls + [drive ?? .back(0)]
+        let findings = all.compactMap(\.finding)
+        if let first = findings.first(where: { $0.isFailure && !$0.isWeak }) ?? findings.first(where: \.isFailure) {
+            // The next run of the drive may turn a suspicion into a failure.
+            let awaitsDrive = first.isWeak && drive == .unknown && now <= limit
+            return now > situation.deadline && !awaitsDrive ? .notRecovered(end(in: trace) ?? first) : nil
         }
-        let all = watches.prefix(1) + [leaseFinding(trace), callFinding(trace)].compactMap(\.self)
-        return all.filter(\.isFailure) + all.filter { !$0.isFailure }
+        guard !all.contains(.unknown) else {
+            let seen = "it made too few calls in \(situation.elapsed) to show that it is back"
+            return now > limit ? .notRecovered(.suspicion(seen, "Give it more work, with --drive.")) : nil
+        }
+        let backAt = max(situation.overAt, all.compactMap(\.time).max() ?? 0)
+        guard now - backAt >= situation.steadyTime, now >= situation.holdsUntil else {
+            let seen = "its watches or leases still end and begin again after \(situation.elapsed)"
+            return now > limit ? .notRecovered(.suspicion(seen, nil)) : nil
+        }
+        return findings.first.map { .doubtful(backAt, $0) } ?? .recovered(backAt)
     }
 
-    /// The same for a new process, whose keys and ranges may have other names.
-    func findingAfterRestart(in trace: CallTrace) -> Finding? {
-        guard trace.firstCallAt != nil else {
-            return .failure("it made no call in \(situation.elapsed)", Advice.carryOn)
-        }
-        let watched = Set(trace.watches.filter(\.isOpen).map(\.range))
-        if watched.count < habits.watches.count, let missing = habits.watches.first(where: { !watched.contains($0) }) {
-            return .failure("it did not watch \(missing.text) in \(situation.elapsed)", Advice.carryOn)
-        }
-        return leaseFinding(trace) ?? callFinding(trace)
+    /// A program that is back at the deadline has until this time to show it.
+    private var limit: Milliseconds {
+        let slowest = max(habits.longestPause, habits.drive?.longestWait ?? 0)
+        return situation.deadline + max(20_000, Milliseconds(situation.names.count + 1) * slowest)
     }
 
-    // MARK: Leases
-
-    private func leaseFinding(_ trace: CallTrace) -> Finding? {
-        let existing = trace.leases.values.filter { !$0.isGone && situation.mayExist($0.id) }
-        let kept = existing.filter { lease in
-            guard let renewedAt = lease.renewedAt, lease.member != situation.bad?.member else { return false }
-            return renewedAt >= situation.since || trace.renewalStreams.contains(lease.stream)
+    /// The habits with the processes, ranges and leases that have them now.
+    func followed(in trace: CallTrace) -> Habits {
+        var result = habits
+        result.watches = zip(habits.watches, watchSuccessors(trace)).map { old, new in
+            Habits.Watch(process: (new ?? old).process, range: (new ?? old).range, isForLock: old.isForLock)
         }
-        let families = Set(kept.flatMap(\.keys).map(\.family))
-        for registration in habits.registrations {
-            guard let key = registration.keys.first(where: { !families.contains($0.family) }) else { continue }
-            let name = Format.text(key)
-            let holders = existing.filter { $0.keys.contains { $0.family == key.family } }
-            guard let lease = holders.max(by: { $0.grantedAt < $1.grantedAt }) else {
-                let hasNew = existing.contains { $0.grantedAt >= situation.since }
-                let sequel = hasNew ? "it granted a new one without the key" : "it granted no new one"
-                return .failure("\(name) went with its lease, and \(sequel) in \(situation.elapsed)", Advice.register)
+        result.registrations = zip(habits.registrations, LeaseJudge(trace, habits, situation).successors).map {
+            $1 ?? $0
+        }
+        result.noteResidents(in: trace, at: situation.now)
+        return result
+    }
+
+    /// A process that has ended, and that no other has replaced, explains the habits that are missing.
+    private func end(in trace: CallTrace) -> Finding? {
+        let ended = habits.residents.filter(trace.hasEnded)
+        let new = trace.running.subtracting(habits.residents).count {
+            habits.worker(of: $0, in: trace, at: situation.now) == .process($0)
+        }
+        guard let process = ended.min(), ended.count > new else { return nil }
+        let advice = "If a supervisor starts it again, run it in a loop: while :; do ./replica; done"
+        return Finding(isFailure: true, seen: "\(trace.name(of: .process(process))) ended", advice: advice, isEnd: true)
+    }
+
+    // MARK: Watches
+
+    private func watchSuccessors(_ trace: CallTrace) -> [Habits.Watch?] {
+        let working = trace.watches.filter { $0.works(in: situation) }.map {
+            Habits.Watch(process: $0.process, range: $0.range)
+        }
+        let stranded = trace.watches.filter { $0.endedAt == nil && $0.member == situation.bad?.member }
+        return habits.watches.successors(
+            among: working.uniqued(by: \.self),
+            by: [
+                { $0.process == $1.process && $0.range == $1.range },
+                // It has moved with a role, or it waits for the next key of the same kind.
+                { old, new in
+                    old.range.start.pattern == new.range.start.pattern && old.range.isSingle == new.range.isSingle
+                        && !stranded.contains { $0.process == old.process && $0.range == old.range }
+                },
+                { _, _ in situation.isNewLife },
+            ])
+    }
+
+    private func watchStandings(_ trace: CallTrace) -> [Standing] {
+        var judges: [ProcessID: WatchJudge] = [:]
+        var standings = zip(habits.watches, watchSuccessors(trace)).map { watch, successor -> Standing in
+            if situation.isNewLife {
+                let seen = "it did not watch \(watch.range.text) in \(situation.elapsed)"
+                return successor == nil ? .wrong(.failure(seen, Advice.carryOn)) : .back(0)
             }
-            if lease.renewedAt == nil, lease.grantedAt >= situation.since {
-                let delay = Format.span(seconds: (lease.grantedAt - situation.since) / 1_000)
-                let seen = "\(name) got a new lease after \(delay), which had no renewal after \(situation.elapsed)"
-                return .failure(seen, Advice.register)
+            // A process that keeps running has no helpers among the others, unless they are short.
+            let isReplaced = trace.hasEnded(watch.process)
+            let judge =
+                judges[watch.process]
+                ?? WatchJudge(trace, situation) { process in
+                    process == watch.process
+                        || !habits.residents.contains(process) && (isReplaced || trace.hasEnded(process))
+                }
+            judges[watch.process] = judge
+            if let successor {
+                let isSame =
+                    successor.process == watch.process || isReplaced && !habits.residents.contains(successor.process)
+                // The gaps of a fault are judged once, with the reads since that fault.
+                if watch.isForLock || situation.isCalm || !isSame || successor.range != watch.range {
+                    return .back(judge.steadySince(watch.range))
+                }
             }
-            guard let bad = situation.bad, lease.member == bad.member else {
-                return .failure("the lease of \(name) was not renewed for \(situation.elapsed)", Advice.register)
+            let other = Finding.failure("nothing watched \(watch.range.text) again", Advice.resume)
+            guard var finding = judge.finding(for: watch.range) ?? (successor == nil ? other : nil) else {
+                return .back(judge.steadySince(watch.range))
             }
-            let seen = "the renewals for \(name) stayed on \(situation.name(bad.member)) for \(situation.elapsed)"
-            return .failure(seen, bad.trouble == .hung ? Advice.keepAlive : Advice.deadline)
-        }
-        return nil
-    }
-
-    // MARK: Calls
-
-    private func callFinding(_ trace: CallTrace) -> Finding? {
-        guard let period = habits.writePeriod ?? habits.callPeriod else { return nil }
-        let ended = trace.calls(endedSince: situation.since)
-        let bad = situation.bad?.member
-        let givenUp = ended.filter { $0.member == bad && $0.failure != nil }
-        // A call to the bad member is in time for as long as the program has waited for others there.
-        let allowance = givenUp.map { $0.ended - $0.began }.max() ?? 0
-        let recent = trace.calls(endedSince: situation.now - Self.slowAnswer)
-        let isOnlySlow = situation.isFinal && recent.allSatisfy { $0.failure == nil || $0.member == bad }
-        let usual = isOnlySlow ? Self.slowAnswer : Self.stuckAfter
-        let stuck = trace.waiting.values.filter { call in
-            !call.blocks && situation.now - call.began > (call.member == bad ? Self.stuckAfter + allowance : usual)
-        }
-        if let call = stuck.min(by: { $0.began < $1.began }) {
-            let wait = Format.span(seconds: (situation.now - call.began) / 1_000)
-            let seen = "a \(call.operation) has waited for \(situation.name(call.member)) for \(wait)"
-            return .failure(seen, Advice.deadline)
-        }
-        let start = max(situation.since, givenUp.first?.ended ?? 0)
-        let isWork = { (call: TracedCall) in habits.writePeriod == nil ? call.usesKeys : !call.writes.isEmpty }
-        let successes = ended.count { $0.hasSucceeded && $0.began >= start && $0.member != bad && isWork($0) }
-        // A client that takes its endpoints in turn must have had the chance to meet each of them.
-        guard successes < (period <= 2_000 && givenUp.isEmpty ? situation.names.count : 1) else { return nil }
-        return silence(ended)
-    }
-
-    private func silence(_ ended: ArraySlice<TracedCall>) -> Finding {
-        let kind = habits.writePeriod == nil ? "call" : "write"
-        guard let last = ended.last(where: { $0.failure != nil }), let failure = last.failure else {
-            if let bad = situation.bad, ended.last?.member == bad.member {
-                let seen = "it kept reading from \(situation.name(bad.member)), whose data are old"
-                return .failure(seen, "Use linearizable reads, or ask for a leader.")
+            if let name = habits.name(of: .process(watch.process), in: trace) {
+                finding.seen = "\(name): \(finding.seen)"
             }
-            // Without an error that could have stopped it, it may just have finished its work.
-            let seen = "it stopped its \(kind)s, and made none in \(situation.elapsed)"
-            return Finding(isFailure: true, seen: seen, advice: Advice.carryOn, isWeak: !situation.hasLostAnswer)
+            return .wrong(finding)
         }
-        let count = ended.count { $0.failure != nil }
-        let isOnBad = count > 1 && ended.allSatisfy { $0.failure == nil || $0.member == situation.bad?.member }
-        let place = isOnBad ? " on \(situation.name(last.member))" : ""
-        let failed = "\(Format.plural(Int64(count), "call")) failed\(place) (\(failure))"
-        let advice = failure.isAboutLogin ? Advice.logIn : isOnBad ? Advice.deadline : Advice.carryOn
-        return .failure("\(failed), and its \(kind)s did not resume in \(situation.elapsed)", advice)
+        let failed = standings.indices.filter { standings[$0].finding?.isFailure == true }
+        if failed.count > 1, var first = standings[failed[0]].finding {
+            let noun = failed.count == 2 ? "watch" : "watches"
+            first.seen += "; \(Format.count(failed.count - 1)) more \(noun) did not recover either"
+            standings[failed[0]] = .wrong(first)
+        }
+        return standings
     }
+}
+
+extension Situation {
+    var steadyTime: Milliseconds { isCalm ? 2_000 : RecoveryJudge.steadyTime }
 }

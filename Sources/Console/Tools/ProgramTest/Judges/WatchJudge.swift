@@ -26,29 +26,47 @@ struct WatchJudge {
     private var readings: [KeyRange: [Reading]] = [:]
     /// The keys of `readings` that are not single keys.
     private let wideReads: [KeyRange]
+    /// The ranges of the reads that have returned only some keys.
+    private var partialReads: Set<KeyRange> = []
 
-    init(_ trace: CallTrace, _ situation: Situation) {
+    /// - Parameter isOwn: accepts the process, and those that may have replaced it.
+    init(_ trace: CallTrace, _ situation: Situation, isOwn: (ProcessID) -> Bool = { _ in true }) {
         self.situation = situation
-        watches = Dictionary(grouping: trace.watches, by: \.range)
+        watches = Dictionary(grouping: trace.watches.filter { isOwn($0.process) }, by: \.range)
         // A read just before the fault may be the start of the next watch.
         let since = situation.since - (situation.isRestored ? 0 : 1_000)
-        for call in trace.calls(endedSince: since) where call.hasSucceeded {
+        // The first pages of lists, by the end of their range.
+        var begun: [[UInt8]: TracedCall.Read] = [:]
+        for call in trace.calls(endedSince: since) where call.hasSucceeded && isOwn(call.process) {
             for read in call.reads {
-                readings[read.range, default: []].append(.init(at: call.ended, revision: read.revision))
+                let end = read.range.wireRangeEnd
+                let first = begun[end].flatMap { $0.range.start < read.range.start ? $0 : nil } ?? read
+                begun[end] = read.extent == .page ? first : read.extent == .whole ? nil : begun[end]
+                if read.extent == .whole {
+                    readings[first.range, default: []].append(.init(at: call.ended, revision: first.revision))
+                } else if call.ended >= situation.since {
+                    partialReads.insert(read.range)
+                }
             }
         }
-        wideReads = readings.keys.filter { if case .single = $0 { false } else { true } }
+        wideReads = readings.keys.filter { !$0.isSingle }
     }
 
     /// nil: the program watches the range, and has missed nothing.
     func finding(for range: KeyRange) -> Finding? {
         let all = watches[range] ?? []
-        let working = all.filter { $0.isOpen && $0.member != situation.bad?.member }
-        guard let newest = working.last(where: { !situation.isRestored || !$0.startsInFuture }) else {
-            return absence(of: range, all)
-        }
+        guard let newest = all.last(where: { $0.works(in: situation) }) else { return absence(of: range, all) }
+        // A read of the first or last key is enough for a watch on the key that it has returned.
+        if range.isSingle, partialReads.contains(where: { $0.covers(range) }) { return nil }
         guard newest.requestedAt >= situation.since, let (gap, end) = gap(in: range, all) else { return nil }
         return finding(for: gap, upTo: end, in: range)
+    }
+
+    /// The time since which no watch of this range has ended by an error, or has been on the bad member.
+    func steadySince(_ range: KeyRange) -> Milliseconds {
+        let all = watches[range] ?? []
+        let last = all.lastIndex { $0.endReason != nil || $0.member == situation.bad?.member }
+        return last.flatMap { all[($0 + 1)...].first?.requestedAt } ?? 0
     }
 
     // MARK: No watch
@@ -142,6 +160,11 @@ struct WatchJudge {
             seen = "\(again) without a read, and skipped \(skipped)" + (missed.map { " with \($0)" } ?? "")
             isCertain = wasCompacted || missed != nil
         }
+        if partialReads.contains(where: { $0.covers(range) }), !hasReadPart {
+            let seen = "\(again) after a read with a limit or without values, so it may have missed changes"
+            let missed = missed(in: range, after: .zero, upTo: end)
+            return Finding(isFailure: missed != nil, seen: seen, advice: Advice.relist)
+        }
         guard !hasReadPart else { return .doubt(seen + "; it read only some of these keys", Advice.relist) }
         return Finding(isFailure: isCertain, seen: seen, advice: Advice.relist)
     }
@@ -150,6 +173,12 @@ struct WatchJudge {
     private func missed(in range: KeyRange, after first: Revision, upTo last: Revision) -> String? {
         let count = situation.changes.count { range.contains($0.key) && $0.revision > first && $0.revision <= last }
         return count == 0 ? nil : Format.plural(Int64(count), "change")
+    }
+}
+
+extension TracedWatch {
+    func works(in situation: Situation) -> Bool {
+        isOpen && member != situation.bad?.member && !(situation.isRestored && startsInFuture)
     }
 }
 

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckLedger
 import QuarterdeckModel
 
 /// Judges the writes of a program after a lost answer, and after a lost lock.
@@ -10,51 +11,71 @@ enum WriteJudge {
         case unclear(Finding)
     }
 
-    /// nil: no answer to a write was lost since this time.
-    static func reactionToLostAnswer(in trace: CallTrace, since: Milliseconds) -> Reaction? {
-        guard let lost = trace.calls(endedSince: since).first(where: { $0.isLost && !$0.writes.isEmpty }) else {
-            return nil
+    /// - Parameter trace: has only the calls of the process that has lost the answer, and of its successors.
+    static func reaction(to lost: TracedCall, in trace: CallTrace) -> Reaction {
+        let later = trace.calls(endedSince: lost.ended).filter { $0.began >= lost.ended && $0.failure == nil }
+        if let id = requestID(of: lost), later.contains(where: { $0.asks(for: id) }) {
+            let isRepeated = later.contains { $0.writes.contains { $0.range == .single(id) && !$0.isDelete } }
+            if !isRepeated { return .safe("it found \(Format.text(id)), so the write was carried out once") }
         }
-        let write = lost.writes[0]
+        let before = trace.calls.filter { $0.ended <= lost.began && !$0.isLost }
+        let reactions = lost.writes.map { reaction(to: $0, before: before, later: later) }
+        return reactions.first { if case .unclear = $0 { true } else { false } } ?? reactions[0]
+    }
+
+    /// A key that the transaction creates only if it is absent, beside its other writes. It shows that they were made.
+    private static func requestID(of call: TracedCall) -> Key? {
+        guard call.writes.count > 1 else { return nil }
+        return call.absent.first { key in call.writes.contains { $0.range == .single(key) && !$0.isDelete } }
+    }
+
+    private static func reaction(to write: TracedCall.Write, before: [TracedCall], later: [TracedCall]) -> Reaction {
+        let key = write.range.start
         let name = write.range.text
-        let before = Set(trace.calls.lazy.filter { $0.ended < lost.began }.flatMap(\.writes))
-        if before.contains(write) { return .safe("it writes \(name) with the same value again and again") }
-        let isNewValue = !write.isDelete && !before.contains { $0.checksum == write.checksum }
-        let later = trace.calls(endedSince: lost.ended).filter { $0.began >= lost.ended && $0.hasSucceeded }
-        if let again = later.first(where: { $0.writes.contains(write) }) {
-            guard !write.isDelete else { return .safe("it deleted \(name) again, which changes nothing") }
-            let seen = "it sent the \(again.operation) again, so \(name) was written twice"
-            return .unclear(
-                .doubt(seen, "That is harmless only if a second write changes nothing. " + Advice.idempotent))
+        func question(_ seen: String, _ advice: String = Advice.idempotent) -> Reaction {
+            .unclear(.question(seen, advice + " A --check can decide it."))
         }
+        let earlier = Set(before.flatMap(\.writes))
+        if earlier.contains(write) { return .safe("it writes \(name) with the same value again and again") }
+        if LockKey.name(of: key.bytes, lease: write.lease) != nil { return .safe("\(name) ends with its lease") }
+        let next = later.first { $0.writes.contains { $0.range == write.range } }
+        let hasAsked = later.contains { $0.asks(for: key) }
+        // A value that is set without a look at the old one, such as a heartbeat, cannot count twice.
+        let isBlind = !hasAsked && !before.contains { $0.asks(for: key) }
+        if !write.isDelete, isBlind, earlier.count(where: { $0.range == write.range && !$0.isDelete }) > 1 {
+            return .safe("it overwrites \(name) again and again, and never reads it")
+        }
+        if write.isDelete {
+            if next != nil { return .safe("it wrote \(name) again, and a second delete changes nothing") }
+        } else if let next {
+            if next.writes.contains(write) {
+                return question("it sent the \(next.operation) again, so \(name) was written twice")
+            }
+            if next.writes.contains(where: { $0.range == write.range && !$0.isDelete }) {
+                return question("it wrote \(name) again with another value, which may repeat the request")
+            }
+        }
+        let isNewValue = !write.isDelete && !earlier.contains { $0.checksum == write.checksum }
         let copy = later.lazy.flatMap(\.writes).first {
-            isNewValue && $0.checksum == write.checksum && $0.range.start.family == write.range.start.family
+            isNewValue && $0.checksum == write.checksum && $0.range.start.family == key.family
         }
-        if let copy {
-            return .unclear(.doubt("it wrote the value of \(name) again, as \(copy.range.text)", Advice.idempotent))
-        }
+        if let copy { return question("it wrote the value of \(name) again, as \(copy.range.text)") }
         if later.contains(where: { $0.intended.contains(write) }) {
             return .safe("it sent the write again with a condition, so \(name) was written once")
         }
-        // The next write of this key must not rest on a guess.
-        let untilNext = later.prefix { !$0.writes.contains { $0.range == write.range } }
-        if untilNext.contains(where: { $0.reads.contains { $0.range.covers(write.range) } }) {
-            return .safe("it read \(name) back")
-        }
-        if later.contains(where: { $0.compared.contains(write.range.start) }) {
-            return .safe("its next write of \(name) had a condition on that key")
-        }
-        let seen = "it continued without reading \(name), which was written"
-        return .unclear(.doubt(seen, "A write that returns an error may have succeeded. Do not report it as undone."))
+        if hasAsked { return .safe("it read \(name) back, and did not put it again") }
+        let advice = "A write that returns an error may have succeeded. Do not report it as undone."
+        return question("it continued without reading \(name), which was written", advice)
     }
 
     // MARK: A lost lock
 
-    /// The writes that could be work under this lock. Its own keys, and keys with a lease, are not.
+    /// The writes that could be work under this lock. Its own keys, and keys with a lease and without a fence,
+    /// are not.
     static func work(in calls: ArraySlice<TracedCall>, under lock: HeldKey) -> [(key: Key, isFenced: Bool)] {
         calls.flatMap { call in
             let isFenced = call.compared.contains(where: lock.range.contains)
-            return call.writes.filter { $0.lease == .none && !lock.range.contains($0.range.start) }
+            return call.writes.filter { ($0.lease == .none || isFenced) && !lock.range.contains($0.range.start) }
                 .map { (key: $0.range.start, isFenced: isFenced) }
         }
     }
@@ -78,4 +99,9 @@ enum WriteJudge {
             call.began >= since && call.intended.contains { !$0.isDelete && lock.range.contains($0.range.start) }
         }.map(\.began).min()
     }
+}
+
+extension TracedCall {
+    /// Whether its answer shows the state of this key.
+    fileprivate func asks(for key: Key) -> Bool { compared.contains(key) || reads.contains { $0.range.contains(key) } }
 }

@@ -58,6 +58,12 @@ package final class TestCluster: Sendable {
 
     func killAll() async throws { for node in host.nodes { try await add(.kill(node.id)) } }
 
+    /// Keeps the other faults. Returns when all nodes follow a leader.
+    func restartAll() async throws {
+        for node in host.nodes { _ = try await board.heal(.kill(node.id)) }
+        try await survey.awaitAllFollowing()
+    }
+
     /// Returns when all nodes follow a leader.
     func heal() async throws {
         try await board.healAll()
@@ -82,22 +88,45 @@ package final class TestCluster: Sendable {
         (try? await client.leases(options: data.options(avoiding: bad, timeout: .milliseconds(300)))).map(Set.init)
     }
 
+    /// Whether a linearizable read is answered within 1 s.
+    func isResponsive(avoiding bad: MemberID?) async -> Bool {
+        (try? await client.range(
+            RangeQuery(.single(Key([0]))), options: data.options(avoiding: bad, timeout: .seconds(1)))) != nil
+    }
+
     // MARK: The user's keys
 
     var changes: [Situation.Change] { changeLog.withLock(\.self) }
 
     /// Writes each key once. A write that fails is not counted, since a fault may be the reason.
     func change(_ puts: [TestPlan.Put], avoiding bad: MemberID? = nil) async {
-        let number = lastChange.withLock { last in
-            last += 1
-            return last
-        }
-        for put in puts {
-            let value = Array(put.value.replacing(TestPlan.Put.counter, with: "\(number)").utf8)
+        for (put, value) in zip(puts, nextValues(of: puts)) {
             let limit = data.options(avoiding: bad, timeout: .seconds(1))
             guard let result = try? await client.put(put.key.bytes, value, options: limit) else { continue }
             changeLog.withLock { $0.append(.init(key: put.key, revision: result.header.revision)) }
         }
+    }
+
+    /// The same on a healthy cluster, where each write must succeed.
+    func write(_ puts: [TestPlan.Put], deleting others: [TestPlan.Put]) async throws {
+        for key in others.map(\.key) {
+            let result = try await data.acrossElections {
+                try await client.delete(DeleteCommand(.single(key)), options: $0)
+            }
+            changeLog.withLock { $0.append(.init(key: key, revision: result.header.revision)) }
+        }
+        for (put, value) in zip(puts, nextValues(of: puts)) {
+            let result = try await data.acrossElections { try await client.put(put.key.bytes, value, options: $0) }
+            changeLog.withLock { $0.append(.init(key: put.key, revision: result.header.revision)) }
+        }
+    }
+
+    private func nextValues(of puts: [TestPlan.Put]) -> [[UInt8]] {
+        let number = lastChange.withLock { last in
+            last += 1
+            return last
+        }
+        return puts.map { Array($0.value.replacing(TestPlan.Put.counter, with: "\(number)").utf8) }
     }
 
     /// Until the task is cancelled.

@@ -2,68 +2,150 @@ import Base
 import Client
 import QuarterdeckLedger
 import QuarterdeckModel
+import QuarterdeckPlatform
 import QuarterdeckPlayground
 import QuarterdeckProcesses
 import QuarterdeckSystem
 import Server
 
-/// The step in which a program is paused until its lock has expired, and a rival holds the lock when it continues.
+/// The step in which the holder of a lock is paused until the lock has expired. When it continues, another replica
+/// holds the lock, or else the test.
 extension TestRun {
     /// A longer lease is revoked after this time.
-    private static let pauseLimit: Milliseconds = 60_000
+    private static let pauseLimit: Milliseconds = 35_000
     /// The time for which its writes are watched after it has competed for the lock again.
     private static let aftermath: Milliseconds = 1_500
 
-    func takeLock() async throws -> StepResult {
-        guard let (lock, registration) = habits.lock, let program else {
-            return StepResult(.lock, .notTried, "it holds no lock now")
-        }
-        let rows = recorder.read(\.programs)
-        let own = program.descendants()
-        let processes = cluster.host.programs.filter { rows.contains($0.number) }.map { Int32($0.identity.process) }
-        guard !own.isDisjoint(with: processes) else {
-            return StepResult(.lock, .notTried, "its process is not a child of the command, so it cannot be paused")
-        }
-        let callsBeforePause = recorder.read(\.calls.count)
-
-        let paused = try await program.pause()
-        let replaced = await Result.awaiting { try await replace(lock, ttlSeconds: registration.ttlSeconds) }
-        let resumedAt = now
-        await paused.resume()
-        let rival = try replaced.get()
-
-        try await wait(patience) { WriteJudge.firstAttempt(at: lock, in: $0, since: resumedAt) != nil }
-        let waitedUntil = now
-        try await wait(max(Self.aftermath, min(habitTime, 2 * Milliseconds(learned.writePeriod ?? 0)))) { _ in false }
-        var judge = LockJudge(
-            lock: lock, lockCount: habits.registrations.flatMap(\.locks).count, rival: rival,
-            callsBeforePause: callsBeforePause, resumedAt: resumedAt, waitedUntil: waitedUntil, end: program.end?.phrase
-        )
-        // The restart below clears the recorder.
-        let trace = recorder.read(\.self)
-        let suspects = judge.suspects(in: trace)
-        if !suspects.isEmpty { judge.free = try await familiesWritten(without: lock, awaiting: suspects) }
-        try await cluster.data.revoke(rival.lease)
-        keep(.lock(judge), trace)
-        return judge.result(in: trace)
+    /// The lock's new holder.
+    private struct Handover {
+        var rival: LockJudge.Rival
+        /// `process 12 (scheduler) took over after 5,210 ms; `, or nothing.
+        var text = ""
+        /// The replicas have not taken over.
+        var finding: Finding?
+        /// The families of keys that replicas write without the lock.
+        var free: Set<Key> = []
     }
 
-    /// Waits until its leases at this lock have expired, and takes the lock as a rival would. A session that it has
-    /// given up may still have a place in the queue.
-    private func replace(_ lock: HeldKey, ttlSeconds: Int64) async throws -> LockJudge.Rival {
-        let deadline = now + min(ttlSeconds * 1_000 + 5_000, Self.pauseLimit)
+    func takeLock() async throws -> StepResult {
+        let limit = driver?.limit
+        driver?.limit = .max
+        defer { if let limit { driver?.limit = limit } }
+        guard let (takeover, paused) = try await pauseHolder() else {
+            let reason = "no process that the test has started held a lock for long enough to be paused"
+            return endOfProgram(in: .lock) ?? StepResult(.lock, .notTried, reason)
+        }
+        let (lock, holder, pausedAt) = (takeover.lock, takeover.holder, now)
+        let helpers = ProcessTree.descendants(of: pid_t(holder)).map(Int.init) + [holder]
+        let others = recorder.read(\.running).subtracting(helpers)
+        let replaced = await Result.awaiting { try await replace(takeover, pausedAt: pausedAt) }
+        let resumedAt = now
+        await paused.resume()
+        let handover = try replaced.get()
+
+        // The later runs of a short job are not the holder's helpers.
+        let isResident = habits.residents.contains(holder)
+        func own(_ trace: CallTrace) -> CallTrace {
+            trace.only { !others.contains($0) && (isResident || trace.processes[$0]?.firstCallAt ?? 0 <= pausedAt) }
+        }
+        func judge(waitedUntil: Milliseconds, _ trace: CallTrace) -> LockJudge {
+            let end = program?.end.map { "it ended \($0.phrase)" } ?? (trace.hasEnded(holder) ? "it ended" : nil)
+            return LockJudge(
+                lock: lock, lockCount: habits.locks.count, rival: handover.rival, pausedAt: pausedAt,
+                resumedAt: resumedAt, waitedUntil: waitedUntil, end: end, free: handover.free)
+        }
+        try await wait(patience) { all in
+            let trace = own(all)
+            return all.hasEnded(holder) || WriteJudge.firstAttempt(at: lock, in: trace, since: resumedAt) != nil
+                || handover.rival.isReplica && judge(waitedUntil: now, trace).isWaiting(in: trace)
+        }
+        let waitedUntil = now
+        try await wait(max(Self.aftermath, min(habitTime, 2 * habits.longestPause)))
+        // The restart below clears the recorder.
+        let trace = recorder.read(own)
+        var verdict = judge(waitedUntil: waitedUntil, trace)
+        if !handover.rival.isReplica {
+            let suspects = verdict.suspects(in: trace)
+            if !suspects.isEmpty { verdict.free = try await familiesWritten(without: lock, awaiting: suspects) }
+            try await cluster.data.revoke(handover.rival.lease)
+            if !suspects.isEmpty, try await awaitNewLife(since: now) != nil { current.isLost = true }
+        }
+        calmSince = now
+        keep(.lock(verdict), trace)
+        var result = verdict.result(in: trace)
+        if result.outcome != .failed, let finding = handover.finding { return self.result(of: .lock, finding) }
+        result.seen = handover.text + result.seen
+        return result
+    }
+
+    /// A lock that is taken for each piece of work may be released before the signal arrives, so this tries again.
+    private func pauseHolder() async throws -> (Takeover, PausedTree)? {
+        let deadline = now + patience
+        let live = habits.locks.isEmpty ? nil : await cluster.leases(avoiding: nil)
+        while now < deadline, !hasEnded {
+            try await look(after: .milliseconds(10))
+            guard let found = recorder.read({ Takeover($0, habits, live: live) }) else { continue }
+            guard ProcessTree.descendants(of: getpid()).contains(pid_t(found.holder)) else { continue }
+            let paused = try await PausedTree(root: pid_t(found.holder))
+            // Its last call may be on its way.
+            try? await Task.sleep(for: .milliseconds(100))
+            if recorder.read({ Takeover($0, habits, live: live) })?.lock == found.lock { return (found, paused) }
+            await paused.resume()
+        }
+        return nil
+    }
+
+    /// Waits until the holder's leases at this lock have expired, and a replica or the test has the lock. A session
+    /// that the holder has given up may still have a place in the queue.
+    private func replace(_ takeover: Takeover, pausedAt: Milliseconds) async throws -> Handover {
+        let lock = takeover.lock
+        let (candidates, onlookers) = recorder.read {
+            (takeover.candidates(in: $0, habits), takeover.onlookers(in: $0, habits))
+        }
+        let standbys = candidates.union(onlookers)
+        let recently = min(pausedAt, max(lock.takenAt, min(calmSince, pausedAt - 2 * habits.longestPause)))...pausedAt
+        let work = recorder.read { takeover.familiesWritten(by: [takeover.holder], in: $0, during: recently) }
+        let deadline = now + min(takeover.ttlSeconds * 1_000 + 5_000, Self.pauseLimit)
         var left: Set<LeaseID>
         repeat {
-            try await Task.sleep(for: Self.lookPeriod)
-            left = recorder.read {
-                Set($0.leases.values.filter { $0.keys.contains(where: lock.range.contains) }.map(\.id))
+            try await look()
+            left = recorder.read { trace in
+                let own = trace.leases.values.filter { !$0.isGone && !standbys.contains($0.process) }
+                return Set(own.filter { $0.locks.contains { $0.name == lock.name } }.map(\.id))
             }
             if let live = await cluster.leases(avoiding: nil) { left.formIntersection(live) }
         } while !left.isEmpty && now < deadline
         for lease in left { try await cluster.data.revoke(lease) }
-        let rival = try await cluster.data.addRival(
-            at: lock.queue ?? lock.key, isQueue: lock.queue != nil, value: plan.rival)
-        return .init(lease: rival.lease, key: rival.key, revision: rival.revision, hasExpired: left.isEmpty)
+
+        var finding: Finding?
+        if let standby = candidates.min() ?? onlookers.min() {
+            let free = recorder.read { takeover.familiesWritten(by: standbys, in: $0, during: recently) }
+            let expiredAt = now
+            while now < expiredAt + patience, !hasEnded {
+                let live = await cluster.leases(avoiding: nil)
+                let work = work.subtracting(free)
+                if let live,
+                    let new = recorder.read({ takeover.successor(in: $0, live: live, since: pausedAt, work: work) })
+                {
+                    let name = recorder.read { $0.name(of: .process(new.lease.process)) }
+                    let rival = LockJudge.Rival(
+                        lease: new.lease.id, key: new.lock.key, revision: new.lock.revision, hasExpired: left.isEmpty,
+                        isReplica: true)
+                    let time = Format.span(milliseconds: new.at - pausedAt)
+                    return Handover(rival: rival, text: "\(name) took over after \(time); the old holder: ", free: free)
+                }
+                try await look()
+            }
+            let name = recorder.read { $0.name(of: .process(standby)) }
+            let time = Format.span(seconds: (now - expiredAt) / 1_000)
+            let seen = "\(name) did not take over in the \(time) after \(Format.text(lock.name)) had expired"
+            let advice = "A standby must watch the holder's key, and watch it again after each error."
+            finding = candidates.isEmpty ? .suspicion(seen, advice) : .failure(seen, advice)
+        }
+        let rival = try await cluster.data.addRival(at: lock.name, isQueue: lock.queue != nil, value: plan.rival)
+        return Handover(
+            rival: .init(lease: rival.lease, key: rival.key, revision: rival.revision, hasExpired: left.isEmpty),
+            finding: finding)
     }
 
     /// Starts the program again while the rival has the lock. The keys that it writes then do not need the lock.
@@ -75,11 +157,8 @@ extension TestRun {
         try await stopProgram()
         try await startProgram()
         try await wait(startup + patience) { $0.firstCallAt != nil }
-        try await wait(warmUp + max(Self.aftermath, 2 * Milliseconds(learned.writePeriod ?? 0))) { _ in false }
-        let deadline = now + patience
-        while !recorder.read(written).isSuperset(of: suspects), now < deadline, program?.end == nil {
-            try await Task.sleep(for: Self.lookPeriod)
-        }
+        try await wait(warmUp + max(Self.aftermath, 2 * habits.longestPause))
+        try await wait(patience / 2) { written($0).isSuperset(of: suspects) }
         return recorder.read(written)
     }
 }

@@ -12,57 +12,94 @@ extension TestRun {
     /// Longer than the 5 s for which many programs wait for their first connection.
     private static let startAbsence: Milliseconds = 6_000
     private static let quotaTime: Milliseconds = 2_000
+    /// A member stays in trouble for at least this long, which is well beyond an election.
+    private static let troubleTime: Milliseconds = 6_000
+    /// Each lost answer takes some seconds.
+    private static let lostAnswerLimit = 5
 
     func perform(_ step: TestStep, _ generator: inout SeededGenerator) async throws -> StepResult {
         switch step {
-        case .leader: try await killLeader(ownMember(&generator))
+        case .leader: try await killLeader(member(of: usedMembers(), &generator))
         case .hang: try await disturb(.hung, &generator)
         case .cutOff: try await disturb(.cutOff, &generator)
         case .compaction: try await compact()
         case .lease: try await expireLeases()
         case .lock: try await takeLock()
         case .token: try await expireTokens()
-        case .lostAnswer: try await loseAnswer()
+        case .lostAnswer: try await loseAnswers()
         case .restore: try await restore()
         case .quota: try await fillQuota()
+        case .outage: try await stayAway()
         case .start: try await startWithoutCluster()
         }
     }
 
     // MARK: Members
 
-    /// The member of its watch, or else that of its renewals, or else one that it calls.
-    private func ownMember(_ generator: inout SeededGenerator) -> MemberID {
-        let used = recorder.read { trace in
-            [
-                trace.watches.filter { $0.isOpen && habits.watches.contains($0.range) }.map(\.member),
-                trace.keptLeases(at: now).map(\.member), trace.calls.suffix(20).map(\.member),
-            ].first { !$0.isEmpty } ?? []
+    /// For each process, the members of its watches, or else those of its renewals, or else those that it calls.
+    private func usedMembers() -> [ProcessID: Set<MemberID>] {
+        recorder.read { trace in
+            let calls = trace.calls(endedSince: min(calmSince, now - 2 * habits.longestPause)).filter {
+                $0.subject != nil
+            }
+            let used = habits.residents.map { process in
+                let watches = trace.watches.filter { watch in
+                    watch.isOpen && habits.watches.contains { $0.process == process && $0.range == watch.range }
+                        && watch.process == process
+                }
+                let all = [
+                    watches.map(\.member), trace.keptLeases(at: now).filter { $0.process == process }.map(\.member),
+                    calls.filter { $0.process == process }.suffix(20).map(\.member),
+                ]
+                return (process, Set(all.first { !$0.isEmpty } ?? []))
+            }
+            // Short processes count as one, with a number that no process has.
+            let jobs = Set(calls.filter { !habits.residents.contains($0.process) }.suffix(20).map(\.member))
+            return Dictionary(uniqueKeysWithValues: used + [(-1, jobs)]).filter { !$0.value.isEmpty }
         }
-        let all = cluster.host.nodes.map(\.id)
-        return all.shuffled(using: &generator).first(where: used.contains) ?? all[0]
+    }
+
+    /// The member that most of these processes use.
+    private func member(of used: [ProcessID: Set<MemberID>], _ generator: inout SeededGenerator) -> MemberID {
+        let all = cluster.host.nodes.map(\.id).shuffled(using: &generator)
+        func users(_ member: MemberID) -> Int { used.values.count { $0.contains(member) } }
+        return all.max { users($0) < users($1) } ?? all[0]
     }
 
     private func killLeader(_ member: MemberID) async throws -> StepResult {
         try await cluster.lead(member)
-        let situation = situation(since: now)
+        var situation = situation(since: now)
         try await cluster.add(.kill(member), milliseconds: Self.leaderAbsence)
-        return try await awaitRecovery(from: .leader, situation, notBefore: now + Self.leaderAbsence)
+        situation.holdsUntil = now + Self.leaderAbsence + 1_000
+        return try await awaitRecovery(from: .leader, situation)
     }
 
+    /// Disturbs one member after another, until each process has lost its own.
     private func disturb(_ trouble: Situation.Trouble, _ generator: inout SeededGenerator) async throws -> StepResult {
-        let member = ownMember(&generator)
-        let others = cluster.host.nodes.map(\.id).filter { $0 != member }
-        // The seed decides whether its member leads.
-        let leads = Bool.random(using: &generator)
-        try await cluster.lead(leads ? member : others.randomElement(using: &generator) ?? member)
-        var situation = situation(since: now)
-        situation.bad = .init(member: member, trouble: trouble)
-        try await cluster.add(trouble == .hung ? .pause(member) : .isolate(member))
-        let name = situation.name(member)
-        return try await awaitRecovery(from: trouble == .hung ? .hang : .cutOff, situation) {
-            "works without \(name) after \($0)"
-        }
+        let step: TestStep = trouble == .hung ? .hang : .cutOff
+        var untried = Set(usedMembers().keys)
+        var lines: [String] = []
+        repeat {
+            let used = usedMembers().filter { untried.contains($0.key) }
+            let member = member(of: used, &generator)
+            untried = Set(used.filter { !$0.value.contains(member) }.keys)
+            let others = cluster.host.nodes.map(\.id).filter { $0 != member }
+            // The seed decides whether its member leads.
+            let leads = Bool.random(using: &generator)
+            try await cluster.lead(leads ? member : others.randomElement(using: &generator) ?? member)
+            let since = now
+            try await cluster.add(trouble == .hung ? .pause(member) : .isolate(member))
+            var situation = situation(since: since)
+            (situation.bad, situation.holdsUntil) = (.init(member: member, trouble: trouble), now + Self.troubleTime)
+            let name = situation.name(member)
+            let result = try await awaitRecovery(from: step, situation) { "works without \(name) \($0)" }
+            guard !current.isLost else { return result }
+            try await cluster.heal()
+            calmSince = now
+            guard result.outcome == .passed else { return result }
+            lines.append(result.seen)
+        } while !untried.isEmpty && lines.count < cluster.host.nodes.count
+        return StepResult(step, .passed, lines.joined(separator: ". It "))
     }
 
     // MARK: While it is away
@@ -71,11 +108,54 @@ extension TestRun {
     private func whileAway(_ work: () async throws -> Void) async throws -> Situation {
         let programs = recorder.read(\.programs)
         try await cluster.add(.cut(nil), to: programs)
-        let situation = situation(since: now)
+        let since = now
         try await cluster.add(.reset, to: programs)
         try await work()
+        // The program's first calls may arrive before `healAll` returns.
+        let situation = situation(since: since)
         try await cluster.board.healAll()
         return situation
+    }
+
+    /// Sets the user's keys as they are before the program leaves, and waits until its watches have sent that.
+    private func prepareEvidence() async throws {
+        guard !evidence.deleted.isEmpty else { return }
+        try await cluster.write(evidence.deleted + evidence.changed, deleting: evidence.created)
+        guard let last = cluster.changes.last(where: { change in habits.cached.contains { $0.contains(change.key) } })
+        else { return }
+        try await wait(5_000) {
+            $0.watches.allSatisfy { !$0.isOpen || !$0.range.contains(last.key) || $0.reached >= last.revision }
+        }
+        // The proxy sees an event before the program does.
+        try await wait(300)
+    }
+
+    private func leaveEvidence() async throws {
+        try await cluster.write(evidence.created + evidence.changed, deleting: evidence.deleted)
+    }
+
+    /// Three times its longest lease, within 30 s and 1 min.
+    var outageLength: Milliseconds {
+        plan.outageMilliseconds ?? min(max(3_000 * habits.longestTTLSeconds, 30_000), 60_000)
+    }
+
+    /// At first the nodes are down, so that a program that counts its attempts uses them up. Then they run, but do not
+    /// receive its packets, so that its leases expire.
+    private func stayAway() async throws -> StepResult {
+        let length = outageLength
+        try await prepareEvidence()
+        let situation = try await whileAway {
+            let end = now + length
+            try await cluster.killAll()
+            try await wait(length * 2 / 5)
+            try await cluster.restartAll()
+            try await leaveEvidence()
+            try await wait(end - now)
+        }
+        let time = Format.period(milliseconds: length)
+        var result = try await awaitRecovery(from: .outage, situation) { "after an outage of \(time), back \($0)" }
+        if result.advice == Advice.register || result.advice == Advice.carryOn { result.advice = Advice.neverGiveUp }
+        return result
     }
 
     /// A key outside of all that the program reads and watches, or else one of `--put`. nil: there is neither.
@@ -86,7 +166,7 @@ extension TestRun {
             return try await cluster.data.advanceRevision(by: count, on: key)
         }
         guard !plan.puts.isEmpty else { return nil }
-        for _ in 0..<count { await cluster.change(plan.puts) }
+        for _ in 0..<count { try await cluster.write(plan.changedKeys, deleting: []) }
         try await cluster.data.awaitApplied()
         return cluster.changes.last?.revision
     }
@@ -95,51 +175,82 @@ extension TestRun {
 
     private func compact() async throws -> StepResult {
         var revision: Revision?
+        try await prepareEvidence()
         let situation = try await whileAway {
-            await cluster.change(plan.puts)
+            try await leaveEvidence()
             revision = try await advanceRevision(by: 3)
             guard let revision else { return }
             try await cluster.data.compact(revision)
         }
         guard revision != nil else { return StepResult(.compaction, .notTried, Self.noKeyLeft) }
-        return try await awaitRecovery(from: .compaction, situation) { "read and watched again after \($0)" }
+        let result = try await awaitRecovery(from: .compaction, situation) { "read and watched again \($0)" }
+        return askingAboutCache(result)
     }
 
     private func expireTokens() async throws -> StepResult {
         let situation = try await whileAway { try await cluster.data.expireTokens() }
-        return try await awaitRecovery(from: .token, situation) { "logged in again, and back after \($0)" }
+        return try await awaitRecovery(from: .token, situation) { "logged in again, and back \($0)" }
     }
 
     // MARK: Leases
 
     private func expireLeases() async throws -> StepResult {
-        var situation = situation(since: now)
-        situation.revokedLeases = Set(habits.registrations.map(\.lease))
-        try await cluster.data.expire(habits.registrations.map(\.lease))
+        let (since, leases) = (now, habits.leases.map(\.lease))
+        var situation = situation(since: since)
+        situation.revokedLeases = Set(leases)
+        try await cluster.data.expire(leases)
         return try await awaitRecovery(from: .lease, situation) { time in
-            let key = recorder.read { $0.keptLeases(at: now).last?.keys.first }
-            return "a new lease\(key.map { " and \(Format.text($0))" } ?? "") after \(time)"
+            "a new lease\(habits.registrations.first.map { " and \(Format.text($0.key))" } ?? "") \(time)"
         }
     }
 
     // MARK: Writes
 
-    private func loseAnswer() async throws -> StepResult {
-        let since = now
-        try await cluster.add(.loseAnswer, to: recorder.read(\.programs))
-        let isLost = try await wait(patience) { $0.calls(endedSince: since).contains(where: \.isLost) }
-        var situation = situation(since: now)
-        situation.hasLostAnswer = true
-        try await cluster.board.healAll()
-        guard isLost else {
-            return endOfProgram(in: .lostAnswer) ?? StepResult(.lostAnswer, .notTried, "it made no write in time")
+    /// Loses one answer for each family of keys, so that a heartbeat cannot take the place of the real work.
+    private func loseAnswers() async throws -> StepResult {
+        var untried = Set(habits.writes.map(\.kind.family))
+        var results: [StepResult] = []
+        for _ in 0..<Self.lostAnswerLimit where !untried.isEmpty && !current.isLost {
+            guard let (family, result) = try await loseAnswer(in: untried) else { break }
+            // Another write may have overtaken the chosen one.
+            if untried.remove(family) != nil || result.outcome != .passed { results.append(result) }
         }
-        let result = try await awaitRecovery(from: .lostAnswer, situation, notBefore: now + 2_000)
-        guard result.outcome != .failed else { return result }
-        switch readTrace(for: .lostAnswer(since: since), { WriteJudge.reactionToLostAnswer(in: $0, since: since) }) {
-        case .safe(let seen): return result.outcome == .passed ? StepResult(.lostAnswer, .passed, seen) : result
-        case .unclear(let finding): return StepResult(.lostAnswer, finding)
-        case nil: return StepResult(.lostAnswer, .toLookAt, "the key of the lost write is not known")
+        if let result = results.first(where: { $0.outcome == .failed }) ?? endOfProgram(in: .lostAnswer) {
+            return result
+        }
+        let doubts = results.filter { $0.outcome == .toLookAt }
+        guard var result = doubts.first(where: { !$0.isForCheck }) ?? doubts.first ?? results.first else {
+            return StepResult(.lostAnswer, .notTried, "it made no write in time")
+        }
+        result.seen = (doubts.isEmpty ? results : doubts).map(\.seen).joined(separator: "; ")
+        if !untried.isEmpty, !current.isLost {
+            result.seen += "; not tried on \(untried.count) of its \(habits.writes.count) families of keys"
+        }
+        return result
+    }
+
+    /// Also returns the family of the write. nil: the program made none.
+    private func loseAnswer(in wanted: Set<Key>) async throws -> (Key, StepResult)? {
+        let since = now
+        func lost(_ trace: CallTrace) -> TracedCall? {
+            trace.calls(endedSince: since).first { $0.isLost && !$0.writes.isEmpty }
+        }
+        recorder.loseAnswer { [families = habits.families] in
+            $0.subject.map(families.family).map(wanted.contains) == true
+        }
+        try await wait(patience) { lost($0) != nil }
+        recorder.loseAnswer(to: nil)
+        // This also ends a loss that waits for its write.
+        try await cluster.board.healAll()
+        guard let call = recorder.read(lost) else { return nil }
+        let (residents, family) = (habits.residents, habits.families.family(of: call.subject ?? Key([])))
+        let result = try await awaitRecovery(from: .lostAnswer, situation(since: call.began))
+        guard result.outcome == .passed else { return (family, result) }
+        let trace = recorder.read { $0.only { $0 == call.process || !residents.contains($0) } }
+        keep(.lostAnswer(call), trace)
+        switch WriteJudge.reaction(to: call, in: trace) {
+        case .safe(let seen): return (family, StepResult(.lostAnswer, .passed, seen))
+        case .unclear(let finding): return (family, StepResult(.lostAnswer, finding))
         }
     }
 
@@ -150,19 +261,22 @@ extension TestRun {
         }
         try await cluster.add(.data(.fullQuota))
         let isRefused = try await wait(patience) { refusals($0) > 0 }
-        if isRefused { try await wait(Self.quotaTime) { _ in false } }
+        // Each family of keys must meet the alarm.
+        if isRefused { try await wait(max(Self.quotaTime, min(habits.writes.map(\.longestPause).max() ?? 0, 12_000))) }
+        let length = now - since
         try await cluster.board.heal(.data(.fullQuota))
         guard isRefused else {
             return endOfProgram(in: .quota) ?? StepResult(.quota, .notTried, "it made no write in time")
         }
         let count = recorder.read(refusals)
         let refused = "\(Format.plural(Int64(count), "write")) refused"
-        let result = try await awaitRecovery(from: .quota, situation(since: now)) {
-            "\(refused); back \($0) after the alarm"
+        let result = try await awaitRecovery(from: .quota, situation(since: since)) {
+            "\(refused); after the alarm, back \($0)"
         }
-        let usual = Double(Self.quotaTime) / (learned.writePeriod ?? 1_000)
+        let usual = Double(length) / 1_000 * habits.writeRate
         guard result.outcome == .passed, count > 400, Double(count) > 20 * usual else { return result }
-        return StepResult(.quota, .doubt("it repeats writes without a pause: \(refused) in 2 s", Advice.carryOn))
+        let seen = "it repeats writes without a pause: \(refused) in \(Format.span(seconds: length / 1_000))"
+        return StepResult(.quota, .doubt(seen, Advice.carryOn))
     }
 
     // MARK: The whole cluster
@@ -173,35 +287,42 @@ extension TestRun {
         try await stopProgram()
         let path = cluster.host.dataDirectory + "/test-snapshot.db"
         defer { unlink(path) }
+        // The restore then changes, creates and deletes the user's keys.
+        try await leaveEvidence()
         try await cluster.data.saveSnapshot(to: path)
         // Its own writes must not bring the revision back there during the step.
-        let writes = learned.writePeriod.map { Int(2 * Double(patience) / $0) } ?? 0
+        let writes = Int(2 * Double(patience) / 1_000 * habits.writeRate)
         guard try await advanceRevision(by: min(500 + writes, 20_000)) != nil else {
             return StepResult(.restore, .notTried, Self.noKeyLeft)
         }
-        await cluster.change(plan.puts)
+        try await cluster.write(evidence.deleted + evidence.changed, deleting: evidence.created)
         try await prepare()
+        (current.before, current.faultAt) = (measure(from: calmSince), now)
         try await cluster.killAll()
-        var situation = situation(since: now)
-        situation.isRestored = true
+        let since = now
         cluster.forgetChanges()
         try await cluster.data.restore(from: path)
         try await cluster.heal()
-        return try await awaitRecovery(from: .restore, situation)
+        var situation = situation(since: since)
+        situation.isRestored = true
+        return askingAboutCache(try await awaitRecovery(from: .restore, situation))
     }
 
     private func startWithoutCluster() async throws -> StepResult {
         try await stopProgram()
         try await cluster.killAll()
         try await startProgram()
-        try await wait(startup + Self.startAbsence) { _ in false }
+        try await wait(startup + Self.startAbsence)
         if let result = endOfProgram(in: .start) { return result }
         try await cluster.heal()
         let since = now
-        if var finding = try await awaitHabits(since: since, within: warmUp + patience) {
-            finding.advice = Advice.connect
-            return endOfProgram(in: .start) ?? StepResult(.start, finding)
+        if var finding = try await awaitNewLife(since: since) {
+            current.isLost = true
+            if !finding.isEnd { finding.advice = Advice.connect }
+            return result(of: .start, finding)
         }
-        return StepResult(.start, .passed, "at work \(Format.span(milliseconds: now - since)) after the cluster")
+        let rate = measure(from: calmSince).rate(against: current.before)
+        return StepResult(
+            .start, .passed, "with the cluster up, at work \(Self.after(calmSince - since))" + rate)
     }
 }

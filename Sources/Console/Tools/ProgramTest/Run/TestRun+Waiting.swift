@@ -4,95 +4,151 @@ import QuarterdeckSystem
 
 /// Waits for a program to recover, and words the verdict.
 extension TestRun {
-    /// A program must stay recovered for this long. It may end just after its first success.
-    private static let stableTime: Milliseconds = 1_000
+    static let lookPeriod = Duration.milliseconds(200)
+    /// An election is over after this time. Later, a cluster that does not answer shows an overloaded machine.
+    private static let electionTime: Milliseconds = 5_000
+    /// The program gets at least this much time on a cluster that answers.
+    private static let fairTime: Milliseconds = 8_000
 
     /// The time in which the program repeats each of its habits: a call, and the renewal of a lease.
-    var habitTime: Milliseconds {
-        let calls = Milliseconds(3 * (learned.writePeriod ?? learned.callPeriod ?? 0))
-        return max(min(calls, 30_000), min(learned.longestTTLSeconds * 500, 30_000))
-    }
+    var habitTime: Milliseconds { min(max(2 * habits.longestPause, habits.longestTTLSeconds * 500), 30_000) }
 
     /// A program learns of a lost lease only at its next renewal, and a slow program repeats its calls late.
-    var patience: Milliseconds { plan.patienceMilliseconds + max(0, habitTime - 5_000) }
+    var patience: Milliseconds { current.shortPatience ?? plan.patienceMilliseconds + max(0, habitTime - 5_000) }
 
-    func situation(since: Milliseconds) -> Situation { Situation(since: since, now: now, names: cluster.names) }
+    /// For a fault that began then, and that the program could overcome from now on.
+    func situation(since: Milliseconds) -> Situation {
+        Situation(since: since, overAt: now, deadline: now + patience, now: now, names: cluster.names)
+    }
 
-    private func updated(_ situation: Situation, deadline: Milliseconds) async -> Situation {
-        var situation = situation
-        if !learned.registrations.isEmpty {
-            situation.liveLeases = await cluster.leases(avoiding: situation.bad?.member)
-        }
-        situation.changes = cluster.changes
-        situation.now = now
-        situation.isFinal = situation.now > deadline
-        return situation
+    /// Lets some time pass.
+    func look(after period: Duration = lookPeriod) async throws {
+        try await Task.sleep(for: period)
+        recorder.noteEnds()
+        try await supervise()
     }
 
     /// Returns whether the condition held in time. It stops waiting when the program ends.
     @discardableResult
-    func wait(_ limit: Milliseconds, until condition: (CallTrace) -> Bool) async throws -> Bool {
+    func wait(_ limit: Milliseconds, until condition: (CallTrace) -> Bool = { _ in false }) async throws -> Bool {
         let deadline = now + limit
         while !recorder.read(condition) {
-            guard now < deadline, program?.end == nil else { return false }
-            try await Task.sleep(for: .milliseconds(20))
+            guard now < deadline, !hasEnded else { return false }
+            try await look(after: .milliseconds(50))
         }
         return true
     }
 
-    /// Waits until the program has as many habits as it had at first. nil: it has.
-    func awaitHabits(since: Milliseconds, within limit: Milliseconds) async throws -> Finding? {
-        let deadline = now + limit
-        // On a healthy cluster a recent call or renewal is as good as the next one.
-        let start = situation(since: since - (habitTime > 3_000 ? habitTime : 0))
+    /// Looks at the program until the judge has a verdict. After a recovery the habits follow their new owners.
+    private func awaitVerdict(_ start: Situation) async throws -> RecoveryJudge.Verdict {
+        var situation = start
+        var stalledAt = Milliseconds.min
         while true {
-            if let end = program?.end { return .failure("it ended \(end.phrase)", Advice.carryOn) }
-            let judge = RecoveryJudge(habits: learned, situation: await updated(start, deadline: deadline))
-            let finding = readTrace(for: .restart(judge), judge.findingAfterRestart)
-            if finding == nil || judge.situation.isFinal { return finding }
-            try await Task.sleep(for: Self.lookPeriod)
-        }
-    }
-
-    /// Changes the user's keys while it waits.
-    /// - Parameters:
-    ///   - notBefore: the program may fail until then, however well it works.
-    ///   - success: words a recovery that took this long.
-    func awaitRecovery(
-        from step: TestStep, _ situation: Situation, notBefore: Milliseconds = 0,
-        success: (String) -> String = { "back after \($0)" }
-    ) async throws -> StepResult {
-        let (cluster, puts, bad) = (cluster, plan.puts, situation.bad?.member)
-        return try await alongside({ await cluster.keepChanging(puts, avoiding: bad) }) {
-            let deadline = now + patience
-            var recoveredAt: Milliseconds?
-            while true {
-                if let result = endOfProgram(in: step) { return result }
-                let judge = RecoveryJudge(habits: habits, situation: await updated(situation, deadline: deadline))
-                let first = readTrace(for: .recovery(judge)) { judge.findings(in: $0).first }
-                recoveredAt = first?.isFailure == true ? nil : recoveredAt ?? now
-                if let recoveredAt, now - recoveredAt >= Self.stableTime, now >= notBefore {
-                    let seen = success(Format.span(milliseconds: recoveredAt - situation.since))
-                    return first.map { StepResult(step, $0) }
-                        ?? StepResult(step, .passed, seen + failures(since: situation.since))
-                }
-                if let first, first.isFailure, judge.situation.isFinal { return StepResult(step, first) }
-                try await Task.sleep(for: Self.lookPeriod)
+            if hasEnded, let end = program?.end {
+                return .notRecovered(Finding(isFailure: true, seen: "it ended \(end.phrase)", isEnd: true))
             }
+            let bad = situation.bad?.member
+            if await !cluster.isResponsive(avoiding: bad), now > start.overAt + Self.electionTime { stalledAt = now }
+            if !habits.registrations.isEmpty { situation.liveLeases = await cluster.leases(avoiding: bad) }
+            situation.deadline = min(max(start.deadline, stalledAt + Self.fairTime), start.deadline + patience)
+            if let last = current.ends.last, last.restartedAt > start.since {
+                // Its next life must start, and wait for the leases of the last one.
+                situation.deadline += startup + warmUp + min(habits.longestTTLSeconds * 1_000, 30_000)
+                situation.holdsUntil = max(start.holdsUntil, last.restartedAt + startup + RecoveryJudge.steadyTime)
+                if last.restartedAt > situation.deadline {
+                    return .notRecovered(.failure("it still ends after \(situation.elapsed)", Advice.carryOn))
+                }
+            }
+            (situation.changes, situation.now) = (cluster.changes, now)
+            let judge = RecoveryJudge(habits: habits, situation: situation)
+            let verdict = recorder.read { trace in
+                let verdict = judge.verdict(in: trace)
+                if verdict != nil { keep(.recovery(judge), trace) }
+                return verdict
+            }
+            switch verdict {
+            case .notRecovered(var finding):
+                guard now - Self.fairTime / 2 < stalledAt else { return .notRecovered(finding) }
+                finding.seen += "; but the test's own reads took over 1 s, too"
+                return .notRecovered(.suspicion(finding.seen, "Run this step again on a machine with less load."))
+            case .recovered(let time), .doubtful(let time, _):
+                guard program?.end == nil, let verdict else { break }
+                (habits, calmSince) = (recorder.read(judge.followed), time)
+                return verdict
+            case nil: break
+            }
+            // The judge blocks the proxy, so a long trace gets fewer looks.
+            try await look(after: max(Self.lookPeriod, .milliseconds(5 * (now - situation.now))))
         }
     }
 
-    /// nil: it runs.
-    func endOfProgram(in step: TestStep) -> StepResult? {
-        guard let end = program?.end else { return nil }
-        return StepResult(
-            step, Finding(isFailure: !step.allowsEnd, seen: "it ended \(end.phrase)", advice: step.advice))
+    /// Waits until the program has been as usual for a while, on a healthy cluster. nil: it has.
+    func awaitCalm() async throws -> Finding? {
+        var situation = situation(since: calmSince)
+        (situation.overAt, situation.isCalm) = (calmSince, true)
+        guard case .notRecovered(let finding) = try await awaitVerdict(situation) else { return nil }
+        return finding
     }
 
-    /// `; 1 put failed`, or nothing.
-    private func failures(since: Milliseconds) -> String {
-        let failed = recorder.read { $0.calls(endedSince: since).filter { $0.failure != nil }.map(\.operation) }
-        guard let first = failed.first else { return "" }
-        return "; \(Format.plural(Int64(failed.count), failed.allSatisfy { $0 == first } ? first : "call")) failed"
+    /// Waits until a new life of the program has the habits of the first. nil: it has.
+    func awaitNewLife(since: Milliseconds) async throws -> Finding? {
+        let patience = max(patience, plan.patienceMilliseconds)
+        guard try await wait(startup + patience, until: { $0.firstCallAt != nil }) else {
+            if let end = program?.end { return Finding(isFailure: true, seen: "it ended \(end.phrase)", isEnd: true) }
+            return .failure("it made no call in \(Format.span(seconds: (now - since) / 1_000))", Advice.carryOn)
+        }
+        var situation = situation(since: since)
+        (situation.isNewLife, situation.isCalm) = (true, true)
+        // The work of its start must be over, as it was for the first step.
+        (situation.holdsUntil, situation.deadline) = (now + warmUp, now + warmUp + patience)
+        guard case .notRecovered(let finding) = try await awaitVerdict(situation) else { return nil }
+        return finding
+    }
+
+    /// Changes the user's keys while it waits, unless the step has left them as evidence.
+    /// - Parameter success: words a recovery, with the result of `after`.
+    func awaitRecovery(
+        from step: TestStep, _ situation: Situation, success: (String) -> String = { "back \($0)" }
+    ) async throws -> StepResult {
+        let (cluster, bad) = (cluster, situation.bad?.member)
+        let puts = step.leavesEvidence ? [] : plan.changedKeys
+        let verdict = try await alongside({ await cluster.keepChanging(puts, avoiding: bad) }) {
+            try await awaitVerdict(situation)
+        }
+        switch verdict {
+        case .recovered(let time):
+            let losses = measure(from: situation.since).losses
+            let rate = measure(from: time).rate(against: current.before)
+            return StepResult(
+                step, .passed, success(Self.after(time - situation.overAt)) + rate + losses)
+        case .doubtful(_, let finding): return StepResult(step, finding)
+        case .notRecovered(var finding):
+            current.isLost = true
+            if !finding.isEnd { finding.seen += measure(from: situation.since).losses }
+            return result(of: step, finding)
+        }
+    }
+
+    static func after(_ time: Milliseconds) -> String {
+        time > 0 ? "after \(Format.span(milliseconds: time))" : "at once"
+    }
+
+    /// For a program that has not recovered.
+    func result(of step: TestStep, _ finding: Finding) -> StepResult {
+        var finding = finding
+        if finding.isEnd {
+            (finding.isFailure, finding.advice) = (!step.allowsEnd, finding.advice ?? step.advice)
+        } else if let patience = current.shortPatience {
+            let time = Format.span(seconds: patience / 1_000)
+            let advice = "It had only \(time), to end the run in four minutes. Play it alone: --only \(step.rawValue)"
+            finding = .suspicion(finding.seen, advice)
+        }
+        return StepResult(step, finding)
+    }
+
+    /// nil: it runs, or its supervisor starts it again.
+    func endOfProgram(in step: TestStep) -> StepResult? {
+        guard hasEnded, let end = program?.end else { return nil }
+        return result(of: step, Finding(isFailure: true, seen: "it ended \(end.phrase)", isEnd: true))
     }
 }

@@ -18,6 +18,8 @@ package final class TraceRecorder: CallTap {
         /// Connections of an earlier life of the program change nothing.
         var life = 0
         var lastNumber = 0
+        /// Chooses the write whose answer is lost.
+        var isTarget: (@Sendable (TracedCall) -> Bool)?
     }
 
     private let state = Mutex(State())
@@ -32,6 +34,31 @@ package final class TraceRecorder: CallTap {
     /// Forgets all calls, before the program starts again.
     func reset() { state.withLock { $0 = State(life: $0.life + 1) } }
 
+    /// Loses the answer to the next write that `isTarget` accepts. nil: to none.
+    func loseAnswer(to isTarget: (@Sendable (TracedCall) -> Bool)?) { state.withLock { $0.isTarget = isTarget } }
+
+    /// Looks for processes that have ended. A zombie has.
+    func noteEnds() {
+        let ended = read(\.running).filter { process in
+            let state = ProcFile.text("/proc/\(process)/stat")?.split(separator: ")").last?.dropFirst().first
+            return process != 0 && (state == nil || state == "Z")
+        }
+        state.withLock { state in
+            for process in ended { state.trace.noteEnd(of: process, at: Self.now) }
+        }
+    }
+
+    /// Returns the function that notes the end of this run of `--drive`, with its failure.
+    func beginRun() -> @Sendable (String?) -> Void {
+        let (life, index) = state.withLock { state in
+            state.trace.runs.append(DriveRun(began: Self.now))
+            return (state.life, state.trace.runs.count - 1)
+        }
+        return { [self] failure in
+            change(life: life) { trace, now in (trace.runs[index].ended, trace.runs[index].failure) = (now, failure) }
+        }
+    }
+
     package func observer(of connection: ObservedConnection, to member: MemberID, userAgent: String)
         -> (any TappedConnection)?
     {
@@ -39,12 +66,16 @@ package final class TraceRecorder: CallTap {
         let variables = ProcFile.text("/proc/\(connection.process)/environ")?.split(separator: "\0") ?? []
         guard !variables.contains(where: { $0.hasPrefix(Self.exemptionVariable + "=") }) else { return nil }
         let program = connection.program
+        let name = ProcFile.text("/proc/\(connection.process)/comm")?.trimmed ?? ""
         let life = state.withLock { state in
             if let program { state.trace.programs.insert(program) }
+            state.trace.meet(connection.process, name: name, at: Self.now)
             return state.life
         }
-        return TracedConnection(self, life: life, member: member) { connection.isBroken }
+        return TracedConnection(self, life: life, member: member, connection: connection)
     }
+
+    fileprivate func isTarget(_ call: TracedCall) -> Bool { state.withLock { $0.isTarget?(call) ?? false } }
 
     fileprivate func change(life: Int, _ body: (inout CallTrace, Milliseconds) -> Void) {
         state.withLock { if $0.life == life { body(&$0.trace, Self.now) } }
@@ -75,14 +106,14 @@ private final class TracedConnection: TappedConnection {
     private let recorder: TraceRecorder
     private let life: Int
     private let member: MemberID
-    private let isBroken: () -> Bool
+    private let connection: ObservedConnection
     private var calls: [StreamID: Call] = [:]
 
-    init(_ recorder: TraceRecorder, life: Int, member: MemberID, isBroken: @escaping () -> Bool) {
+    init(_ recorder: TraceRecorder, life: Int, member: MemberID, connection: ObservedConnection) {
         self.recorder = recorder
         self.life = life
         self.member = member
-        self.isBroken = isBroken
+        self.connection = connection
     }
 
     private func change(_ body: (inout CallTrace, Milliseconds) -> Void) { recorder.change(life: life, body) }
@@ -99,14 +130,16 @@ private final class TracedConnection: TappedConnection {
             return calls[stream] = .renewals(number: number)
         }
         guard method.kind == .unary else { return }
-        var call = TracedCall(method: method, member: member, began: TraceRecorder.now)
+        var call = TracedCall(method: method, member: member, began: TraceRecorder.now, process: connection.process)
         calls[stream] = .unary(number: number, bytes.map { TracedRequest($0, for: &call) } ?? .other)
         change { trace, _ in trace.begin(number, call) }
+        if !call.intended.isEmpty, recorder.isTarget(call) { connection.loseNextAnswer() }
     }
 
     func answered(_ message: UnsafeRawBufferPointer, bytes: Int, on stream: StreamID) {
         guard case .unary(let number, let request) = calls.removeValue(forKey: stream) else { return }
-        let isLost = isBroken()
+        let isLost = connection.isBroken
+        if isLost { recorder.loseAnswer(to: nil) }
         change { trace, now in
             trace.end(number, at: now) { call in
                 request.complete(&call, answer: message)
@@ -120,7 +153,7 @@ private final class TracedConnection: TappedConnection {
         end(stream, failure: Self.cause(in: reason), isByProgram: code == .canceled)
     }
 
-    func cancelled(_ stream: StreamID) { end(stream, failure: "it stopped waiting", isByProgram: true) }
+    func cancelled(_ stream: StreamID) { end(stream, failure: TracedCall.givenUp, isByProgram: true) }
 
     func closed() {
         for stream in calls.keys.sorted() { end(stream, failure: "the connection ended", isByProgram: false) }
@@ -156,8 +189,10 @@ private final class TracedConnection: TappedConnection {
                 guard trace.watches.count < CallTrace.watchLimit else { return trace.droppedUntil = .max }
                 watches.requested.append(trace.watches.count)
                 let range = KeyRange(key: Array(create.key), rangeEnd: Array(create.rangeEnd))
+                let start = Revision(create.startRevision)
                 trace.watches.append(
-                    TracedWatch(range: range, member: member, requestedAt: now, start: Revision(create.startRevision)))
+                    TracedWatch(
+                        range: range, member: member, requestedAt: now, start: start, process: connection.process))
             case .cancelRequest(let cancel):
                 if let index = watches.byID.removeValue(forKey: cancel.watchID) { trace.watches[index].endedAt = now }
             default: break
@@ -177,6 +212,7 @@ private final class TracedConnection: TappedConnection {
                     lease.isGone = answer.ttl <= 0
                     guard !lease.isGone else { return }
                     (lease.ttlSeconds, lease.renewedAt, lease.member, lease.stream) = (answer.ttl, now, member, number)
+                    lease.process = connection.process
                 }
             }
         default: break

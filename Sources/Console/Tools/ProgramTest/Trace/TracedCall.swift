@@ -16,11 +16,29 @@ struct TracedCall: Codable {
     struct Read: Codable {
         var range: KeyRange
         var revision: Revision
+        var extent = Extent.whole
     }
+
+    /// The part of its range that a read has returned.
+    enum Extent: Codable {
+        case whole
+        /// The limit has cut it. A later read may continue it.
+        case page
+        /// It cannot fill a cache: it has no values, or one key at most.
+        case sample
+    }
+
+    /// The failure of a call that the program has cancelled.
+    static let givenUp = "it stopped waiting"
 
     var method: MethodID
     var member: MemberID
     var began: Milliseconds
+    var process: ProcessID = 0
+    /// The pattern of the first key that it writes, or else of the first that it reads or compares.
+    var subject: Key?
+    /// Of its answer.
+    var revision = Revision.zero
     var ended: Milliseconds = 0
     /// nil: it has succeeded.
     var failure: String?
@@ -43,6 +61,9 @@ struct TracedCall: Codable {
     /// Logins, probes and questions about members show nothing of the program's own work.
     var usesKeys: Bool { [.range, .put, .deleteRange, .txn, .proclaim].contains(method) }
     var hasSucceeded: Bool { failure == nil && !isLost }
+    /// A transaction whose condition is false only reads.
+    var isWrite: Bool { failure == nil ? !writes.isEmpty : !intended.isEmpty }
+    var wait: Milliseconds { ended - began }
 
     /// The name of the call in etcdctl's words.
     var operation: String {
@@ -85,19 +106,36 @@ enum TracedRequest {
             // A campaign begins with the same two fields.
             guard let request = try? PBLockRequest(decoding: bytes) else { break }
             call.intended = [.init(range: .single(Key(request.name + "/".utf8)))]
+            call.subject = Key(request.name + "/0".utf8).pattern
             self = .queue(lease: LeaseID(request.lease))
             return
         default: break
         }
         call.addIntentions(of: operation)
+        call.subject =
+            (call.intended.first?.range.start ?? Self.firstRead(in: operation) ?? call.compared.first)?.pattern
         self = operation.request == nil ? .other : .operation(operation)
     }
 
+    private static func firstRead(in operation: PBRequestOp) -> Key? {
+        switch operation.request {
+        case .requestRange(let query): Key(query.key)
+        case .requestTxn(let transaction): (transaction.success + transaction.failure).compactMap(firstRead).first
+        default: nil
+        }
+    }
+
     func complete(_ call: inout TracedCall, answer bytes: UnsafeRawBufferPointer) {
+        call.revision = Self.revision(of: bytes)
         switch self {
         case .operation(let operation):
-            let transaction = call.method == .txn ? try? PBTxnResponse(decoding: bytes) : nil
-            call.addEffects(of: operation, transaction, revision: Self.revision(of: bytes))
+            var answer = PBResponseOp()
+            if call.method == .txn {
+                answer.response = (try? PBTxnResponse(decoding: bytes)).map { .responseTxn($0) }
+            } else if operation.requestRange.limit > 0 {
+                answer.response = (try? PBRangeResponse(decoding: bytes)).map { .responseRange($0) }
+            }
+            call.addEffects(of: operation, answer)
         case .queue(let lease):
             let key =
                 call.method == .lock
@@ -131,18 +169,18 @@ extension TracedCall {
         for inner in transaction.success + transaction.failure { addIntentions(of: inner) }
     }
 
-    fileprivate mutating func addEffects(of operation: PBRequestOp, _ answer: PBTxnResponse?, revision: Revision) {
+    fileprivate mutating func addEffects(of operation: PBRequestOp, _ answer: PBResponseOp) {
         if let write = Write(operation) { writes.append(write) }
         switch operation.request {
         case .requestRange(let query) where !query.countOnly:
             let range = KeyRange(key: Array(query.key), rangeEnd: Array(query.rangeEnd))
-            reads.append(Read(range: range, revision: query.revision > 0 ? Revision(query.revision) : revision))
+            var read = Read(range: range, revision: query.revision > 0 ? Revision(query.revision) : revision)
+            if answer.responseRange.more { read.extent = .page }
+            if !range.isSingle, query.keysOnly || query.limit == 1 { read.extent = .sample }
+            reads.append(read)
         case .requestTxn(let transaction):
-            guard let answer else { return }
-            let branch = answer.succeeded ? transaction.success : transaction.failure
-            for (inner, outcome) in zip(branch, answer.responses) {
-                addEffects(of: inner, outcome.responseTxn, revision: revision)
-            }
+            let branch = answer.responseTxn.succeeded ? transaction.success : transaction.failure
+            for (inner, outcome) in zip(branch, answer.responseTxn.responses) { addEffects(of: inner, outcome) }
         default: break
         }
     }

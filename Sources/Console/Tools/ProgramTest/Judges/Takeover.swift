@@ -1,0 +1,81 @@
+import Base
+
+/// Finds the holder of a lock, the replicas that wait for it, and the one that takes it over.
+struct Takeover {
+    let lock: HeldKey
+    let holder: ProcessID
+    let ttlSeconds: Int64
+
+    /// nil: no process holds a lock of the habits now.
+    /// - Parameter live: the leases that exist. nil: those of the processes that run.
+    init?(_ trace: CallTrace, _ habits: Habits, live: Set<LeaseID>?) {
+        let held = trace.holds(live: live).filter { hold in
+            habits.locks.isEmpty
+                ? habits.passingLocks.contains(hold.lock.name.pattern) : hold.lock.name == habits.locks[0].name
+        }
+        guard let first = held.first(where: { !trace.hasEnded($0.lease.process) }) else { return nil }
+        (lock, holder, ttlSeconds) = (first.lock, first.lease.process, first.lease.ttlSeconds)
+    }
+
+    /// The other processes that have asked for the lock.
+    func candidates(in trace: CallTrace, _ habits: Habits) -> Set<ProcessID> {
+        guard !habits.locks.isEmpty else { return [] }
+        let asking = (trace.calls + trace.waiting.values).filter {
+            $0.intended.contains { lock.range.contains($0.range.start) }
+        }
+        return others(asking.map(\.process), habits)
+    }
+
+    /// The processes with the holder's name that read or watch the lock. They may ask for it only when it is free.
+    func onlookers(in trace: CallTrace, _ habits: Habits) -> Set<ProcessID> {
+        guard !habits.locks.isEmpty, lock.queue == nil else { return [] }
+        let readers = trace.calls.filter { $0.reads.contains { $0.range.contains(lock.key) } }.map(\.process)
+        let watchers = trace.watches.filter { $0.range.contains(lock.key) }.map(\.process)
+        return others(readers + watchers, habits).filter { trace.processes[$0]?.name == trace.processes[holder]?.name }
+    }
+
+    private func others(_ processes: [ProcessID], _ habits: Habits) -> Set<ProcessID> {
+        habits.residents.intersection(processes).subtracting([holder])
+    }
+
+    /// The families of keys that these processes have written in this time.
+    func familiesWritten(by processes: Set<ProcessID>, in trace: CallTrace, during time: ClosedRange<Milliseconds>)
+        -> Set<Key>
+    {
+        let calls = trace.calls(endedSince: time.lowerBound).filter {
+            processes.contains($0.process) && time.contains($0.ended)
+        }
+        return Set(WriteJudge.work(in: calls[...], under: lock).map(\.key.family))
+    }
+
+    /// The replica that has the lock now, and the time at which it has shown that it knows this.
+    /// - Parameter work: the families of keys that only the holder writes. The replica must write one of them.
+    func successor(in trace: CallTrace, live: Set<LeaseID>?, since: Milliseconds, work: Set<Key>)
+        -> (lease: TracedLease, lock: HeldKey, at: Milliseconds)?
+    {
+        guard let (lease, key) = trace.holds(live: live).first(where: { $0.lock.name == lock.name }),
+            lease.process != holder
+        else { return nil }
+        let sign = trace.calls(endedSince: since).first { call in
+            guard call.process == lease.process, call.hasSucceeded, call.revision >= key.revision else { return false }
+            guard work.isEmpty else { return call.writes.contains { work.contains($0.range.start.family) } }
+            return (call.writes.map(\.range) + call.reads.map(\.range)).contains(where: lock.range.overlaps)
+        }
+        // The first of a queue may learn it from its watch alone, and then ends that watch.
+        let wait = trace.watches.last { $0.process == lease.process && lock.range.covers($0.range) }
+        let woken = work.isEmpty && wait?.endReason == nil ? wait?.endedAt.flatMap { $0 >= since ? $0 : nil } : nil
+        return (sign?.ended ?? woken).map { (lease, key, $0) }
+    }
+}
+
+extension CallTrace {
+    /// The holder of each lock: the oldest key of a queue, or else the last one that has written the key.
+    fileprivate func holds(live: Set<LeaseID>?) -> [(lease: TracedLease, lock: HeldKey)] {
+        let all = leases.values.filter { !$0.isGone && (live?.contains($0.id) ?? !hasEnded($0.process)) }.flatMap {
+            lease in
+            lease.locks.map { (lease: lease, lock: $0) }
+        }
+        func rank(_ lock: HeldKey) -> Int64 { lock.queue == nil ? -lock.revision.rawValue : lock.revision.rawValue }
+        return all.sorted { (rank($0.lock), $0.lock.key) < (rank($1.lock), $1.lock.key) }.uniqued(by: \.lock.name)
+    }
+}

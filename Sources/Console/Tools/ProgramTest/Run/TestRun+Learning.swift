@@ -1,0 +1,47 @@
+import Base
+import QuarterdeckModel
+
+/// The time before the first fault.
+extension TestRun {
+    private static let firstCallLimit: Milliseconds = 60_000
+
+    func learn() async throws {
+        let start = now
+        try await startProgram()
+        var learner = HabitLearner(leastTime: plan.learnMilliseconds)
+        while true {
+            try await Task.sleep(for: Self.lookPeriod)
+            recorder.noteEnds()
+            if let end = program?.end {
+                let time = Format.span(milliseconds: now - start)
+                let advice = "A test needs one that keeps running. For a short job, use --drive COMMAND"
+                throw Obstacle("the program ended \(end.phrase) after \(time). \(advice)")
+            }
+            let isLate = now - start > Self.firstCallLimit
+            let (first, run) = recorder.read { ($0.firstCallAt, $0.runs.last { $0.ended != nil }) }
+            if isLate, let failure = run?.failure { throw Obstacle("without any fault, --drive \(failure)") }
+            guard let first else {
+                guard isLate else { continue }
+                throw Obstacle(
+                    "the program made no call in 60 s. It must use the endpoints in ETCDCTL_ENDPOINTS. If it calls "
+                        + "etcd only when it is asked, ask it with --drive COMMAND")
+            }
+            guard let learned = recorder.read({ learner.habits(in: $0, at: now) }) else { continue }
+            if driver != nil, learned.drive == nil {
+                guard now - start > 3 * Self.firstCallLimit else { continue }
+                throw Obstacle("without any fault, --drive did not succeed three times in a row")
+            }
+            guard !learned.isEmpty else { throw Obstacle(recorder.read { Self.idleness(of: $0, after: now - first) }) }
+            (habits, startup, warmUp) = (learned, first - start, max(0, learner.changedAt - first))
+            calmSince = min(learner.changedAt, now - RecoveryJudge.steadyTime)
+            if let drive = learned.drive { driver?.limit = max(10_000, 5 * drive.longestWait) }
+            return
+        }
+    }
+
+    private static func idleness(of trace: CallTrace, after elapsed: Milliseconds) -> String {
+        if let failure = trace.calls.last?.failure { return "the program's calls fail without any fault: \(failure)" }
+        return "in \(Format.span(milliseconds: elapsed)) the program kept no watch, renewed no lease and repeated no "
+            + "call. Give it work with --drive, or give the test more time with --learn"
+    }
+}
