@@ -39,7 +39,7 @@ import Testing
         trace.register("/election/b2", lease: 0xb2, by: 2, at: 1_100)
         trace.watch(.single(Key("/election/a1")), by: 2, at: 1_200)
         learn()
-        #expect(habits.text == "1 watch (/election/a1), 2 leases (5 s) and 1 lock (/election), in 2 processes")
+        #expect(habits.text == "1 watch (/election/*), 2 leases (5 s) and 1 lock (/election), in 2 processes")
         trace.watches[0].endedAt = 4_100
         situation.revokedLeases = [LeaseID(0xa1), LeaseID(0xb2)]
         trace.register("/election/c3", lease: 0xc3, by: 2, at: 5_000)
@@ -52,6 +52,27 @@ import Testing
         let followed = RecoveryJudge(habits: habits, situation: situation).followed(in: trace)
         #expect(
             followed.watches.map(\.process) == [1] && followed.leases.map(\.lease) == [LeaseID(0xd4), LeaseID(0xc3)])
+    }
+
+    @Test(arguments: [false, true]) mutating func aStandbyMayWorkOnlyWithTheLock(campaignsAgain: Bool) {
+        func work(by process: ProcessID, at now: Milliseconds) {
+            trace.add(.put, by: process, at: now) {
+                ($0.writes, $0.subject) = ([.init(range: .single(Key("/work")))], Key("/work"))
+            }
+        }
+        trace.register("/election/a1", lease: 0xa1, by: 1, at: 100)
+        trace.register("/election/b2", lease: 0xb2, by: 2, at: 200)
+        for now in stride(from: Milliseconds(300), to: 4_000, by: 300) { work(by: 1, at: now) }
+        learn()
+        situation.revokedLeases = [LeaseID(0xa1), LeaseID(0xb2)]
+        work(by: 1, at: 4_100)
+        if campaignsAgain { trace.register("/election/c3", lease: 0xc3, by: 2, at: 4_200) }
+        work(by: 2, at: 4_300)
+        let seen = RoleJudge(habits: habits, situation: situation).finding(in: trace)?.seen
+        #expect(
+            seen
+                == (campaignsAgain
+                    ? nil : "process 2 (service) was a standby, and wrote /work without having /election"))
     }
 
     @Test mutating func aReplicaThatEndsIsNamed() {

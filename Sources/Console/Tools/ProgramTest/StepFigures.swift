@@ -87,6 +87,14 @@ struct Measurement {
     /// `; 10 calls a second (before: 10 a second)`, or nothing if there are too few calls for a rate.
     func rate(against before: Measurement) -> String {
         guard calls.answered >= 2, before.calls.answered >= 2 else { return "" }
+        // A rate from a few calls would look like a change.
+        if min(calls.answered, before.calls.answered) < 10 {
+            func time(_ figures: CallFigures) -> String {
+                Format.span(seconds: (figures.spanMicroseconds + 500_000) / 1_000_000)
+            }
+            let earlier = "\(Format.count(before.calls.answered)) in \(time(before.calls))"
+            return "; \(Format.count(calls.answered)) calls in \(time(calls)) (before: \(earlier))"
+        }
         let (now, then) = (StepFigures.text(ofRate: calls.rate), StepFigures.text(ofRate: before.calls.rate))
         return "; \(StepFigures.text(ofRate: calls.rate, "call"))"
             + (now == then ? ", as before" : " (before: \(then))")
@@ -94,13 +102,13 @@ struct Measurement {
 
     /// `; 2 of 80 calls failed, longest wait 2,003 ms`, and the same for the drive.
     var losses: String {
-        func text(_ figures: CallFigures, _ noun: String) -> String {
+        func text(_ figures: CallFigures, _ noun: String, _ suffix: String) -> String {
             guard figures.calls > 0 else { return "" }
-            let count = figures.failed > 0 ? Format.count(figures.failed) : "none"
-            let failed = "\(count) of \(Format.count(figures.calls)) \(noun) failed"
-            return "; \(failed), longest wait \(Format.span(milliseconds: figures.longestWait))"
+            let share = "\(Format.count(figures.failed)) of \(Format.plural(Int64(figures.calls), noun))"
+            let wait = Format.span(milliseconds: figures.longestWait)
+            return "; \(figures.failed > 0 ? share : "no " + noun)\(suffix) failed, longest wait \(wait)"
         }
-        return text(calls, "calls") + text(runs, "runs of --drive")
+        return text(calls, "call", "") + text(runs, "run", " of --drive")
     }
 }
 

@@ -75,7 +75,7 @@ struct Situation: Codable {
     var isCalm = false
     /// nil: the cluster did not answer.
     var liveLeases: Set<LeaseID>?
-    /// The test has revoked these leases, so they are gone even if the cluster does not answer.
+    /// These leases were gone when the program could work again, even if the cluster does not answer.
     var revokedLeases: Set<LeaseID> = []
     var changes: [Change] = []
 

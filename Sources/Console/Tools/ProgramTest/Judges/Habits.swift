@@ -178,7 +178,8 @@ struct Habits: Equatable, Codable {
         }
         let rate = calls.map(\.rate).reduce(0, +)
         let parts = [
-            counted(watches.map(\.range.text), "watch", "watches"),
+            counted(
+                watches.map { $0.isForLock ? Format.text($0.range.start.pattern) : $0.range.text }, "watch", "watches"),
             counted(leases.map { Format.span(seconds: $0.ttlSeconds) }, "lease", "leases"),
             counted((locks.map(\.name) + passingLocks.sorted()).map { Format.text($0) }, "lock", "locks"),
             logsIn ? "a login" : nil,

@@ -23,11 +23,13 @@ struct RecoveryJudge: Codable {
         let drive = habits.drive.map { DriveJudge(before: $0, situation: situation).standing(in: trace) }
         let calls = CallJudge(trace, habits, situation).standings(isDriveBack: drive?.time != nil)
         let all = watchStandings(trace) + LeaseJudge(trace, habits, situation).standings + calls + [drive ?? .back(0)]
-        let findings = all.compactMap(\.finding)
+        let usurper = RoleJudge(habits: habits, situation: situation).finding(in: trace)
+        let findings = ([usurper] + all.map(\.finding)).compactMap(\.self)
         if let first = findings.first(where: { $0.isFailure && !$0.isWeak }) ?? findings.first(where: \.isFailure) {
             // The next run of the drive may turn a suspicion into a failure.
             let awaitsDrive = first.isWeak && drive == .unknown && now <= limit
-            return now > situation.deadline && !awaitsDrive ? .notRecovered(end(in: trace) ?? first) : nil
+            return now > situation.deadline && !awaitsDrive
+                ? .notRecovered(end(in: trace) ?? advising(first, trace)) : nil
         }
         guard !all.contains(.unknown) else {
             let seen = "it made too few calls in \(situation.elapsed) to show that it is back"
@@ -39,6 +41,16 @@ struct RecoveryJudge: Codable {
             return now > limit ? .notRecovered(.suspicion(seen, nil)) : nil
         }
         return findings.first.map { .doubtful(backAt, $0) } ?? .recovered(backAt)
+    }
+
+    /// A client with a single endpoint needs that advice before any other.
+    private func advising(_ finding: Finding, _ trace: CallTrace) -> Finding {
+        guard let bad = situation.bad?.member, finding.advice != Advice.requireLeader,
+            trace.calls.allSatisfy({ $0.member == bad }), trace.watches.allSatisfy({ $0.member == bad })
+        else { return finding }
+        var finding = finding
+        finding.advice = "It has called only \(situation.name(bad)). " + Advice.keepAlive
+        return finding
     }
 
     /// A program that is back at the deadline has until this time to show it.
@@ -72,6 +84,8 @@ struct RecoveryJudge: Codable {
     }
 
     // MARK: Watches
+
+    func areWatchesOpen(in trace: CallTrace) -> Bool { !watchSuccessors(trace).contains(nil) }
 
     private func watchSuccessors(_ trace: CallTrace) -> [Habits.Watch?] {
         let working = trace.watches.filter { $0.works(in: situation) }.map {

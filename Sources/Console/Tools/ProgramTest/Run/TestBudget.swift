@@ -3,8 +3,8 @@ struct TestBudget {
     /// Less the start and the end of the playground.
     private static let total: Milliseconds = 230_000
     /// The time of a step beside the wait for its recovery: the restart before it, and its fault.
-    private static let overhead: Milliseconds = 8_000
-    private static let leastPatience: Milliseconds = 4_000
+    private static let overhead: Milliseconds = 7_000
+    private static let leastPatience: Milliseconds = 8_000
 
     let plan: TestPlan
     let outage: Milliseconds
@@ -15,6 +15,8 @@ struct TestBudget {
         guard plan.patienceMilliseconds == TestPlan.usualPatience, plan.outageMilliseconds == nil else { return nil }
         let later = Milliseconds(steps.count) * (Self.overhead + Self.leastPatience) - Self.leastPatience
         let left = Self.total - elapsed - later - (steps.contains(.outage) ? outage : 0)
-        return left < plan.patienceMilliseconds ? max(left, Self.leastPatience) : nil
+        // A small cut saves little, and a run that is far too late gains nothing from inconclusive steps.
+        return (-plan.patienceMilliseconds..<plan.patienceMilliseconds - 3_000).contains(left)
+            ? max(left, Self.leastPatience) : nil
     }
 }

@@ -22,6 +22,8 @@ package final class TestCluster: Sendable {
     let data: PlaygroundData
     private let changeLog = Mutex<[Situation.Change]>([])
     private let lastChange = Mutex(0)
+    /// `keepChanging` writes nothing while this is true.
+    let changesRest = Atomic(false)
 
     /// - Parameter client: is root if there is a login.
     package init(
@@ -132,7 +134,9 @@ package final class TestCluster: Sendable {
     /// Until the task is cancelled.
     func keepChanging(_ puts: [TestPlan.Put], avoiding bad: MemberID?) async {
         while !puts.isEmpty, !Task.isCancelled {
-            await ignoringCancellation { await self.change(puts, avoiding: bad) }
+            if !changesRest.load(ordering: .relaxed) {
+                await ignoringCancellation { await self.change(puts, avoiding: bad) }
+            }
             try? await Task.sleep(for: Self.changePeriod)
         }
     }

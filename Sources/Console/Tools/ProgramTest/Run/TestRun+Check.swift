@@ -26,14 +26,15 @@ extension TestRun {
         guard isNeeded, let extra = wanted.deleted.first else { return remarks }
         // The program or the check may not accept further keys, and that is not a finding.
         try await cluster.write(wanted.created + wanted.deleted + wanted.changed, deleting: [])
-        let isAccepted = try await check(after: "none", retryingFor: Self.applyLimit) == nil
-        try await cluster.write(wanted.changed, deleting: wanted.created + (isAccepted ? [] : wanted.deleted))
-        if isAccepted {
-            evidence = wanted
+        let refusal = try await check(after: "none", retryingFor: plan.patienceMilliseconds)
+        try await cluster.write(wanted.changed, deleting: wanted.created + (refusal == nil ? [] : wanted.deleted))
+        if let refusal {
+            remarks.append("No key is created or deleted, because with \(Format.text(extra.key)) \(refusal.failure)")
+            if !plan.puts.contains(where: \.hasRole) {
+                remarks.append("To choose such keys, put {key} into the key of --put.")
+            }
         } else {
-            let name = Format.text(extra.key)
-            remarks.append(
-                "The check fails while \(name) exists, so no key is deleted. Put {key} into the key of --put.")
+            evidence = wanted
         }
         return remarks
     }

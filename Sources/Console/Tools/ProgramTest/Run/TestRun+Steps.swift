@@ -144,14 +144,17 @@ extension TestRun {
     private func stayAway() async throws -> StepResult {
         let length = outageLength
         try await prepareEvidence()
-        let situation = try await whileAway {
+        var live: Set<LeaseID>?
+        var situation = try await whileAway {
             let end = now + length
             try await cluster.killAll()
             try await wait(length * 2 / 5)
             try await cluster.restartAll()
             try await leaveEvidence()
             try await wait(end - now)
+            live = await cluster.leases(avoiding: nil)
         }
+        situation.revokedLeases = Set(habits.leases.map(\.lease).filter { live?.contains($0) == false })
         let time = Format.period(milliseconds: length)
         var result = try await awaitRecovery(from: .outage, situation) { "after an outage of \(time), back \($0)" }
         if result.advice == Advice.register || result.advice == Advice.carryOn { result.advice = Advice.neverGiveUp }
@@ -198,7 +201,10 @@ extension TestRun {
         let (since, leases) = (now, habits.leases.map(\.lease))
         var situation = situation(since: since)
         situation.revokedLeases = Set(leases)
-        try await cluster.data.expire(leases)
+        // A standby whose lease ended after the holder's would rightly lead in between.
+        let held = habits.holders.map(\.lease)
+        try await cluster.data.expire(leases.filter { !held.contains($0) })
+        try await cluster.data.expire(held)
         return try await awaitRecovery(from: .lease, situation) { time in
             "a new lease\(habits.registrations.first.map { " and \(Format.text($0.key))" } ?? "") \(time)"
         }
@@ -304,7 +310,7 @@ extension TestRun {
         try await cluster.data.restore(from: path)
         try await cluster.heal()
         var situation = situation(since: since)
-        situation.isRestored = true
+        (situation.isRestored, situation.revokedLeases) = (true, Set(habits.leases.map(\.lease)))
         return askingAboutCache(try await awaitRecovery(from: .restore, situation))
     }
 

@@ -1,12 +1,15 @@
 import Base
 import QuarterdeckModel
 import QuarterdeckSystem
+import Synchronization
 
 /// Waits for a program to recover, and words the verdict.
 extension TestRun {
     static let lookPeriod = Duration.milliseconds(200)
     /// An election is over after this time. Later, a cluster that does not answer shows an overloaded machine.
     private static let electionTime: Milliseconds = 5_000
+    /// The keys of `--put` change for at least this long, and for as long as a watch is not back.
+    private static let changeTime: Milliseconds = 2_000
     /// The program gets at least this much time on a cluster that answers.
     private static let fairTime: Milliseconds = 8_000
 
@@ -63,12 +66,20 @@ extension TestRun {
             let judge = RecoveryJudge(habits: habits, situation: situation)
             let verdict = recorder.read { trace in
                 let verdict = judge.verdict(in: trace)
+                // The habits were learned without changes, and a program may call differently under them.
+                let rests = situation.now > start.overAt + Self.changeTime && judge.areWatchesOpen(in: trace)
+                cluster.changesRest.store(rests, ordering: .relaxed)
                 if verdict != nil { keep(.recovery(judge), trace) }
                 return verdict
             }
             switch verdict {
             case .notRecovered(var finding):
-                guard now - Self.fairTime / 2 < stalledAt else { return .notRecovered(finding) }
+                guard now - Self.fairTime / 2 < stalledAt else {
+                    if stalledAt + Self.fairTime > start.deadline {
+                        finding.seen += " (it had more time on this slow machine)"
+                    }
+                    return .notRecovered(finding)
+                }
                 finding.seen += "; but the test's own reads took over 1 s, too"
                 return .notRecovered(.suspicion(finding.seen, "Run this step again on a machine with less load."))
             case .recovered(let time), .doubtful(let time, _):
@@ -111,6 +122,7 @@ extension TestRun {
         from step: TestStep, _ situation: Situation, success: (String) -> String = { "back \($0)" }
     ) async throws -> StepResult {
         let (cluster, bad) = (cluster, situation.bad?.member)
+        cluster.changesRest.store(false, ordering: .relaxed)
         let puts = step.leavesEvidence ? [] : plan.changedKeys
         let verdict = try await alongside({ await cluster.keepChanging(puts, avoiding: bad) }) {
             try await awaitVerdict(situation)
@@ -118,7 +130,8 @@ extension TestRun {
         switch verdict {
         case .recovered(let time):
             let losses = measure(from: situation.since).losses
-            let rate = measure(from: time).rate(against: current.before)
+            let rate = measure(from: max(time, now - max(RecoveryJudge.steadyTime, 2 * habits.longestPause))).rate(
+                against: current.before)
             return StepResult(
                 step, .passed, success(Self.after(time - situation.overAt)) + rate + losses)
         case .doubtful(_, let finding): return StepResult(step, finding)
@@ -140,8 +153,8 @@ extension TestRun {
             (finding.isFailure, finding.advice) = (!step.allowsEnd, finding.advice ?? step.advice)
         } else if let patience = current.shortPatience {
             let time = Format.span(seconds: patience / 1_000)
-            let advice = "It had only \(time), to end the run in four minutes. Play it alone: --only \(step.rawValue)"
-            finding = .suspicion(finding.seen, advice)
+            let advice = "The cut keeps the run within four minutes. Play this step alone: --only \(step.rawValue)"
+            finding = .suspicion("with its time cut to \(time): \(finding.seen)", advice)
         }
         return StepResult(step, finding)
     }

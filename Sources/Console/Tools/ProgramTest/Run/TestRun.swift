@@ -91,6 +91,9 @@ package final class TestRun {
             try await alongside({ [driver] in await driver?.run() }) { try await playAll(since: start) }
         } catch {
             result.obstacle = Task.isCancelled ? TestReport.stopped : "\(error)"
+            if error is NodeHostError, !Task.isCancelled {
+                result.obstacle = "the test's own cluster has failed: \(error). The machine may be too busy"
+            }
             if !Task.isCancelled { result.output = takeOutput() }
         }
         await program?.stop(patience: Self.stopLimit)
