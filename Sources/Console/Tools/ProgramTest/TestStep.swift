@@ -101,7 +101,7 @@ package struct StepResult: Codable, Sendable {
     /// The last lines of the program and of the check during a step that did not pass.
     package var output: [String] = []
     package var figures: [StepFigures] = []
-    /// The reason why the program was started again before this step. nil: it was not.
+    /// The reason why the program was started again for this step. nil: it was not.
     package var restart: String? {
         didSet { restart = restart.map { ForeignText.masked($0) } }
     }

@@ -52,7 +52,7 @@ enum WriteJudge {
                 return question("it sent the \(next.operation) again, so \(name) was written twice")
             }
             if next.writes.contains(where: { $0.range == write.range && !$0.isDelete }) {
-                return question("it wrote \(name) again with another value, which may repeat the request")
+                return question("it wrote \(name) again with another value, for the next request or for the same")
             }
         }
         let isNewValue = !write.isDelete && !earlier.contains { $0.checksum == write.checksum }

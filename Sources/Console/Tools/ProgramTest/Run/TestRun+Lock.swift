@@ -154,6 +154,7 @@ extension TestRun {
         func written(_ trace: CallTrace) -> Set<Key> {
             Set(WriteJudge.work(in: trace.calls[...], under: lock).map(\.key.family))
         }
+        current.restart = "during this step, to learn which of its writes need no lock"
         try await stopProgram()
         try await startProgram()
         try await wait(startup + patience) { $0.firstCallAt != nil }

@@ -291,6 +291,7 @@ extension TestRun {
     /// of its keys changes.
     private func restore() async throws -> StepResult {
         try await stopProgram()
+        current.restart = "for this step, so that it has seen a revision beyond the snapshot"
         let path = cluster.host.dataDirectory + "/test-snapshot.db"
         defer { unlink(path) }
         // The restore then changes, creates and deletes the user's keys.

@@ -61,6 +61,8 @@ package final class TestRun {
         /// The program's ends after which the test, as its supervisor, has started it again.
         var ends: [(phrase: String, restartedAt: Milliseconds)] = []
         var endedAt: Milliseconds?
+        /// The reason why the step itself has started the program again.
+        var restart: String?
         /// It lacks a habit, and must be started again.
         var isLost = false
         /// The input of the last judge. nil without an `inputFolder`.
@@ -172,7 +174,7 @@ package final class TestRun {
             try await stopProgram()
             stopReason = "after the step \(step.rawValue)"
         }
-        result.restart = plan.command.isEmpty ? nil : restart
+        result.restart = plan.command.isEmpty ? nil : restart ?? current.restart
         result.seconds = Double(now - start) / 1_000
         return result
     }
