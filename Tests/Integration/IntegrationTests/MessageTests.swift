@@ -129,10 +129,11 @@ extension Integration.MessageTests {
     @Test(.enabled(if: canMount, "needs a file system of its own")) func fullDiskUnderTheStoreIsNamed() async throws {
         let scratch = try Scratch(), data = scratch.file("data"), urls = try TestPorts.free(2).map { "http://127.0.0.1:\($0)" }
         try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: true)
-        // 64 MB are the log's.
+        // The log is on another disk, so that the store meets the limit.
         let line =
-            "mount -t tmpfs -o size=72m tmpfs \"$1\" && exec \"$0\" serve --data-dir \"$1/member\" --listen-client-urls \"$2\" --advertise-client-urls \"$2\" "
+            "mount -t tmpfs -o size=8m tmpfs \"$1\" && exec \"$0\" serve --data-dir \"$1/member\" --listen-client-urls \"$2\" --advertise-client-urls \"$2\" "
             + "--listen-peer-urls \"$3\" --initial-advertise-peer-urls \"$3\" --initial-cluster \"default=$3\""
+            + " --wal-dir \"$1-log\""
         let process = try ChildProcess(["unshare", "--user", "--map-root-user", "--mount", "/bin/sh", "-c", line, quarterdeck, data] + urls, in: scratch)
         let client = try EtcdClient(endpoints: [urls[0]])
         try await eventually("the server\n\(process.errors)", seconds: 60) { (try? await client.status()) != nil }
