@@ -243,6 +243,7 @@ extension RaftCore {
             changeLeader(to: sender, &effects)
         }
         lastLeaderContact = now
+        // Only `keepsFirstTimeout` leaves a short timeout until here.
         if !options.failsOverQuickly, electionSpan < options.electionTimeout { redrawElectionSpan() }
         electionDeadline = now + electionSpan
         wasRearmedAfterPause = false
