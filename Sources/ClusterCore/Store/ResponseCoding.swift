@@ -13,28 +13,7 @@ extension ResponseHeader {
 
     /// As field 1 of a response, which is where every response has it.
     public func encodeAsField(into writer: inout ByteWriter) {
-        // Every answer has one, and a writer takes 25 instructions for each single byte.
-        withUnsafeTemporaryAllocation(byteCount: 2 + 4 * 11, alignment: 1) { out in
-            var count = 2
-            @inline(__always) func add(_ field: UInt8, _ number: UInt64) {
-                guard number != 0 else { return }
-                out[count] = field << 3
-                var rest = number
-                repeat {
-                    count &+= 1
-                    out[count] = UInt8(truncatingIfNeeded: rest) | 0x80
-                    rest >>= 7
-                } while rest != 0
-                out[count] &= 0x7f
-                count &+= 1
-            }
-            add(1, clusterID.rawValue)
-            add(2, memberID.rawValue)
-            add(3, UInt64(bitPattern: revision.rawValue))
-            add(4, raftTerm.rawValue)
-            (out[0], out[1]) = (0x0a, UInt8(count - 2))
-            writer.write(UnsafeRawBufferPointer(start: out.baseAddress, count: count))
-        }
+        writer.writeMessage(1) { encodeFields(into: &$0) }
     }
 
     func at(_ revision: Revision) -> ResponseHeader {
