@@ -166,7 +166,8 @@ extension ClusterTime {
             guard let mode = Mode(rawValue: try input.readByte()) else { throw DecodingFault.malformed("time mode") }
             var time = ClusterTime(mode: mode, atMicroseconds: try input.moment())
             time.flights = try input.list(upTo: Self.maxFlights) {
-                Flight(id: try $0.index(), message: try FrameMessage(from: &$0), leftMicroseconds: Int64(try $0.index()))
+                Flight(
+                    id: try $0.index(), message: try FrameMessage(from: &$0), leftMicroseconds: Int64(try $0.index()))
             }
             time.omittedFlights = Int(try input.index())
             time.dropped = try input.list(upTo: Self.maxFlights, FrameMessage.init(from:))

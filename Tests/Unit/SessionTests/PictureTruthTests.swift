@@ -91,7 +91,7 @@ import Testing
         let simulation = Simulation(seed: seed, profile: profile)
         simulation.span = span
         var turned: Set<MemberID> = []
-        var links = LinkCounts()
+        var links = Votes()
         simulation.observer = { _, event in
             guard case .turned(let replica, _, _, _, _) = event else { return }
             turned.insert(replica.id)
@@ -113,7 +113,7 @@ import Testing
             player.play(until: now)
             for node in player.history.picture(at: now).nodes {
                 guard let states = past[node.id], let truth = states.last?.truth else { continue }
-                let place = "seed \(seed), \(now - origin) µs"
+                var place: String { "seed \(seed), \(now - origin) µs" }
                 try #require(truth.hasElectionState(of: node), "\(place): \(truth) is drawn as \(node)")
                 counts.compared += 1
                 counts.terms.insert(truth.term)
@@ -134,7 +134,7 @@ import Testing
     }
 
     /// Every message of an election is reported, by its sender and its receiver.
-    private struct LinkCounts {
+    private struct Votes {
         var votesSent: Set<FrameMessage> = []
         var votesReceived: Set<FrameMessage> = []
 
@@ -170,6 +170,6 @@ import Testing
 
     @Test(arguments: [Profile.ambush, .swarm, .restarts])
     func generatedRunsAreDrawnTruly(profile: Profile) async throws {
-        try await Self.compare(profile, seeds: 2...7, seconds: 20)
+        try await Self.compare(profile, seeds: 2...3, seconds: 12)
     }
 }

@@ -200,7 +200,9 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
             motion.set(.stepping)
             return "one step, to the next message"
         case .drop(let id):
-            guard motion.drop(id) else { throw NodeHostError("the message is no longer on its way: hold the time first") }
+            guard motion.drop(id) else {
+                throw NodeHostError("the message is no longer on its way: hold the time first")
+            }
             return "the message is lost"
         case .fireTimer(let id): return try fireTimer(of: id)
         }
