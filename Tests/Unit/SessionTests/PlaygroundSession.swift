@@ -118,9 +118,19 @@ final class PlaygroundSession {
     func change(_ command: TimeCommand) async throws { try await perform { .time($0, command) } }
     func add(_ fault: Fault) async throws { try await perform { .addFault($0, fault, milliseconds: nil) } }
 
+    /// Holds the time, with equal logs and only heartbeats on their way. The observer's last write may have been under
+    /// way, and a later heartbeat shows that a node has received it.
     func hold() async throws {
         try await change(.hold)
         try await wait("the hold") { time.mode == .held }
+        let start = time.atMicroseconds
+        let running = host.statuses().filter { $0.process == .running }.map(\.id)
+        try await step(until: "a round of heartbeats") {
+            let messages = frames.filter { $0.atMicroseconds > start }.flatMap(\.messages)
+            let answered = messages.filter { $0.kind == .heartbeatReply }.map(\.from)
+            let flights = host.time?.flights ?? []
+            return running.allSatisfy { $0 == leader || answered.contains($0) } && flights.allSatisfy(\.isHeartbeat)
+        }
     }
 
     func step() async throws {
@@ -142,6 +152,15 @@ final class PlaygroundSession {
             case .voteRequest, .voteReply: true
             default: false
             }
+        }
+    }
+}
+
+extension ClusterTime.Flight {
+    fileprivate var isHeartbeat: Bool {
+        switch message.kind {
+        case .heartbeat, .heartbeatReply: true
+        default: false
         }
     }
 }
