@@ -72,7 +72,11 @@ extension FrameEntry {
 
     fileprivate init(from input: inout ByteReader) throws {
         let index = try input.index()
-        let texts = try (0..<3).map { _ in Self.short(String(decoding: try input.readCounted(), as: UTF8.self)) }
+        // The properties mask their texts. A second pass, only for the cut, would be most of a frame's cost.
+        let texts = try (0..<3).map { _ in
+            let text = String(decoding: try input.readCounted(), as: UTF8.self)
+            return text.utf8.count > Self.maxTextBytes ? Self.short(text) : text
+        }
         self.init(
             index: index, operation: texts[0], key: texts[1], proposer: try input.member(),
             isAwaited: try input.index() != 0, program: texts[2])

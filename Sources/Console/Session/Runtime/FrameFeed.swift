@@ -38,7 +38,6 @@ final class FrameFeed: Sendable {
                     hold(update.nodeFrames.map(corrected))
                     // The new user may have other rights.
                     if client.configuration.user != user { break }
-                    await mailbox.room()
                 }
             } catch let error as EtcdError where wantsKeys && error.isService(.permissionDenied) {
                 wantsKeys = false
