@@ -72,7 +72,11 @@ extension FrameEntry {
 
     fileprivate init(from input: inout ByteReader) throws {
         let index = try input.index()
-        let texts = try (0..<3).map { _ in Self.short(String(decoding: try input.readCounted(), as: UTF8.self)) }
+        // The properties mask their texts. A second pass, only for the cut, would be most of a frame's cost.
+        let texts = try (0..<3).map { _ in
+            let text = String(decoding: try input.readCounted(), as: UTF8.self)
+            return text.utf8.count > Self.maxTextBytes ? Self.short(text) : text
+        }
         self.init(
             index: index, operation: texts[0], key: texts[1], proposer: try input.member(),
             isAwaited: try input.index() != 0, program: texts[2])
@@ -166,7 +170,8 @@ extension ClusterTime {
             guard let mode = Mode(rawValue: try input.readByte()) else { throw DecodingFault.malformed("time mode") }
             var time = ClusterTime(mode: mode, atMicroseconds: try input.moment())
             time.flights = try input.list(upTo: Self.maxFlights) {
-                Flight(id: try $0.index(), message: try FrameMessage(from: &$0), leftMicroseconds: Int64(try $0.index()))
+                Flight(
+                    id: try $0.index(), message: try FrameMessage(from: &$0), leftMicroseconds: Int64(try $0.index()))
             }
             time.omittedFlights = Int(try input.index())
             time.dropped = try input.list(upTo: Self.maxFlights, FrameMessage.init(from:))
