@@ -45,7 +45,7 @@ steps:
 
   - say: >
       A pause stops the process, and leaves its connections open. The nodes now run in slow motion, so you can see each heartbeat on its way.
-      The failover will take about 15 s. `Z` holds the time, `A` then delivers one message, and `Z` lets it run again.
+      The failover will take about 15 s. `F` holds the time, `A` then delivers one message, and `F` lets it run again.
     view: elections
     time: slow
   - task: Pause the leader with `P`, and watch the timers.

@@ -155,6 +155,7 @@ struct FakeCluster {
         case .saveEvents(let id, let path, let events): return done(id, detail: "\(events.count) events saved to \(path)")
         case .setWorkload(let id, _): return done(id)
         case .addFault(let id, _, _), .healFault(let id, _), .healAllFaults(let id), .restartNode(let id, _), .transferLeadership(let id, _), .runScenario(let id, _), .stopScenario(let id),
+             .time(let id, _), .writeThrough(let id, _),
              .setCanary(let id, _), .record(let id, _), .readLog(let id, _), .endLog(let id, _):
             return done(id)
         case .setShop(let id, let isOpen): return [.isShopOpen(isOpen)] + done(id)

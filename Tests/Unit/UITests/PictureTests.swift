@@ -92,7 +92,7 @@ import Testing
 
     @Test func keysActOnTheSelectedNodeAndMessage() {
         var session = Self.session(until: FrameScript.asking)
-        session.press(KeyPress(.down), KeyPress("F"), KeyPress("O"), KeyPress("E"), KeyPress("S"), KeyPress("Z"))
+        session.press(KeyPress(.down), KeyPress("T"), KeyPress("O"), KeyPress("E"), KeyPress("S"), KeyPress("F"))
         session.press(KeyPress("A"), KeyPress(.tab), KeyPress(.down), KeyPress("D"))
         let n2 = FrameScript.id(2)
         #expect(Self.timeCommands(session) == [.fireTimer(n2), .normal, .hold, .step, .drop(2)])
@@ -146,13 +146,13 @@ import Testing
     @Test func theGuideFollowsThePicture() {
         var session = Self.session(until: 950)
         session.press(KeyPress("e"))
-        #expect(session.screen.contains("Split vote: Z holds"))
+        #expect(session.screen.contains("Split vote: F holds"))
         let now = session.model.now
         session.tell(.time(ClusterTime(mode: .held, atMicroseconds: now.microseconds)))
         #expect(session.screen.contains("K kills the leader."))
         session.press(KeyPress(.down))
         session.tell(.faults([ActiveFault(id: 1, fault: .kill(FrameScript.id(3)), since: now)]))
-        #expect(session.screen.contains("F fires the timer of n1.") && session.model.selectedMember?.name == "n1")
+        #expect(session.screen.contains("T fires the timer of n1.") && session.model.selectedMember?.name == "n1")
         #expect(session.commands.allSatisfy { $0.change == nil })
     }
 

@@ -31,10 +31,11 @@ struct ElectionsScreen: Screen {
         return (own.verb as? ElectionsVerb).flatMap { obstacle(to: $0) }
     }
 
-    /// Timers and messages move smoothly in slow motion and during an election. Otherwise only the timeline moves,
-    /// by columns.
+    /// Timers and messages move smoothly in slow motion and in the first seconds of an election. Otherwise only the
+    /// timeline moves, by columns.
     var due: Moment? {
-        let isRunning = timeMode == .slow || timeMode == .normal && elections.pending != nil
+        let isElecting = elections.pending.map { isNews($0.lostAt) } ?? false
+        let isRunning = timeMode == .slow || timeMode == .normal && isElecting
         if isRunning, state.step == nil, picture.hasFrames {
             return now.advanced(byMilliseconds: Model.animationMilliseconds)
         }

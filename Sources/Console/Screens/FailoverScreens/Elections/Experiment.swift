@@ -51,7 +51,7 @@ extension ElectionsScreen {
     }
 
     private var closing: String {
-        if picture.leader == nil { return isHeld ? "`S` lets the election go on." : "The election goes on." }
+        if picture.leader == nil { return isHeld ? "`S` lets the election continue." : "The election continues." }
         let speed = timeMode == .slow ? "`S` normal speed  " : ""
         let next = state.experiment?.goal == Experiment.Goal.allCases.last ? "`e` ends" : "`e` next"
         return "`p` plays it again  \(speed)\(faults.isEmpty ? "" : "`H` heals  ")\(next)"
@@ -96,21 +96,21 @@ extension ElectionsScreen {
     private static var heal: Advice { Advice("`H` heals the cluster first.") }
 
     /// A step that needs running nodes.
-    private func running(_ advice: Advice) -> Advice { isHeld ? Advice("`Z` lets the time run again.") : advice }
+    private func running(_ advice: Advice) -> Advice { isHeld ? Advice("`F` lets the time run again.") : advice }
 
     private func towardsSplitVote(_ present: [Node], down: Node?) -> Advice {
         if picture.leader != nil {
             if down != nil { return Self.heal }
-            return Advice(isHeld ? "`K` kills the leader." : "`Z` holds the nodes' time, so that you can act first.")
+            return Advice(isHeld ? "`K` kills the leader." : "`F` holds the nodes' time, so that you can act first.")
         }
         guard isHeld else {
             let isQuiet = present.allSatisfy { $0.state == .follower }
-            return Advice(isQuiet ? "`Z` holds the time before a timer runs out." : "Watch each node vote for itself.")
+            return Advice(isQuiet ? "`F` holds the time before a timer runs out." : "Watch each node vote for itself.")
         }
         if !present.contains(where: { $0.state == .candidate }),
             let node = present.first(where: { $0.state == .follower })
         {
-            return Advice("`F` fires the timer of \(node.name). All must stand at once.", on: node)
+            return Advice("`T` fires the timer of \(node.name). All must run out at once.", on: node)
         }
         return Advice("`S` lets the requests cross, slowly. `A` delivers one.")
     }
@@ -122,12 +122,12 @@ extension ElectionsScreen {
             guard let behind else { return running(Advice("Wait for a leader.")) }
             guard isHeld else { return Advice("Watch the answers that \(behind.name) gets.") }
             if behind.state == .follower {
-                return Advice("`F` fires the timer of \(behind.name), whose log is short.", on: behind)
+                return Advice("`T` fires the timer of \(behind.name), whose log is short.", on: behind)
             }
-            // A node that has just heard from its leader refuses before it compares the logs.
+            // A node that has just had a heartbeat refuses before it compares the logs.
             let others = present.filter { $0.id != behind.id }
             if let other = others.first, others.allSatisfy({ $0.state == .follower }) {
-                return Advice("`F` fires the timer of \(other.name), so that it misses the leader, too.", on: other)
+                return Advice("`T` fires the timer of \(other.name), so that it misses the leader, too.", on: other)
             }
             return Advice("`S` lets them ask each other, slowly. `A` delivers one message.")
         }
@@ -136,7 +136,7 @@ extension ElectionsScreen {
                 return running(Advice("`E` writes an entry, which \(down.name) misses.", on: leader))
             }
             return Advice(
-                isHeld ? "`R` starts \(down.name) again." : "`Z` holds the time, so \(down.name) cannot catch up.")
+                isHeld ? "`R` starts \(down.name) again." : "`F` holds the time, so \(down.name) cannot catch up.")
         }
         if isHeld, let behind { return Advice("`K` kills the leader before \(behind.name) has caught up.") }
         guard present.count == picture.nodes.count(where: \.isVoter),
@@ -152,7 +152,7 @@ extension ElectionsScreen {
             {
                 return running(Advice("Watch the log of \(old.name)."))
             }
-            return Advice(isHeld ? "`X` cuts the leader off." : "`Z` holds the nodes' time, so that you can act first.")
+            return Advice(isHeld ? "`X` cuts the leader off." : "`F` holds the nodes' time, so that you can act first.")
         }
         guard let indexes = picture.stranded(on: old) else {
             guard old.frame?.role == .leader else { return Self.heal }

@@ -110,12 +110,12 @@ extension ElectionsScreen {
             return ["\(play)  `Esc` back", play]
         }
         guard obstacleToTime == nil, mode != .readOnly else { return picture.hasFrames ? ["`↵` entry"] : [] }
-        let onNode = "`F` fire timer  `O` kill  `E` write"
+        let onNode = "`T` fire timer  `O` kill  `E` write"
         let time =
             switch timeMode {
-            case .normal: "`S` slow motion  `Z` hold"
-            case .slow: "`S` normal speed  `Z` hold"
-            case .held, .stepping: "`A` step  `S` slow  `Z` run"
+            case .normal: "`S` slow motion  `F` hold"
+            case .slow: "`S` normal speed  `F` hold"
+            case .held, .stepping: "`A` step  `S` slow  `F` run"
             }
         return ["\(time)  \(onNode)  `↵` entry", "\(time)  \(onNode)", time]
     }

@@ -28,7 +28,7 @@ extension ElectionsScreen {
         {
             let names = Format.list(picture.nodes.filter { ballot.candidates.contains($0.id) }.map(\.name))
             return [
-                "Split vote in term \(ballot.term): \(names) stand, and none can get \(quorum) votes.",
+                "Split vote in term \(ballot.term): \(names) share the votes, and none gets \(quorum).",
                 "Split vote in term \(ballot.term).",
             ]
         }

@@ -20,7 +20,7 @@ extension ElectionsScreen {
     // MARK: Time and columns
 
     private var labelWidth: Int {
-        let names = elections.lanes.map(\.name) + programLanes.map(\.label)
+        let names = elections.lanes.map(\.name) + (programLanes + programLanes(rows: 1)).map(\.label)
         return max(bodyRect.columns >= 110 ? 12 : 9, min(16, names.map(\.cellWidth).max() ?? 0) + 2)
     }
 
@@ -79,8 +79,9 @@ extension ElectionsScreen {
             draw(&canvas, row)
             row += 1
         }
-        for lane in programLanes { next(lane.label) { drawLane(of: lane, &$0, axis, $1) } }
-        if programLanes.isEmpty || isCanaryOn || hasOwnWrites(axis) {
+        let lanes = programLanes(rows: max(1, min(programLanes.count, inside.endRow - row)))
+        for lane in lanes { next(lane.label) { drawLane(of: lane, &$0, axis, $1) } }
+        if lanes.isEmpty || isCanaryOn || hasOwnWrites(axis) {
             next(writer(from: axis.start, to: axis.end).label) { drawClients(&$0, axis, $1) }
         }
         let isLarge = SizeClass(bodyRect) == .large

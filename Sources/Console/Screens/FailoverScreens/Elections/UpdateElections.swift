@@ -34,10 +34,10 @@ extension ElectionsScreen {
         row(.play, "play-election", "p", "play", "play this election again in the picture, step by step", 12),
         row(.experiment, "experiment", "e", nil, "guide me to a split vote, a short log, a vanishing write", 30),
         row(.slowMotion, "slow-motion", "S", "slow", "slow the nodes' time to a tenth, or return to normal speed", 20),
-        row(.holdTime, "hold-time", "Z", "hold time", "hold the nodes' time, or let it run again", 27),
+        row(.holdTime, "hold-time", "F", "hold time", "hold the nodes' time, or let it run again", 27),
         row(.stepTime, "step-time", "A", nil, "advance the nodes' time to the next message, and hold it", 28),
         row(.dropMessage, "drop-message", "D", nil, "drop the selected message on its way", 29),
-        row(.fireTimer, "fire-timer", "F", nil, "let the election timer of the selected node run out now", 29),
+        row(.fireTimer, "fire-timer", "T", nil, "let the election timer of the selected node run out now", 29),
         row(.killNode, "kill-selected", "O", nil, "kill the selected node", 29),
         row(.writeEntry, "write-entry", "E", nil, "write one entry through the selected node", 29),
     ]

@@ -105,7 +105,7 @@ extension ElectionsScreen {
         case .experiment:
             return readOnlyReason ?? (cluster.members.count < 3 ? "the experiments need three nodes or more" : nil)
         case .dropMessage:
-            if timeMode == .normal { return "messages are too quick at normal speed: S slows them, Z holds them" }
+            if timeMode == .normal { return "messages are too quick at normal speed: S slows them, F holds them" }
             if moment != nil { return "this is the past: Esc returns to the present" }
             guard selectedMessage?.flight != nil else { return "no message that is on its way is selected" }
             return panel == .messages ? state.messages.obstacle(at: now) : nil
