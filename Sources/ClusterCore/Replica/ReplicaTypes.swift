@@ -1,4 +1,5 @@
 import Base
+import Log
 import QuarterdeckAuth
 import Raft
 import Store
@@ -27,7 +28,7 @@ public enum Request: Sendable {
     case leaseTimeToLive(LeaseID, wantsKeys: Bool)
     case leases
     case members(linearizable: Bool)
-    case changeMembership(MembershipRequest)
+    indirect case changeMembership(MembershipRequest)
     case status
     case moveLeader(to: MemberID)
     case alarm(AlarmAction, member: MemberID, kind: UInt32)
@@ -54,7 +55,7 @@ public struct Alarm: Hashable, Comparable, Sendable {
     public static func < (a: Alarm, b: Alarm) -> Bool { (a.member, a.kind) < (b.member, b.kind) }
 }
 
-/// What a request comes to.
+/// What a request comes to. Large cases are `indirect` here and in events, since every copy has the largest size.
 public enum Answer: Sendable {
     /// The response message, encoded.
     case encoded([UInt8])
@@ -66,8 +67,8 @@ public enum Answer: Sendable {
     case leases([LeaseID])
     case members([Member])
     /// The members after the change. `added` as the asker named it: alone, it is the answer to a `.add`.
-    case membershipChanged(added: Member?, members: [Member])
-    case status(ReplicaStatus)
+    indirect case membershipChanged(added: Member?, members: [Member])
+    indirect case status(ReplicaStatus)
     case leaderMoved
     case permitted
 }
@@ -198,7 +199,7 @@ public enum WatchControl: Sendable {
     /// `requiresLeader`: end the stream when no leader is known for three election timeouts. `from`: who opens it; looked at anew for
     /// each watcher.
     case open(requiresLeader: Bool, from: Credential = .none)
-    case request(WatchRequest)
+    indirect case request(WatchRequest)
     /// A stream without watchers here (keep-alives) that is to end in the same way as one opened with `requiresLeader`.
     case requireLeader
     /// The connection has passed on this much; the stream's backlog shrinks.
@@ -213,7 +214,7 @@ public enum ReplicaEvent: Sendable {
     /// The client no longer waits.
     case cancel(RequestToken)
     case watch(WatchStreamID, WatchControl)
-    case peer(PeerMessage)
+    indirect case peer(PeerMessage)
     case persisted(PersistTicket)
     /// The batch is durable.
     case backendCommitted(BackendCommitToken, BackendSize)
@@ -261,6 +262,13 @@ public struct ReplicaEffects: Sendable {
     package var discarded: [Discarded] = []
     /// Watch streams that end with "too many requests": their requests come faster than the member takes them.
     package var overloadedStreams: [WatchStreamID] = []
+    // Only with `ReplicaOptions.diskBudget`:
+    /// For the log's writer, after `persist`.
+    package var logChores: [LogChore] = []
+    /// Defragment the backend, and then call `Replica.backendWasDefragmented`.
+    package var defragments = false
+    /// The log follows the latest snapshot durably, so the stores before it can go.
+    package var removesOlderStores = false
     public init() {}
 
     public mutating func removeAll() {
@@ -279,6 +287,8 @@ public struct ReplicaEffects: Sendable {
         unreadAnswers.clear()
         discarded.clear()
         overloadedStreams.clear()
+        logChores.clear()
+        (defragments, removesOlderStores) = (false, false)
     }
 }
 
@@ -323,8 +333,8 @@ public struct ReplicaOptions: Sendable {
     public var compactionCommitInterval: TimeSpan = .milliseconds(40)
     /// A batch this large is written at once. Until it is durable, memory holds it about three times.
     public var backendCommitBytes = 1 << 20
-    /// Applied changes that wait for the next commit of the backend. Beyond it the member applies nothing. After an
-    /// election timeout of that, it refuses writes with "too many requests".
+    /// Applied changes that wait for the next commit of the backend, and the same for their entries. Beyond it the
+    /// member applies nothing. After a request timeout of that, it refuses writes with "too many requests".
     public var maxUnwrittenBytes = 256 << 20
     /// Writes that wait for a leader to appear, in bytes; more is refused.
     public var maxWaitingBytes = 64 << 20
@@ -336,6 +346,8 @@ public struct ReplicaOptions: Sendable {
     package var maxPendingBytes = 512 << 20
     /// The owner runs `ReplicaEffects.job` and reads `unreadAnswers`. Otherwise the member does both on its loop.
     package var usesJobs = false
+    /// nil: the owner does not carry out the effects that make files smaller.
+    package var diskBudget: DiskBudget?
     /// The work of a turn on the loop, for entries, watch requests and lease requests each.
     /// A step is one key, and takes up to a microsecond.
     package var stepsPerTurn = 4_096

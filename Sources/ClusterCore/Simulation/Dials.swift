@@ -98,6 +98,8 @@ public struct Dials: Sendable {
     var servesFollowersFromLog = false
     /// Jobs that take up to three election timeouts.
     var longJobsPerMille = 0
+    /// The size of each member's disk at first. nil: it is endless.
+    var diskBytes: Int?
 
     /// Per million, each node its own.
     public var maxDriftPPM: Int64 = 0
@@ -305,10 +307,12 @@ public struct Dials: Sendable {
         dials.options = options
         // Lessons name seeds of `ambush`, so its runs stay as they are.
         if profile != .ambush { (dials.shrinksSegments, dials.advancesFirstElection) = (number(0...3) > 0, number(0...3) > 0) }
+        dials.options.raft.keepsFirstTimeout = profile == .ambush
         dials.options.raft.savesMessages = profile != .ambush
         dials.options.raft.comparesDiskWithHeirs = profile != .ambush
         if profile != .ambush { dials.drawLogLimits(using: &generator) }
         if profile != .ambush { dials.drawJobs(using: &generator) }
+        if profile != .ambush { dials.drawDiskBudget(using: &generator) }
         return dials
     }
 

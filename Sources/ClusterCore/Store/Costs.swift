@@ -42,15 +42,6 @@ extension StoreSnapshot {
         }
         return own + max(steps(request.success), steps(request.failure))
     }
-
-    /// About the memory that this snapshot keeps alive beyond what an `earlier` one does, once the store has moved on.
-    package func pinnedBytes(beyond earlier: StoreSnapshot?) -> Int {
-        guard let earlier, earlier.overlay.end <= overlay.end else { return 0 }
-        let values = min(overlay.heldBytes, overlay.appendedBytes - earlier.overlay.appendedBytes)
-        // Each change copies at most one leaf of the index.
-        let leaves = min(overlay.end - earlier.overlay.end, keyCount / KeyIndex.maxLeafCount + 1)
-        return values + leaves * KeyIndex.maxLeafCount * MemoryLayout<KeyEntry>.stride
-    }
 }
 
 /// What applying a write takes.
@@ -66,10 +57,8 @@ package struct WriteCost {
 }
 
 extension KeyValueStore {
-    /// Copying this many bytes takes as long as a step.
-    private static let bytesPerStep = 2 << 10
-
-    /// The most that `apply` and the watchers' events can take, whichever branches a transaction takes.
+    /// The most steps that `apply` and the watchers' events can take, whichever branches a transaction takes. Bytes are
+    /// not predicted: `pendingBytes` counts them as they are made.
     package func cost(of request: WriteRequest, watchers hub: WatchHub) -> WriteCost {
         var cost = WriteCost()
         switch request {
@@ -81,7 +70,7 @@ extension KeyValueStore {
     }
 
     private func add(_ put: PutRequest, _ hub: WatchHub, to cost: inout WriteCost) {
-        cost.steps += 1 + (put.key.count + put.value.count) / KeyValueStore.bytesPerStep
+        cost.steps += 1
         if put.ignoreValue || needsPrevious(of: put.key, hub) { cost.readsBackend = true }
     }
 
