@@ -364,8 +364,9 @@ import Testing
     @Test func theMouseChoosesElectionsAndSteps() {
         for size in [Size(columns: 120, rows: 36), Size(columns: 200, rows: 60)] {
             var session = Self.session(ElectionScript.minute(start: Self.start), size: size)
-            session.press(KeyPress("4"))
-            let layout = session.model.electionsScreen.layout
+            // A window without room for all panels shows the list when it has the keyboard.
+            session.press(KeyPress("4"), KeyPress(.backTab))
+            var layout: ElectionsLayout { session.model.electionsScreen.layout }
             session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: layout.list.column + 10, row: layout.list.row + 3))))
             #expect(session.model.electionsScreen.shown?.number == 2)
             session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: layout.steps.column + 10, row: layout.steps.row + 2))))
@@ -374,6 +375,7 @@ import Testing
             let kill = plot.column + Int((session.model.electionsScreen.shown!.lostAt - session.model.electionsScreen.timelineStart) / session.model.electionsScreen.state.perColumn)
             session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: kill, row: plot.row))))
             #expect(session.model.electionsScreen.state.step == 0)
+            session.press(KeyPress(.backTab), KeyPress(.backTab), KeyPress(.backTab))
             session.act(.mouse(MouseEvent(kind: .wheelDown, position: Position(column: layout.list.column + 10, row: layout.list.row + 3))))
             #expect(session.model.electionsScreen.shown?.number == 1)
         }

@@ -124,6 +124,26 @@ import Testing
         #expect(!session.grid.text(row: 0).contains("slow"))
     }
 
+    @Test func aNodeThatStartsWhileTheTimeIsHeldIsNotCutOff() {
+        var session = Session()
+        var cluster = session.model.cluster
+        let check = { Check($0, .unchecked, [], ClusterChecks.slowMotionReason, at: session.model.now) }
+        cluster.checks = ClusterChecks(at: session.model.now, list: Check.Topic.allCases.map(check))
+        cluster.members[0].hearsLeader = false
+        session.tell(.cluster(cluster))
+        #expect(session.model.verdict.members[0].state == .starting)
+    }
+
+    @Test func theGuideToAShortLogFirstBringsANodeIntoTheTerm() {
+        var session = Self.session(until: 950)
+        var frame = session.model.electionsScreen.picture.nodes[0].frame!
+        (frame.term, frame.lastIndex) = (3, 407)
+        session.tell(.frames([frame]))
+        session.tell(.faults([ActiveFault(id: 1, fault: .kill(frame.node), since: session.model.now)]))
+        session.press(KeyPress("e"), KeyPress("e"))
+        #expect(session.screen.contains("R starts n1 again, which has missed an election."), "\(session.screen)")
+    }
+
     @Test func aSilentNodeIsOld() {
         var session = Self.session(until: 950)
         session.wait(5_000)

@@ -254,7 +254,7 @@ extension Observer {
     }
 
     mutating func suspendChecks() {
-        let list = Check.Topic.allCases.map { Check($0, .unchecked, [], "the nodes run in slow motion", at: now) }
+        let list = Check.Topic.allCases.map { Check($0, .unchecked, [], ClusterChecks.slowMotionReason, at: now) }
         tracker.setChecks(ClusterChecks(at: now, list: list, certificates: evidence.certificates.certificates))
     }
 

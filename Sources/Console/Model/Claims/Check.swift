@@ -76,6 +76,10 @@ package struct ClusterChecks: Hashable, Codable, Sendable {
         self.certificates = certificates
     }
 
+    /// The reason of every check while the nodes' time is slow or held.
+    package static let slowMotionReason = "the nodes run in slow motion"
+    package var isSuspended: Bool { list.first?.text == Self.slowMotionReason }
+
     package var isDecided: Bool { at != nil && !list.contains { $0.state == .open } }
     package var failures: [Check] { list.filter { $0.state == .fails } }
 

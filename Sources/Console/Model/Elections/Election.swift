@@ -430,6 +430,9 @@ struct ElectionFacts {
         for event in mine where event.atMicroseconds >= from && event.atMicroseconds <= to {
             let at = event.atMicroseconds, node = names[event.node]
             switch event.kind {
+            // No timer runs out by itself while the time is held.
+            case .electionTimeout where time.mode(atMicroseconds: at) == .held:
+                add(at, "╌", .candidate, "You fired \(node)'s timer")
             case .electionTimeout(let after): add(at, "╌", .candidate, "\(node)'s timer fires (\(Format.exact(after.microseconds)))")
             case .leaderConnectionLost(let leader):
                 group("lost \(leader)", at, "≠", .warn, event.node) { "\(verb($0, "lose")) the connection to \(names[leader])" }

@@ -246,8 +246,9 @@ private struct Judge {
     private func answering(_ member: MemberEvidence, _ status: MemberEvidence.Status) -> (MemberVerdict.State, String?) {
         if leaderID == member.id { return (.leader, nil) }
         if status.role == .leader { return (.cutOff, "they follow \(leaderID.map(name) ?? "another leader") in a later term") }
-        // The leader's first heartbeat reaches a new process within a second.
-        let isNew = member.startedAt.map { (0..<1_000).contains(now - $0) } ?? false
+        // The leader's first heartbeat reaches a new process within a second. In slow motion it takes any time.
+        let isSlowed = evidence.checks?.isSuspended == true
+        let isNew = isSlowed || member.startedAt.map { (0..<1_000).contains(now - $0) } ?? false
         if hasLeader, status.hasLeader == false, isNew { return (.starting, nil) }
         if hasLeader, status.hasLeader == false { return (.cutOff, "it has no leader, and they have one") }
         // One direction of its links may be broken: then heartbeats arrive, and its answers are lost.

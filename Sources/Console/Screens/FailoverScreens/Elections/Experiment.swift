@@ -132,11 +132,18 @@ extension ElectionsScreen {
             return Advice("`S` lets them ask each other, slowly. `A` delivers one message.")
         }
         if let down {
+            // A node of an earlier term is refused for its term, before the logs are compared.
+            guard down.term == leader.term else {
+                return running(Advice("`R` starts \(down.name) again, which has missed an election."))
+            }
             guard down.lastIndex ?? 0 < newest else {
                 return running(Advice("`E` writes an entry, which \(down.name) misses.", on: leader))
             }
             return Advice(
                 isHeld ? "`R` starts \(down.name) again." : "`F` holds the time, so \(down.name) cannot catch up.")
+        }
+        guard present.allSatisfy({ $0.term == leader.term }) else {
+            return running(Advice("Wait until all nodes follow \(leader.name)."))
         }
         if isHeld, let behind { return Advice("`K` kills the leader before \(behind.name) has caught up.") }
         guard present.count == picture.nodes.count(where: \.isVoter),

@@ -59,7 +59,7 @@ extension ElectionsScreen {
         // The console's clock has whole milliseconds.
         state.picture = elections.picture(at: moment ?? elections.clock + 999)
         if moment == nil { state.picture.complete(from: cluster, samples: samples) }
-        let recent = elections.elections.last.flatMap { isNews($0.end) ? $0 : nil }
+        let recent = elections.elections.last.flatMap { $0.cause != .firstLeader && isNews($0.end) ? $0 : nil }
         let election = state.selection == nil ? elections.pending ?? recent : shown
         state.ballots = election.map { elections.ballots(of: $0, in: picture) } ?? []
         state.traffic = moment != nil || timeMode != .normal || panel == .messages ? orderedTraffic : []

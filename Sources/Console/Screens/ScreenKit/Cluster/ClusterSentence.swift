@@ -55,6 +55,9 @@ extension ClusterReader {
 
     /// Green only for the checks that were made. Every form of the line names the others.
     private func checkedSentence(lead: String, quorum: String, next: Sentence.Line?) -> Sentence {
+        if cluster.checks?.isSuspended == true {
+            return Sentence(.neutral, "\(lead) The health checks pause in slow motion.", lead, next: next)
+        }
         let health = health
         guard !health.isOpen else {
             let open = Gap.clauses(health.gaps.filter(\.isOpen)).joined(separator: "; ")
