@@ -119,6 +119,8 @@ struct FrameScript {
         script.raft(26_500_000, 1, 6, .roleChanged(.follower))
         script.raft(26_500_000, 1, 6, .voteCast(for: Self.id(2), isPreVote: false))
         turn(26_500, 1, timer: 1_500, [request, vote]) { ($0.role, $0.term, $0.vote) = (.follower, 6, Self.id(2)) }
+        time(26_500, .slow, flights: [vote])
+        time(27_000, .slow)
         script.raft(27_000_000, 2, 6, .elected(votes: 2, voters: 3))
         turn(27_000, 2, timer: nil, [vote]) { frame in
             (frame.role, frame.leader) = (.leader, Self.id(2))

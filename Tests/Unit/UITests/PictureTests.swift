@@ -181,6 +181,7 @@ import Testing
         let election = try #require(history.elections.last)
         let before = election.steps.map { history.picture(at: $0.at).nodes.map(\.frame?.atMicroseconds) }
         var frame = try #require(history.picture(at: history.clock).nodes[0].frame)
+        frame.atMicroseconds = history.clock
         for _ in 0..<3 * FrameHistory.frameLimit {
             frame.atMicroseconds += 250_000
             history.heard([frame])

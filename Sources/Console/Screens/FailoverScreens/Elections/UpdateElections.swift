@@ -31,6 +31,9 @@ extension ElectionsScreen {
     ] + pictureEntries
 
     private static let pictureEntries: [CatalogueEntry] = [
+        CatalogueEntry(
+            .open, "open-entry", .elections, KeyPress(.enter), nil,
+            "open an entry of the selected node's log, or the selected election"),
         row(.play, "play-election", "p", "play", "play this election again in the picture, step by step", 12),
         row(.experiment, "experiment", "e", nil, "guide me to a split vote, a short log, a vanishing write", 30),
         row(.slowMotion, "slow-motion", "S", "slow", "slow the nodes' time to a tenth, or return to normal speed", 20),
