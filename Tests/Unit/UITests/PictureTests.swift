@@ -92,7 +92,7 @@ import Testing
 
     @Test func keysActOnTheSelectedNodeAndMessage() {
         var session = Self.session(until: FrameScript.asking)
-        session.press(KeyPress(.down), KeyPress("F"), KeyPress("O"), KeyPress("E"), KeyPress("S"), KeyPress("Z"))
+        session.press(KeyPress(.down), KeyPress("T"), KeyPress("O"), KeyPress("E"), KeyPress("S"), KeyPress("F"))
         session.press(KeyPress("A"), KeyPress(.tab), KeyPress(.down), KeyPress("D"))
         let n2 = FrameScript.id(2)
         #expect(Self.timeCommands(session) == [.fireTimer(n2), .normal, .hold, .step, .drop(2)])
@@ -124,6 +124,26 @@ import Testing
         #expect(!session.grid.text(row: 0).contains("slow"))
     }
 
+    @Test func aNodeThatStartsWhileTheTimeIsHeldIsNotCutOff() {
+        var session = Session()
+        var cluster = session.model.cluster
+        let check = { Check($0, .unchecked, [], ClusterChecks.slowMotionReason, at: session.model.now) }
+        cluster.checks = ClusterChecks(at: session.model.now, list: Check.Topic.allCases.map(check))
+        cluster.members[0].hearsLeader = false
+        session.tell(.cluster(cluster))
+        #expect(session.model.verdict.members[0].state == .starting)
+    }
+
+    @Test func theGuideToAShortLogFirstBringsANodeIntoTheTerm() {
+        var session = Self.session(until: 950)
+        var frame = session.model.electionsScreen.picture.nodes[0].frame!
+        (frame.term, frame.lastIndex) = (3, 407)
+        session.tell(.frames([frame]))
+        session.tell(.faults([ActiveFault(id: 1, fault: .kill(frame.node), since: session.model.now)]))
+        session.press(KeyPress("e"), KeyPress("e"))
+        #expect(session.screen.contains("R starts n1 again, which has missed an election."), "\(session.screen)")
+    }
+
     @Test func aSilentNodeIsOld() {
         var session = Self.session(until: 950)
         session.wait(5_000)
@@ -146,13 +166,13 @@ import Testing
     @Test func theGuideFollowsThePicture() {
         var session = Self.session(until: 950)
         session.press(KeyPress("e"))
-        #expect(session.screen.contains("Split vote: Z holds"))
+        #expect(session.screen.contains("Split vote: F holds"))
         let now = session.model.now
         session.tell(.time(ClusterTime(mode: .held, atMicroseconds: now.microseconds)))
         #expect(session.screen.contains("K kills the leader."))
         session.press(KeyPress(.down))
         session.tell(.faults([ActiveFault(id: 1, fault: .kill(FrameScript.id(3)), since: now)]))
-        #expect(session.screen.contains("F fires the timer of n1.") && session.model.selectedMember?.name == "n1")
+        #expect(session.screen.contains("T fires the timer of n1.") && session.model.selectedMember?.name == "n1")
         #expect(session.commands.allSatisfy { $0.change == nil })
     }
 
@@ -161,6 +181,7 @@ import Testing
         let election = try #require(history.elections.last)
         let before = election.steps.map { history.picture(at: $0.at).nodes.map(\.frame?.atMicroseconds) }
         var frame = try #require(history.picture(at: history.clock).nodes[0].frame)
+        frame.atMicroseconds = history.clock
         for _ in 0..<3 * FrameHistory.frameLimit {
             frame.atMicroseconds += 250_000
             history.heard([frame])

@@ -59,7 +59,7 @@ extension ElectionsScreen {
         // The console's clock has whole milliseconds.
         state.picture = elections.picture(at: moment ?? elections.clock + 999)
         if moment == nil { state.picture.complete(from: cluster, samples: samples) }
-        let recent = elections.elections.last.flatMap { isNews($0.end) ? $0 : nil }
+        let recent = elections.elections.last.flatMap { $0.cause != .firstLeader && isNews($0.end) ? $0 : nil }
         let election = state.selection == nil ? elections.pending ?? recent : shown
         state.ballots = election.map { elections.ballots(of: $0, in: picture) } ?? []
         state.traffic = moment != nil || timeMode != .normal || panel == .messages ? orderedTraffic : []
@@ -105,7 +105,7 @@ extension ElectionsScreen {
         case .experiment:
             return readOnlyReason ?? (cluster.members.count < 3 ? "the experiments need three nodes or more" : nil)
         case .dropMessage:
-            if timeMode == .normal { return "messages are too quick at normal speed: S slows them, Z holds them" }
+            if timeMode == .normal { return "messages are too quick at normal speed: S slows them, F holds them" }
             if moment != nil { return "this is the past: Esc returns to the present" }
             guard selectedMessage?.flight != nil else { return "no message that is on its way is selected" }
             return panel == .messages ? state.messages.obstacle(at: now) : nil
