@@ -54,7 +54,7 @@ import Testing
             followed.watches.map(\.process) == [1] && followed.leases.map(\.lease) == [LeaseID(0xd4), LeaseID(0xc3)])
     }
 
-    @Test(arguments: [false, true]) mutating func aStandbyMayWorkOnlyWithTheLock(campaignsAgain: Bool) {
+    @Test(arguments: [false, true]) mutating func aReplicaMayWorkOnlyWithTheLock(campaignsAgain: Bool) {
         func work(by process: ProcessID, at now: Milliseconds) {
             trace.add(.put, by: process, at: now) {
                 ($0.writes, $0.subject) = ([.init(range: .single(Key("/work")))], Key("/work"))
@@ -68,11 +68,12 @@ import Testing
         work(by: 1, at: 4_100)
         if campaignsAgain { trace.register("/election/c3", lease: 0xc3, by: 2, at: 4_200) }
         work(by: 2, at: 4_300)
-        let seen = RoleJudge(habits: habits, situation: situation).finding(in: trace)?.seen
-        #expect(
-            seen
-                == (campaignsAgain
-                    ? nil : "process 2 (service) was a standby, and wrote /work without having /election"))
+        var seen: String? { RoleJudge(habits: habits, situation: situation).standing(in: trace).finding?.seen }
+        let deed = "wrote /work without having /election"
+        guard campaignsAgain else { return #expect(seen == "process 2 (service) was a standby, and \(deed)") }
+        #expect(seen == nil)
+        work(by: 1, at: 12_000)
+        #expect(seen == "process 1 (service) still \(deed), beside the new holder")
     }
 
     @Test mutating func aReplicaThatEndsIsNamed() {

@@ -214,8 +214,8 @@ struct CallJudge {
 
 extension Situation {
     /// The number of good calls or runs in a row that shows that none goes to the bad member. With three members, a
-    /// client that draws lots makes 18 of them once in 1,500 times. A slow one gets 12 s, or 18 s if it has gone back to
-    /// the bad member before, and at least a call for each member.
+    /// client that draws lots makes 18 of them once in 1,500 times. A slow one gets 12 s, or 18 s if it has gone back
+    /// to the bad member before, and at least a call for each member.
     func sampleSize(atRate rate: Double, hasRelapsed: Bool) -> Int {
         min(max(Int((rate * (hasRelapsed ? 18 : 12)).rounded()), names.count), 6 * names.count)
     }

@@ -22,9 +22,10 @@ struct RecoveryJudge: Codable {
         let now = situation.now
         let drive = habits.drive.map { DriveJudge(before: $0, situation: situation).standing(in: trace) }
         let calls = CallJudge(trace, habits, situation).standings(isDriveBack: drive?.time != nil)
-        let all = watchStandings(trace) + LeaseJudge(trace, habits, situation).standings + calls + [drive ?? .back(0)]
-        let usurper = RoleJudge(habits: habits, situation: situation).finding(in: trace)
-        let findings = ([usurper] + all.map(\.finding)).compactMap(\.self)
+        let role = RoleJudge(habits: habits, situation: situation).standing(in: trace)
+        let leases = LeaseJudge(trace, habits, situation).standings
+        let all = [role] + watchStandings(trace) + leases + calls + [drive ?? .back(0)]
+        let findings = all.compactMap(\.finding)
         if let first = findings.first(where: { $0.isFailure && !$0.isWeak }) ?? findings.first(where: \.isFailure) {
             // The next run of the drive may turn a suspicion into a failure.
             let awaitsDrive = first.isWeak && drive == .unknown && now <= limit

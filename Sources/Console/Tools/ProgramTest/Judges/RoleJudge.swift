@@ -1,42 +1,49 @@
 import Base
 import QuarterdeckModel
 
-/// Finds a standby that has done the work of a lock's holder without having the lock.
-///
-/// The old holder's late writes are left to the step `lock`: here it cannot know yet that its lease is gone.
+/// Finds a replica that does the work of a lock's holder without having the lock.
 struct RoleJudge {
     let habits: Habits
     let situation: Situation
 
-    func finding(in trace: CallTrace) -> Finding? {
+    func standing(in trace: CallTrace) -> Standing {
         guard habits.residents.count > 1, !situation.isCalm, let holder = habits.holders.first, let lock = holder.lock
-        else { return nil }
-        let recent = trace.calls(endedSince: situation.since - 2 * habits.longestPause - 2_000).filter {
-            !$0.writes.isEmpty
-        }
+        else { return .back(0) }
+        let pause = 2 * habits.longestPause + 2_000
+        let recent = trace.calls(endedSince: situation.since - pause).filter { !$0.writes.isEmpty }
         func family(_ call: TracedCall) -> Key? { call.subject.map(habits.families.family) }
         let work = habits.writes.filter { habit in
             let last = recent.last { $0.ended < situation.since && family($0) == habit.kind.family }
             return habit.workers == 1 && last?.process == holder.process
         }.map(\.kind.family)
         // A place in the queue may have become the first one, unless its lease was gone.
-        var entitled = Set([holder.process])
-        for place in habits.registrations where place.lock?.name == lock.name {
-            if !situation.revokedLeases.contains(place.lease) { entitled.insert(place.process) }
-        }
+        let places = habits.registrations.filter { $0.lock?.name == lock.name }
+        var entitled = Set(places.filter { !situation.revokedLeases.contains($0.lease) }.map(\.process))
+        var hasSuccessor = false
+        var standing = Standing.back(0)
         for call in recent where call.ended >= situation.since && habits.residents.contains(call.process) {
             if call.writes.contains(where: { !$0.isDelete && lock.range.contains($0.range.start) }) {
                 entitled.insert(call.process)
             }
-            guard !entitled.contains(call.process), family(call).map(work.contains) == true,
+            guard family(call).map(work.contains) == true else { continue }
+            hasSuccessor = hasSuccessor || call.process != holder.process
+            guard !entitled.contains(call.process),
                 let write = WriteJudge.work(in: [call], under: lock).first(where: { !$0.isFenced })
             else { continue }
             let name = trace.name(of: .process(call.process))
-            let seen =
-                "\(name) was a standby, and wrote \(Format.text(write.key)) without having \(Format.text(lock.name))"
-            return .failure(seen, "After a campaign, check that your own key still exists. " + Advice.fence)
+            let deed = "wrote \(Format.text(write.key)) without having \(Format.text(lock.name))"
+            guard call.process == holder.process else {
+                let advice = "After a campaign, check that your own key still exists. " + Advice.fence
+                return .wrong(.failure("\(name) was a standby, and \(deed)", advice))
+            }
+            guard hasSuccessor else { continue }
+            // The old holder may not know of its lease's end for the lease's time. The step `lock` judges that time.
+            if call.began > situation.overAt + holder.ttlSeconds * 1_000 + 2_000 {
+                return .wrong(.failure("\(name) still \(deed), beside the new holder", Advice.fence))
+            }
+            if situation.now - call.ended < pause { standing = .unknown }
         }
-        return nil
+        return standing
     }
 }
 
