@@ -76,6 +76,16 @@ import Testing
         #expect(seen == "process 1 (service) still \(deed), beside the new holder")
     }
 
+    @Test(arguments: [1_200, 300]) mutating func onlyAFirmHabitFailsByItsSilence(period: Milliseconds) {
+        for now in stride(from: 1_200, to: 4_000, by: Int(period)) {
+            trace.add(.range, by: 1, at: Milliseconds(now)) { $0.subject = Key("/state") }
+        }
+        learn()
+        let finding = verdict?.finding
+        #expect(finding?.isFailure == true && finding?.isWeak == (period > 1_000))
+        #expect((finding?.unsureHabit != nil) == (period > 1_000))
+    }
+
     @Test mutating func aReplicaThatEndsIsNamed() {
         trace.watch(config, by: 2, at: 0)
         learn()

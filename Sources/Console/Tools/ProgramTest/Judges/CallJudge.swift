@@ -118,7 +118,9 @@ struct CallJudge {
         for habit in habits.calls {
             for own in calls.values.compactMap({ $0[habit.kind] }) where own[own.count - 1].ended >= calmSince {
                 let visits = own.count { $0.member == bad && $0.began > situation.since }
-                guard habit.rotates || visits > 1 else { continue }
+                // The few calls from before the fault may all have gone to one member.
+                let others = Set(own.map(\.member)).subtracting([bad])
+                guard habit.rotates || visits > 1 || others.count > 1 else { continue }
                 let needed = situation.sampleSize(atRate: habit.figures.rate, hasRelapsed: visits > 1)
                 if own.count(where: { $0.began >= calmSince }) < needed { return .unknown }
             }
@@ -204,8 +206,13 @@ struct CallJudge {
         }
         // Without an error it may have finished its work, unless a firm habit has ended just at the fault.
         let isAtFault = stopped.map { $0.last <= situation.overAt + Self.slowAnswer } ?? false
-        let isCertain = isAtFault && habit.beats >= 5 && !situation.isCalm
-        return isCertain ? .failure(seen, Advice.carryOn) : .suspicion(seen, Advice.carryOn)
+        let isCertain = isAtFault && !situation.isCalm
+        guard habit.beats < 5 else {
+            return isCertain ? .failure(seen, Advice.carryOn) : .suspicion(seen, Advice.carryOn)
+        }
+        var finding = Finding.suspicion(seen, "They may have belonged to its start. Later steps do not expect them.")
+        finding.unsureHabit = habit.kind
+        return finding
     }
 
     private func worker(of call: TracedCall) -> Worker { habits.worker(of: call.process, in: trace, at: now) }

@@ -13,6 +13,8 @@ struct Finding: Equatable {
     var isForCheck = false
     /// A process has ended, which is right in some steps.
     var isEnd = false
+    /// These calls have stopped without an error, and were so few that they may have belonged to the program's start.
+    var unsureHabit: CallKind?
 
     static func failure(_ seen: String, _ advice: String) -> Finding {
         Finding(isFailure: true, seen: seen, advice: advice)

@@ -13,7 +13,8 @@ enum WriteJudge {
 
     /// - Parameter trace: has only the calls of the process that has lost the answer, and of its successors.
     static func reaction(to lost: TracedCall, in trace: CallTrace) -> Reaction {
-        let later = trace.calls(endedSince: lost.ended).filter { $0.began >= lost.ended && $0.failure == nil }
+        // A call may begin and end within one millisecond.
+        let later = trace.calls(endedSince: lost.ended).filter { $0.began >= lost.ended && $0.hasSucceeded }
         if let id = requestID(of: lost), later.contains(where: { $0.asks(for: id) }) {
             let isRepeated = later.contains { $0.writes.contains { $0.range == .single(id) && !$0.isDelete } }
             if !isRepeated { return .safe("it found \(Format.text(id)), so the write was carried out once") }

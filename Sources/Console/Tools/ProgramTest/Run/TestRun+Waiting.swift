@@ -46,6 +46,7 @@ extension TestRun {
     private func awaitVerdict(_ start: Situation) async throws -> RecoveryJudge.Verdict {
         var situation = start
         var stalledAt = Milliseconds.min
+        var doubt: Finding?
         while true {
             if hasEnded, let end = program?.end {
                 return .notRecovered(Finding(isFailure: true, seen: "it ended \(end.phrase)", isEnd: true))
@@ -73,6 +74,9 @@ extension TestRun {
                 return verdict
             }
             switch verdict {
+            case .notRecovered(let finding) where finding.unsureHabit != nil:
+                habits.calls.removeAll { $0.kind == finding.unsureHabit }
+                doubt = finding
             case .notRecovered(var finding):
                 guard now - Self.fairTime / 2 < stalledAt else {
                     if stalledAt + Self.fairTime > start.deadline {
@@ -85,7 +89,7 @@ extension TestRun {
             case .recovered(let time), .doubtful(let time, _):
                 guard program?.end == nil, let verdict else { break }
                 (habits, calmSince) = (recorder.read(judge.followed), time)
-                return verdict
+                return doubt.map { .doubtful(time, $0) } ?? verdict
             case nil: break
             }
             // The judge blocks the proxy, so a long trace gets fewer looks.
