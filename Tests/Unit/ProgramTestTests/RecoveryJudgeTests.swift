@@ -54,7 +54,7 @@ import Testing
             followed.watches.map(\.process) == [1] && followed.leases.map(\.lease) == [LeaseID(0xd4), LeaseID(0xc3)])
     }
 
-    @Test(arguments: [false, true]) mutating func aStandbyMayWorkOnlyWithTheLock(campaignsAgain: Bool) {
+    @Test(arguments: [false, true]) mutating func aReplicaMayWorkOnlyWithTheLock(campaignsAgain: Bool) {
         func work(by process: ProcessID, at now: Milliseconds) {
             trace.add(.put, by: process, at: now) {
                 ($0.writes, $0.subject) = ([.init(range: .single(Key("/work")))], Key("/work"))
@@ -68,11 +68,22 @@ import Testing
         work(by: 1, at: 4_100)
         if campaignsAgain { trace.register("/election/c3", lease: 0xc3, by: 2, at: 4_200) }
         work(by: 2, at: 4_300)
-        let seen = RoleJudge(habits: habits, situation: situation).finding(in: trace)?.seen
-        #expect(
-            seen
-                == (campaignsAgain
-                    ? nil : "process 2 (service) was a standby, and wrote /work without having /election"))
+        var seen: String? { RoleJudge(habits: habits, situation: situation).standing(in: trace).finding?.seen }
+        let deed = "wrote /work without having /election"
+        guard campaignsAgain else { return #expect(seen == "process 2 (service) was a standby, and \(deed)") }
+        #expect(seen == nil)
+        work(by: 1, at: 12_000)
+        #expect(seen == "process 1 (service) still \(deed), beside the new holder")
+    }
+
+    @Test(arguments: [1_200, 300]) mutating func onlyAFirmHabitFailsByItsSilence(period: Milliseconds) {
+        for now in stride(from: 1_200, to: 4_000, by: Int(period)) {
+            trace.add(.range, by: 1, at: Milliseconds(now)) { $0.subject = Key("/state") }
+        }
+        learn()
+        let finding = verdict?.finding
+        #expect(finding?.isFailure == true && finding?.isWeak == (period > 1_000))
+        #expect((finding?.unsureHabit != nil) == (period > 1_000))
     }
 
     @Test mutating func aReplicaThatEndsIsNamed() {
