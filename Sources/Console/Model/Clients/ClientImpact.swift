@@ -38,12 +38,14 @@ package struct ClientImpact: Sendable {
     package var rates: (before: Double, after: Double)?
     /// Its process ended during the failover.
     package var hasEnded = false
+    private let hasLostLease: Bool
 
     /// - Parameters:
     ///   - window: from the loss of the leader until programs should have recovered, in microseconds.
     ///   - recovery: the time from which the cluster answered again. nil: the start of the window.
     package init(_ program: ClientProgram, during window: ClosedRange<Int64>, recovery: Int64? = nil, now: Int64) {
         self.program = program
+        hasLostLease = program.troubles(at: now).contains { $0.kind == .lostLease }
         for wait in program.waits(at: now) where wait.overlaps(window) {
             guard wait.upperBound - wait.lowerBound > waitedMicroseconds else { continue }
             waitedMicroseconds = wait.upperBound - wait.lowerBound
@@ -56,9 +58,12 @@ package struct ClientImpact: Sendable {
         failedCount = max(failedCalls.count, counted ?? 0)
         hasEnded = program.report.hasEnded && program.report.runs == 1 && program.report.lastAt <= window.upperBound
         // A program that was silent long before the fault is idle.
-        let earliest = window.lowerBound - 2 * (program.rhythm.usualPause ?? 0) - 5_000_000
+        let usual = program.rhythm.usualPause ?? 0
+        let earliest = window.lowerBound - 2 * usual - 5_000_000
+        // A slow program may first try the failed node some calls later.
+        let span = window.lowerBound...window.upperBound + min(2 * usual, Self.recoverySeconds * 1_000_000)
         absence = program.absences(at: now)
-            .filter { $0.time.overlaps(window) && ($0.hasLostConnection || $0.time.lowerBound >= earliest) }
+            .filter { $0.time.overlaps(span) && ($0.hasLostConnection || $0.time.lowerBound >= earliest) }
             .filter { $0.isOver || !program.report.hasEnded || program.report.runs > 1 }
             .max { ($0.isOver ? $0.microseconds : .max) < ($1.isOver ? $1.microseconds : .max) }
         measure(from: recovery ?? window.lowerBound, faultAt: window.lowerBound, now: now)
@@ -87,8 +92,8 @@ package struct ClientImpact: Sendable {
     package var isHarmed: Bool { outcome >= .delayed || waitedMicroseconds > 0 }
 
     /// For sorting: the larger one is worse.
-    package var severity: (Outcome, Int64, Int) {
-        (outcome, max(waitedMicroseconds, absence?.microseconds ?? 0), failedCount)
+    package var severity: (Outcome, Int, Int64, Int) {
+        (outcome, hasLostLease ? 1 : 0, max(waitedMicroseconds, absence?.microseconds ?? 0), failedCount)
     }
 
     /// For the side of a lane: `1,310 ms, 1 failed`.
