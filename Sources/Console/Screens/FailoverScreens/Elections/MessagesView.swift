@@ -87,7 +87,8 @@ extension ElectionsScreen {
         case .voteReply(false, nil): return ["you have my vote in term \(term)", "my vote"]
         case .voteReply(_, .logBehind?): return ["no: your log is behind mine", "no: short log"]
         case .voteReply(_, .alreadyVoted?): return ["no: I have already voted in term \(term)", "no: voted"]
-        case .voteReply(_, .leaderIsFresh?): return ["no: my leader sent a heartbeat a moment ago", "no: I have a leader"]
+        case .voteReply(_, .leaderIsFresh?):
+            return ["no: my leader sent a heartbeat a moment ago", "no: I have a leader"]
         case .voteReply(_, .staleTerm?): return ["no: I am in term \(term) already", "no: old term"]
         case .voteReply(_, .notVoter?): return ["no: not a voter"]
         case .append(_, 0, let commit):
