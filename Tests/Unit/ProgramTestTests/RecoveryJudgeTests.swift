@@ -86,6 +86,18 @@ import Testing
         #expect((finding?.unsureHabit != nil) == (period > 1_000))
     }
 
+    @Test(arguments: [0, 2]) mutating func aReadCountsUnlessAnotherProcessIsKnownToHaveMadeIt(reader: ProcessID) {
+        trace.watch(config, by: 1, at: 0)
+        learn()
+        endWatch(0)
+        trace.meet(reader, name: "service", at: 4_200)
+        trace.add(.range, by: reader, at: 4_200) { [config] in $0.reads = [.init(range: config, revision: Revision(9))]
+        }
+        trace.watch(config, by: 1, at: 4_300)
+        (trace.watches[1].start, trace.watches[1].createdRevision) = (Revision(10), Revision(9))
+        #expect((seen == "passed") == (reader == 0))
+    }
+
     @Test mutating func aReplicaThatEndsIsNamed() {
         trace.watch(config, by: 2, at: 0)
         learn()

@@ -113,12 +113,12 @@ struct RecoveryJudge: Codable {
                 let seen = "it did not watch \(watch.range.text) in \(situation.elapsed)"
                 return successor == nil ? .wrong(.failure(seen, Advice.carryOn)) : .back(0)
             }
-            // A process that keeps running has no helpers among the others, unless they are short.
+            // Short processes may read for it, and a connection of an unknown process may be its own.
             let isReplaced = trace.hasEnded(watch.process)
             let judge =
                 judges[watch.process]
                 ?? WatchJudge(trace, situation) { process in
-                    process == watch.process
+                    [watch.process, 0].contains(process)
                         || !habits.residents.contains(process) && (isReplaced || trace.hasEnded(process))
                 }
             judges[watch.process] = judge

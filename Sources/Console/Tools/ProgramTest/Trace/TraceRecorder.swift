@@ -67,12 +67,15 @@ package final class TraceRecorder: CallTap {
         guard !variables.contains(where: { $0.hasPrefix(Self.exemptionVariable + "=") }) else { return nil }
         let program = connection.program
         let name = ProcFile.text("/proc/\(connection.process)/comm")?.trimmed ?? ""
-        let life = state.withLock { state in
+        let (life, process) = state.withLock { state in
             if let program { state.trace.programs.insert(program) }
-            state.trace.meet(connection.process, name: name, at: Self.now)
-            return state.life
+            // The search for a process may time out when many connections arrive on a busy machine.
+            let running = state.trace.running
+            let process = connection.process == 0 && running.count == 1 ? running.first ?? 0 : connection.process
+            state.trace.meet(process, name: name, at: Self.now)
+            return (state.life, process)
         }
-        return TracedConnection(self, life: life, member: member, connection: connection)
+        return TracedConnection(self, life: life, member: member, process: process, connection: connection)
     }
 
     fileprivate func isTarget(_ call: TracedCall) -> Bool { state.withLock { $0.isTarget?(call) ?? false } }
@@ -106,13 +109,15 @@ private final class TracedConnection: TappedConnection {
     private let recorder: TraceRecorder
     private let life: Int
     private let member: MemberID
+    private let process: ProcessID
     private let connection: ObservedConnection
     private var calls: [StreamID: Call] = [:]
 
-    init(_ recorder: TraceRecorder, life: Int, member: MemberID, connection: ObservedConnection) {
+    init(_ recorder: TraceRecorder, life: Int, member: MemberID, process: ProcessID, connection: ObservedConnection) {
         self.recorder = recorder
         self.life = life
         self.member = member
+        self.process = process
         self.connection = connection
     }
 
@@ -130,7 +135,7 @@ private final class TracedConnection: TappedConnection {
             return calls[stream] = .renewals(number: number)
         }
         guard method.kind == .unary else { return }
-        var call = TracedCall(method: method, member: member, began: TraceRecorder.now, process: connection.process)
+        var call = TracedCall(method: method, member: member, began: TraceRecorder.now, process: process)
         calls[stream] = .unary(number: number, bytes.map { TracedRequest($0, for: &call) } ?? .other)
         change { trace, _ in trace.begin(number, call) }
         if !call.intended.isEmpty, recorder.isTarget(call) { connection.loseNextAnswer() }
@@ -192,7 +197,7 @@ private final class TracedConnection: TappedConnection {
                 let start = Revision(create.startRevision)
                 trace.watches.append(
                     TracedWatch(
-                        range: range, member: member, requestedAt: now, start: start, process: connection.process))
+                        range: range, member: member, requestedAt: now, start: start, process: process))
             case .cancelRequest(let cancel):
                 if let index = watches.byID.removeValue(forKey: cancel.watchID) { trace.watches[index].endedAt = now }
             default: break
@@ -212,7 +217,7 @@ private final class TracedConnection: TappedConnection {
                     lease.isGone = answer.ttl <= 0
                     guard !lease.isGone else { return }
                     (lease.ttlSeconds, lease.renewedAt, lease.member, lease.stream) = (answer.ttl, now, member, number)
-                    lease.process = connection.process
+                    lease.process = process
                 }
             }
         default: break
