@@ -80,7 +80,7 @@ extension Integration.TestCommandTests {
         let flags = ["--only", "compaction,outage", "--outage", "1s"]
         let (_, process) = try await test(flags + Self.watcher, in: Scratch())
         #expect(
-            process.output.contains("(The program was started again after the step compaction.)"), "\(process.output)")
+            process.output.contains("(The program was started again after the step compaction.)"), "\(process.errors)")
     }
 
     @Test(arguments: [

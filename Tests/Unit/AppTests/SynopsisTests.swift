@@ -20,7 +20,8 @@ import Testing
         for flag in Self.serveFlags {
             #expect(script.contains(shell == .fish ? "-l '\(flag.name)'" : "--\(flag.name)"), "\(flag.name)")
         }
-        #expect(!script.contains("enable-v2") && !script.contains("supervised"))
+        // `test` has a flag of this name, too.
+        #expect(!script.contains("enable-v2") && !Self.serveFlags.contains { $0.name == "supervised" })
     }
 
     @Test func onlyShellsSeeIt() throws {
@@ -37,7 +38,9 @@ import Testing
         for option in ["--engine", "--theme", "--cacert", "--write-out", "-w", "--metrics-endpoints"] {
             #expect(page.contains("\\fB\(option)") || page.contains(", \(option) "), "\(option)")
         }
-        #expect(page.contains(Version.text) && !page.contains("quarterdeck bound") && !page.contains("--supervised"))
+        #expect(page.contains(Version.text) && !page.contains("quarterdeck bound"))
+        let serve = try #require(page.components(separatedBy: ".SS ").first { $0.hasPrefix("\"quarterdeck serve\"") })
+        #expect(!serve.contains("--supervised"))
         // A line that begins with a full stop is an order to troff: all of them are ours.
         let orders: Set = ["TH", "SH", "SS", "PP", "TP", "br", "nf", "fi", "in", "BR"]
         for line in page.split(separator: "\n") where line.hasPrefix(".") || line.hasPrefix("'") {
