@@ -1,4 +1,6 @@
 import Base
+import QuarterdeckTestLedger
+import QuarterdeckWire
 import Testing
 @testable import QuarterdeckFailoverScreens
 @testable import QuarterdeckModel
@@ -54,6 +56,22 @@ import Testing
         play(from: FrameScript.elected, to: FrameScript.replaced)
         #expect(session.screen.contains("It was never committed."), "\(session.screen)")
         #expect(session.screen.contains("n3 lost its entries 412 and 413 (put /orders/8812, …)"), "\(session.screen)")
+    }
+
+    @Test func aProgramThatWaitsOnTheIsolatedNodeComesBeforeTheNewsOfTheLogs() {
+        var session = Self.session(until: FrameScript.elected)
+        let now = session.model.now.microseconds
+        let nodes = ScriptedCluster(at: now - 3_000_000)
+        let program = nodes.connect("billing", process: 1, to: session.model.cluster.members[2].id)
+        _ = program.begin(.put, ScriptedProgram.putRequest("/a"))
+        nodes.now = now
+        var cluster = session.model.cluster
+        cluster.members[2].health = .isolated(since: Moment(microseconds: now - 4_000_000))
+        session.tell(.cluster(cluster))
+        session.tell(ClientScript.news(of: nodes))
+        #expect(session.screen.contains("Its entries 412 and 413"), "\(session.screen)")
+        session.tell(.time(ClusterTime(mode: .normal, atMicroseconds: now)))
+        #expect(session.screen.contains("A call of billing has waited 3 s. Give it all three"), "\(session.screen)")
     }
 
     @Test func aSplitVoteHasItsTable() {

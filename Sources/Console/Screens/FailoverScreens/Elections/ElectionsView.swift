@@ -25,6 +25,10 @@ extension ElectionsScreen {
             return Sentence(line: line, next: news ?? Sentence.Line(tone: .neutral, texts: story(of: election)))
         }
         var sentence = reportSentence
+        if let outage = programOutage(below: sentence.line) {
+            sentence.next = outage
+            return sentence
+        }
         guard let news else { return sentence }
         // A first line that needs both rows would hide the news.
         if !sentence.line.texts.contains(where: { $0.cellWidth <= size.columns - 2 * Rect.marginColumns }) || isSmall {

@@ -116,6 +116,13 @@ extension ElectionsScreen {
         return Sentence.Line(tone: tone, texts: first.flatMap { text in rests.map { "\(text) \($0)" } } + own)
     }
 
+    /// The line about a program that is still without the cluster, unless the first line has that news. In slow motion
+    /// programs are expected to wait, and the logs are the news.
+    func programOutage(below first: Sentence.Line) -> Sentence.Line? {
+        guard moment == nil, elections.time.now.mode == .normal else { return nil }
+        return clientTroubles.first { $0.kind == .failing || $0.isAbsence && first.tone == .bad }.map(Self.line(of:))
+    }
+
     /// The rows of the Cost panel: the wait of each harmed program, and the fate of its failed calls.
     func programCosts(of election: Election) -> [(title: String, text: String, isBad: Bool)] {
         impacts(of: election).filter(\.isHarmed).prefix(3).flatMap { impact in
