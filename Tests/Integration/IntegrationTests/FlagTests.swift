@@ -301,8 +301,10 @@ extension Integration.FlagTests {
             // A value in the middle of the store that no start reads.
             let store = node.dataDirectory + "/member/store/0000000000000001.lmdb"
             var bytes = try Data(contentsOf: URL(fileURLWithPath: store))
-            let place = try #require(bytes.range(of: Data("value 150 value 150".utf8)))
-            bytes[place.lowerBound] ^= 1
+            let value = Data("value 150 value 150".utf8)
+            try #require(bytes.range(of: value) != nil)
+            // Freed pages may have older copies of it, depending on the moments of the commits.
+            while let place = bytes.range(of: value) { bytes[place.lowerBound] ^= 1 }
             try bytes.write(to: URL(fileURLWithPath: store))
             try node.start()
             #expect(try await #require(node.process).exit() == 1)
