@@ -1,5 +1,6 @@
 import Testing
 @testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets
 
@@ -54,7 +55,12 @@ import Testing
                     session.act(.resized(Size(columns: columns, rows: rows)))
                     SafetyTests.check(session.model, "\(name) at \(columns)x\(rows)")
                     let lines = session.grid.lines
-                    if !lines[0].hasPrefix("◆ demo") || !lines[rows - 1].contains("? help") { Issue.record("\(name) at \(columns)x\(rows):\n\(session.screen)") }
+                    let hasTabs = !ScreenLayout(session.model.size).tabs.isEmpty
+                    let start = hasTabs ? "◆ demo" : "[" + session.model.screen.keyLabel
+                    let hasHeader = lines[0].hasPrefix(start) && lines[0].contains(" demo")
+                    if !hasHeader || !lines[rows - 1].contains("? help") {
+                        Issue.record("\(name) at \(columns)x\(rows):\n\(session.screen)")
+                    }
                 }
             }
             for size in [Size(columns: 300, rows: 10), Size(columns: 40, rows: 100), Size(columns: 140, rows: 23), Size(columns: 300, rows: 100)] {
