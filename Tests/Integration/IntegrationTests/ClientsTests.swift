@@ -102,7 +102,9 @@ extension Integration.ClientsTests {
         terminal.send("4")
         try terminal.wait("its lane") { $0.lines.contains { $0.contains(/^ +python3 .*─/) } }
         terminal.send("#")
-        try terminal.wait(for: "python3 has not watched /config/a for", seconds: 30)
+        try terminal.wait(for: "python3 lost its only connection and has been silent for", seconds: 30)
+        try terminal.wait(for: "Give it all three endpoints.")
+        try terminal.wait(for: "the connection ended. Not watched since")
         #expect(terminal.screen.text.contains("rev 2 "), "the canary has not written")
         writer.signal(SIGKILL)
         terminal.signal(SIGTERM)
