@@ -152,6 +152,21 @@ import Testing
         #expect(session.model.verdict.members[0].state == .starting)
     }
 
+    @Test func theGuideFindsTheShortLogBeforeTheFollowersKnowTheCommit() {
+        var session = Session()
+        var story = FrameScript(start: session.model.now)
+        story.turn(1_000, 2, timer: 1_500) { ($0.lastIndex, $0.durable) = (412, 412) }
+        story.time(1_100, .held)
+        var script = story.script
+        script.fault(1_200_000, .kill(FrameScript.id(3)))
+        script.cluster(1_200_000) { [start = session.model.now] in
+            $0.members[2].health = .down(since: start.advanced(byMilliseconds: 1_200), reason: "killed")
+        }
+        script.play(to: &session, until: 1_300_000)
+        session.type("4ee")
+        #expect(session.screen.contains("fires the timer of n1, whose log is short"), "\(session.screen)")
+    }
+
     @Test func theGuideToAShortLogFirstBringsANodeIntoTheTerm() {
         var session = Self.session(until: 950)
         var frame = session.model.electionsScreen.picture.nodes[0].frame!

@@ -117,7 +117,9 @@ extension ElectionsScreen {
 
     private func towardsShortLog(_ present: [Node], down: Node?) -> Advice {
         let newest = present.compactMap(\.commit).max() ?? 0
-        let behind = present.first { $0.lastIndex ?? 0 < newest }
+        // Followers may not know yet that the last entry of a dead leader is committed.
+        let needed = picture.leader == nil ? present.compactMap(\.lastIndex).max() ?? 0 : newest
+        let behind = present.filter { $0.lastIndex ?? 0 < needed }.min { $0.lastIndex ?? 0 < $1.lastIndex ?? 0 }
         guard let leader = picture.leader else {
             guard let behind else { return running(Advice("Wait for a leader.")) }
             guard isHeld else { return Advice("Watch the answers that \(behind.name) gets.") }
