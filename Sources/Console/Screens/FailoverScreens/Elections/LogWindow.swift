@@ -9,7 +9,7 @@ struct LogWindow {
     private let cellWidth: Int
     private let label: String
 
-    private static let termSlots: [Slot] = [.series1, .leader, .series2, .ok, .candidate]
+    private static let termSlots: [Slot] = [.accent, .leader, .text, .ok, .candidate]
     /// Longer indexes show only their last digits.
     private static let indexDigits = 4
 
