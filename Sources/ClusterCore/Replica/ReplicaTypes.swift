@@ -55,7 +55,7 @@ public struct Alarm: Hashable, Comparable, Sendable {
     public static func < (a: Alarm, b: Alarm) -> Bool { (a.member, a.kind) < (b.member, b.kind) }
 }
 
-/// What a request comes to. Large cases are `indirect` here and in events, since every copy has the largest size.
+/// The result of a request. Large cases are `indirect` here and in events, since every copy has the largest size.
 public enum Answer: Sendable {
     /// The response message, encoded.
     case encoded([UInt8])

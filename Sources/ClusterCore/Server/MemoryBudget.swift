@@ -22,7 +22,7 @@ final class MemoryBudget: Sendable {
         case unwritten
         /// The log in memory, and what is on its way to and from peers.
         case log
-        /// What is held for clients that read or send slowly, or wait for a window.
+        /// Memory held for clients that read or send slowly, or wait for a window.
         case slowClients = "slow_clients"
 
         /// Its part of the budget, in 32nds.

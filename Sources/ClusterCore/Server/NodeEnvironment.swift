@@ -6,7 +6,7 @@ import PosixDisk
 import Replica
 import Store
 
-/// What a node gets from outside instead of reaching for it.
+/// The disk, clock, links and event loops that a node's owner gives it.
 public struct NodeEnvironment: Sendable {
     public var disk: any Disk = PosixDisk()
     /// Comes between the node and the store that it opened.

@@ -82,7 +82,7 @@ struct OpenedMember {
         await keepEtcdOut(disk: environment.disk)
     }
 
-    /// Comes before the ports and the lock. A member that is started twice should hear that it runs, not that its ports
+    /// Comes before the ports and the lock. A member that is started twice must report that it runs, not that its ports
     /// are taken, and a lock would leave its file in a directory of etcd.
     private static func refuseUnusableDirectory(_ configuration: NodeConfiguration, disk: any Disk) async throws {
         _ = try lock(configuration, leavingNoTrace: true)

@@ -1,6 +1,6 @@
 import Base
 
-/// A response message that is written at one go. `AnswerStream` makes those that turn out too large for it.
+/// A response message that is written at once. `AnswerStream` makes those that turn out too large for it.
 package struct AnswerBuffer {
     /// The error of a read that has more to write after `maxBytes`. It never reaches a client.
     package static let stopped = ServiceError(.resourceExhausted, "the answer was stopped")

@@ -67,7 +67,7 @@ struct ClientCall {
             }
         }
 
-        /// Its messages are made at one go, however large. `ClientLoop.askAgain` can repeat its read.
+        /// Its messages are made at once, however large. `ClientLoop.askAgain` can repeat its read.
         var readsWholeMessage: Bool {
             switch self {
             case .rangeStream, .lockElection, .authQuery: true
