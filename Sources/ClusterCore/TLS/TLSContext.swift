@@ -42,6 +42,7 @@ package final class TLSContext: @unchecked Sendable {
         try TLSContext.require(quarterdeck_tls_versions(raw, settings.minimum.rawValue, settings.maximum?.rawValue ?? 0), "versions")
         let suites = settings.suites ?? TLSContext.defaultSuites + (side == .client ? TLSContext.rsaSuites : [])
         try TLSContext.require(SSL_CTX_set_cipher_list(raw, suites.joined(separator: ":")), "cipher suites")
+        try TLSContext.require(SSL_CTX_set_ciphersuites(raw, TLSContext.modernSuites), "cipher suites of TLS 1.3")
         // The chain that is shown is the identity's. OpenSSL would complete it from the trusted certificates.
         SSL_CTX_ctrl(raw, SSL_CTRL_MODE, Int(SSL_MODE_NO_AUTO_CHAIN), nil)
         if let identity = settings.identity { try show(identity) }
@@ -51,6 +52,8 @@ package final class TLSContext: @unchecked Sendable {
 
     deinit { SSL_CTX_free(raw) }
 
+    /// The suites of TLS 1.3, in Go's order. Processors have instructions for SHA-256, which makes handshakes cheaper.
+    private static let modernSuites = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
     /// The suites of TLS 1.2 that Go 1.22 and later enables by default.
     package static let defaultSuites = [
         "AES256-GCM-SHA384", "AES128-GCM-SHA256", "CHACHA20-POLY1305", "AES256-SHA", "AES128-SHA",
