@@ -19,7 +19,19 @@ struct FrameBudget {
     /// Answers in pieces below this, where a window is the reason, earn nothing.
     static let leastPieceBytes = 256
 
-    mutating func earn(_ count: Int) { credit = min(credit + count, FrameBudget.full) }
+    /// A client with large windows returns them long after the answers have arrived, in a frame for each few KiB. So
+    /// large pieces earn beyond `full`, up to what 2 GiB of them earn.
+    private static let largePieceBytes = 4 << 10
+    private static let fullWithLargePieces = perCall << 17
+
+    mutating func earn(_ count: Int) { earn(count, upTo: FrameBudget.full) }
+
+    mutating func earn(forPieceOf bytes: Int) {
+        let isLarge = bytes >= FrameBudget.largePieceBytes
+        earn(FrameBudget.perCall, upTo: isLarge ? FrameBudget.fullWithLargePieces : FrameBudget.full)
+    }
+
+    private mutating func earn(_ count: Int, upTo limit: Int) { credit = max(credit, min(credit + count, limit)) }
     mutating func spend(_ count: Int) { credit -= count }
-    mutating func refill() { credit = FrameBudget.full }
+    mutating func refill() { credit = max(credit, FrameBudget.full) }
 }

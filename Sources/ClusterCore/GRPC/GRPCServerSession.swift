@@ -340,7 +340,9 @@ public final class GRPCServerSession: HTTP2Session {
         let count = state.pointee.output.take(into: room)
         recount(state)
         if count > 0 { state.pointee.stalledLooks = 0 }
-        if count > 0, room.count >= FrameBudget.leastPieceBytes || state.pointee.output.count == 0 { budget.earn(FrameBudget.perCall) }
+        if count > 0, room.count >= FrameBudget.leastPieceBytes || state.pointee.output.count == 0 {
+            budget.earn(forPieceOf: count)
+        }
         if state.pointee.drainMark >= 0, state.pointee.output.count <= state.pointee.drainMark {
             state.pointee.drainMark = -1
             drained.append(state.pointee.id)

@@ -152,6 +152,21 @@ import Testing
         #expect(abuser.received.filter { $0.kind == .data }.reduce(0) { $0 + $1.payload.count } <= FrameBudget.full + 1)
     }
 
+    @Test func aClientMayReturnLargeWindowsLongAfterTheAnswer() throws {
+        // Go's net/http buffers 4 MB of each stream, and returns the window as the program reads.
+        let (abuser, bytes, step) = (try Abuser(), 48 << 20, 8 << 10)
+        abuser.server.onCall = { session, stream, _ in
+            session.sendMessage(stream, [UInt8](repeating: 1, count: bytes))
+        }
+        abuser.send([.settings((4, 1 << 30)), .windowUpdate(0, 1 << 30), .headers(1, path: "/test.Echo/Unary")])
+        abuser.send([.data(1, framed([]), ends: true)])
+        try abuser.take()
+        #expect(abuser.received.filter { $0.kind == .data }.reduce(0) { $0 + $1.payload.count } > bytes)
+        let updates: [RawFrame] = [.windowUpdate(0, .init(step)), .windowUpdate(1, .init(step))]
+        #expect(try abuser.endurance(bytes / step) { _ in updates } == nil)
+        #expect(try abuser.endurance(3 * FrameBudget.full) { _ in [.windowUpdate(0, 1)] } != nil)
+    }
+
     @Test func whatIsNoAbuseGoesOnForEver() throws {
         // A client that reads with a small window, and pings and changes its settings all the while, as those do which measure.
         var small = HTTP2Settings()
