@@ -7,6 +7,8 @@ import Store
 final class DiskRoom: Sendable {
     /// For the next segment, the next commits, and the 128 MiB that copies of the store leave free.
     private static let reserveBytes = 256 << 20
+    /// Below this, the member's next segment and commit go before the snapshots of clients.
+    private static let lastBytes = 64 << 20
 
     let logOptions: LogOptions
     private let disk: any Disk
@@ -14,6 +16,7 @@ final class DiskRoom: Sendable {
     /// Weak, because the thread's reports lead back to the stores.
     private struct Writer { weak var thread: DiskThread? }
     private let writer = NIOLockedValueBox(Writer())
+    private let dropCopies = NIOLockedValueBox<@Sendable () -> Void>({})
 
     init(logDirectory: String, disk: any Disk) {
         self.logDirectory = logDirectory
@@ -35,12 +38,24 @@ final class DiskRoom: Sendable {
 
     func connect(to thread: DiskThread) { writer.withLockedValue { $0.thread = thread } }
 
-    /// Call it before a file grows by so many bytes. It blocks only if space is short.
+    /// `drop` frees the copies of the store that clients read.
+    func whenShort(_ drop: @escaping @Sendable () -> Void) { dropCopies.withLockedValue { $0 = drop } }
+
+    /// Call it before one of the member's own files grows by so many bytes. It blocks only if space is short.
     func make(for bytes: Int) {
+        guard trimLog(for: bytes), let free = disk.space(of: logDirectory)?.freeBytes else { return }
+        if free < bytes + DiskRoom.lastBytes { dropCopies.withLockedValue { $0 }() }
+    }
+
+    /// Drops the log that is kept for followers, as far as the bytes need its space.
+    /// - Returns: whether space was short.
+    @discardableResult
+    func trimLog(for bytes: Int) -> Bool {
         guard let space = disk.space(of: logDirectory), space.freeBytes < bytes + logOptions.reserve(on: space) else {
-            return
+            return false
         }
         writer.withLockedValue { $0.thread }?.makeRoom(for: bytes)
+        return true
     }
 
     /// The same backend, but it makes room before it writes.

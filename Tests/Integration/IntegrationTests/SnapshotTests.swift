@@ -484,7 +484,7 @@ extension Integration.SnapshotTests {
                 // Clients that take a snapshot and do not read it: a bounded number, and nobody else suffers.
                 var iterators = (0..<4).map { _ in client.snapshot().makeAsyncIterator() }
                 for at in iterators.indices { _ = try await iterators[at].next() }
-                // A fifth waits for its turn.
+                // A fifth is served beside them.
                 async let fifth = client.snapshot().reduce(0) { $0 + $1.bytes.count }
                 try await client.put("meanwhile", "1")
                 iterators = []

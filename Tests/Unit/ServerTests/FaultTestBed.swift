@@ -89,9 +89,14 @@ final class FaultTestBed: Sendable {
 
     func client(_ id: MemberID) async throws -> TestClient {
         if let known = clients.withLockedValue({ $0[id] }), known.channel.isActive { return known }
-        let client = try await TestClient.connect(cluster.nodes.first { $0.id == id }!.clientURL.port, group: group)
+        let client = try await newClient(id)
         clients.withLockedValue { $0[id] = client }
         return client
+    }
+
+    /// The caller closes it.
+    func newClient(_ id: MemberID) async throws -> TestClient {
+        try await TestClient.connect(cluster.nodes.first { $0.id == id }!.clientURL.port, group: group)
     }
 
     /// One attempt.

@@ -13,7 +13,7 @@ public struct ClientBounds: Sendable {
     public var maxBufferedResponseBytes = 64 << 20
     /// That memory for all connections of the node, unless its memory budget allows less.
     public var maxTotalResponseBytes = 512 << 20
-    /// Time after which a Snapshot call is refused, if the node is still sending as many as it may.
+    /// Time after which a Snapshot call is refused, if the node still has no room for another copy of its store.
     public var maxWaitForRoom: TimeSpan = .seconds(60)
     /// Incomplete requests without a grant of their window, per connection. Flow control keeps a client far below it,
     /// so one that goes beyond is cut off.

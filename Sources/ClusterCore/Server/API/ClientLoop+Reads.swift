@@ -118,15 +118,6 @@ extension ClientLoop {
                 "etcdserver: the compares cover too many keys: \(facts); compare fewer or smaller ranges"))
     }
 
-    /// Asks for the read again later, unless it has waited for too long.
-    func waitForRoom(_ place: Int) {
-        guard (time - calls[place].began).nanoseconds < bounds.maxWaitForRoom.nanoseconds else {
-            return fail(place, .requestTooManyRequests)
-        }
-        let token = token(place)
-        eventLoop.scheduleTask(in: lookInterval) { [self] in if !life.isClosed { askAgain([token]) } }
-    }
-
     /// Reads that were put off because their connection had no room.
     func askAgain(_ tokens: [RequestToken]) {
         for token in tokens {
@@ -136,6 +127,7 @@ extension ClientLoop {
             case .readTxn(let request): ask(place, request.isSerializable ? .localRead : .read)
             case .rangeStream(let call): ask(place, call)
             case .hashKV: ask(place, .localRead)
+            case .snapshot(let call) where call.hasBegun: advance(call, place)
             case .hash, .snapshot: ask(place, .durableRead)
             case .lockElection, .authQuery: ask(place, .read)
             default: break

@@ -14,7 +14,7 @@ struct AnswerQueue {
     var pending = Deque<LongAnswer>()
     /// Reads that wait without a snapshot. They are asked again.
     var putOff = Deque<RequestToken>()
-    /// The bytes that `active` has made and not passed on.
+    /// The bytes that `active` has made and not passed on, and those that snapshots are reading.
     var keptBytes = 0
 
     var hasPlace: Bool { active.count < AnswerQueue.maxActive && pending.isEmpty }
@@ -115,7 +115,13 @@ extension GRPCConnection {
         return true
     }
 
-    private func wantsPiece(_ stream: StreamID) -> Bool {
+    /// Counts bytes that are being made outside a long answer.
+    func keep(_ bytes: Int) {
+        answers.keptBytes += bytes
+        countAnswers()
+    }
+
+    func wantsPiece(_ stream: StreamID) -> Bool {
         let buffered = session.bufferedBytes(stream)
         guard answerRoom <= 0 else { return buffered < GRPCConnection.aheadBytes }
         // Streams that are not read may hold the whole share. A piece that leaves at once needs none of it.

@@ -6,71 +6,79 @@ import Synchronization
 
 /// A Snapshot stream. Confined to its client loop, but for `isOver`.
 final class SnapshotCall: @unchecked Sendable {
-    /// etcd's size of a blob.
-    static let blobBytes = 32 << 10
     fileprivate let isOver = Atomic<Bool>(false)
-    fileprivate var spool: SnapshotSpool?
-    /// A job has the spool.
-    fileprivate var isReading = false
+    fileprivate var cursor: SnapshotCursor?
+    /// Set while a job has the cursor. The job's bytes count in this connection's share.
+    fileprivate var reader: GRPCConnection?
 
-    /// The client is gone, or has everything: what runs stops, the spool goes.
+    /// It has its copy.
+    var hasBegun: Bool { cursor != nil }
+
+    /// The client is gone, or has everything: what runs stops, and the call lets go of its copy.
     func end() {
         isOver.store(true, ordering: .relaxed)
-        spool = nil
+        cursor = nil
     }
 }
 
 extension ClientLoop {
-    /// The backend holds what the client may expect: copies it.
+    /// Asks for a copy of the backend, which holds what the client may expect.
     func begin(_ call: SnapshotCall, _ place: Int, _ token: RequestToken, of backend: any Backend) {
         guard let desk = port.snapshotDesk else { return fail(place, .requestTooManyRequests) }
-        guard let room = desk.enter() else { return waitForRoom(place) }
         let began = NIODeadline.now()
-        desk.spool(backend, room, isCancelled: { call.isOver.load(ordering: .relaxed) }) { [self] result in
+        let order = SnapshotDesk.Order(
+            backend: backend, deadline: began + .nanoseconds(bounds.maxWaitForRoom.nanoseconds),
+            patience: .nanoseconds(bounds.stalledTimeout.nanoseconds)
+        ) {
+            call.isOver.load(ordering: .relaxed)
+        } completion: { [self] result in
             eventLoop.execute { [self] in
-                guard let place = find(token.slot), case .snapshot(let call) = work(place) else { return }
+                guard let place = find(token.slot) else { return }
                 switch result {
-                case .success(let spool):
+                case .success(let copy):
                     port.metrics.backendSnapshot.record(nanoseconds: (.now() - began).nanoseconds)
-                    call.spool = spool
+                    call.cursor = SnapshotCursor(copy)
                     advance(call, place)
                 case .failure(let error): fail(place, error)
                 }
                 flushTouched()
             }
         }
+        desk.add(order)
     }
 
-    /// Sends the next pieces, unless the client has enough to read.
+    /// Sends the next pieces, unless the client has enough to read. The calls of a connection divide its share.
     func advance(_ call: SnapshotCall, _ place: Int) {
-        guard let spool = call.spool, !call.isReading else { return }
-        let (connection, stream) = endpoint(place)
-        guard let connection else { return }
-        if connection.session.bufferedBytes(stream) > bounds.maxBufferedSnapshotBytes / 2 {
-            return connection.session.notifyWhenDrained(stream, below: bounds.maxBufferedSnapshotBytes / 2)
+        guard let cursor = call.cursor, call.reader == nil, let connection = connection(place) else { return }
+        let (stream, token) = (stream(place), token(place))
+        let part = min(bounds.maxBufferedSnapshotBytes, answerShare / max(1, connection.table.count))
+        let bytes = max(part / 2, SnapshotCursor.blobBytes)
+        if connection.session.bufferedBytes(stream) > bytes {
+            return connection.session.notifyWhenDrained(stream, below: bytes)
         }
-        call.isReading = true
-        let token = token(place)
-        let bytes = bounds.maxBufferedSnapshotBytes / 2
+        guard connection.wantsPiece(stream) else { return connection.putOff(token) }
+        call.reader = connection
+        connection.keep(bytes)
         LongReads.run { [self] in
-            let pieces = Result { try spool.read(bytes, blobBytes: SnapshotCall.blobBytes) }
+            let pieces = Result { try cursor.read(bytes) }
             eventLoop.execute { [self] in
+                call.reader.take()?.keep(-bytes)
                 guard let place = find(token.slot) else { return }
-                call.isReading = false
                 send(pieces, call, place)
                 flushTouched()
             }
         }
     }
 
-    private func send(_ pieces: Result<[SnapshotSpool.Piece], any Error>, _ call: SnapshotCall, _ place: Int) {
-        let (connection, stream) = endpoint(place)
-        guard let connection else { return }
+    private func send(_ pieces: Result<[SnapshotCursor.Piece], any Error>, _ call: SnapshotCall, _ place: Int) {
+        guard let connection = connection(place) else { return }
         switch pieces {
+        case .failure(let error as ServiceError): fail(place, error)
         case .failure(let error):
             logger.error("a snapshot could not be read back", metadata: ["reason": "\(error)"])
             fail(place, ServiceError(.internal, "etcdserver: snapshot: \(error)"))
         case .success(let pieces):
+            let stream = stream(place)
             for piece in pieces {
                 var message = ByteWriter(capacity: piece.bytes.count + 24)
                 message.writeField(2, piece.remaining)
@@ -78,12 +86,9 @@ extension ClientLoop {
                 connection.send(message.bytes, on: stream)
                 counters.send(.snapshot)
             }
-            if pieces.last?.isHash == true {
-                drop(place, .ok)
-                connection.finish(stream, .ok, "")
-            } else {
-                advance(call, place)
-            }
+            guard pieces.last?.isHash == true else { return advance(call, place) }
+            drop(place, .ok)
+            connection.finish(stream, .ok, "")
         }
     }
 }

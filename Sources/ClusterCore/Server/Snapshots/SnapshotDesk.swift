@@ -1,30 +1,41 @@
 import Base
 import Log
 import Logging
-import NIOConcurrencyHelpers
-import QuarterdeckBoltFile
-import QuarterdeckCrypto
+import NIOCore
 import QuarterdeckPlatform
 import Store
-import Synchronization
 
-/// Where a node makes the snapshots that its clients take: bounded in number, in files that have no name, on threads of their own. Thread-safe.
+/// Makes the copies of the store that Snapshot calls read, one at a time on a thread of its own. All calls that wait
+/// share the next copy. Thread-safe.
 public final class SnapshotDesk: @unchecked Sendable {
     // @unchecked: what changes is under `condition`'s lock.
-    /// Made or being read at once, each a copy of the store on the disk; more is "too many requests".
-    static let maxAtOnce = 4
+    static let maxCopies = 16
     /// What a copy must leave free: a full disk would end the node.
-    static let reservedBytes: UInt64 = 128 << 20
+    static let reservedBytes = 128 << 20
+
+    /// A call that waits for a copy.
+    struct Order: Sendable {
+        /// Its latest commit has all that the client may expect.
+        let backend: any Backend
+        /// The call is refused if there is no room for a copy by then.
+        let deadline: NIODeadline
+        /// A copy that nobody has read for this long gives way to the call.
+        let patience: TimeAmount
+        let isCancelled: @Sendable () -> Bool
+        let completion: @Sendable (Result<SnapshotCopy, ServiceError>) -> Void
+    }
 
     private let directory: String
     private let disk: any Disk
     private let room: DiskRoom
     private let logger: Logger
     private let condition = ThreadCondition()
-    private var taken = 0
-    private var writing = 0
-    private var number = 0
+    private var orders: [Order] = []
+    private var spools: [SnapshotSpool] = []
+    private var isWorking = false
     private var hasEnded = false
+    /// Confined to the thread that works.
+    private var number = 0
 
     /// - Parameter directory: the member's; must exist. What a crash left there is removed.
     init(directory: String, disk: any Disk, room: DiskRoom, logger: Logger) {
@@ -32,134 +43,145 @@ public final class SnapshotDesk: @unchecked Sendable {
         self.disk = disk
         self.room = room
         self.logger = logger
-        for name in (try? disk.list(directory)) ?? [] where name.hasPrefix("snapshot-") && name.hasSuffix(".spool") { try? disk.remove(directory + "/" + name) }
-    }
-
-    /// A place among those that are made at once; its end gives it back.
-    final class Place: Sendable {
-        fileprivate let desk: SnapshotDesk
-        fileprivate init(_ desk: SnapshotDesk) { self.desk = desk }
-        deinit { desk.locked { $0.taken -= 1 } }
-    }
-
-    /// nil: there are too many, or the node ends.
-    func enter() -> Place? {
-        let isFree = locked { desk in
-            guard !desk.hasEnded, desk.taken < SnapshotDesk.maxAtOnce else { return false }
-            desk.taken += 1
-            return true
+        for name in (try? disk.list(directory)) ?? [] where name.hasPrefix("snapshot-") && name.hasSuffix(".spool") {
+            try? disk.remove(directory + "/" + name)
         }
-        return isFree ? Place(self) : nil
+        room.whenShort { [weak self] in self?.dropCopies() }
     }
 
-    private func locked<R>(_ body: (SnapshotDesk) -> R) -> R {
-        condition.lock()
-        defer { condition.unlock() }
-        return body(self)
-    }
-
-    /// The node ends: what is being written is given up. Returns when nobody reads the backend here any more.
-    func stop() {
-        condition.lock()
-        hasEnded = true
-        while writing > 0 { condition.wait() }
-        condition.unlock()
-    }
-
-    /// Writes the backend's latest commit into a spool, on a thread of its own, which calls `completion`.
-    func spool(_ backend: any Backend, _ place: Place, isCancelled: @escaping @Sendable () -> Bool, completion: @escaping @Sendable (Result<SnapshotSpool, ServiceError>) -> Void) {
-        let path: String? = locked { desk in
-            guard !desk.hasEnded else { return nil }
-            desk.writing += 1
-            desk.number += 1
-            return "\(desk.directory)/snapshot-\(desk.number).spool"
+    func add(_ order: Order) {
+        let wasWorking: Bool? = condition.withLock {
+            guard !hasEnded else { return nil }
+            orders.append(order)
+            return exchange(&isWorking, with: true)
         }
-        guard let path else { return completion(.failure(.stopped)) }
+        guard let wasWorking else { return order.completion(.failure(.stopped)) }
+        guard !wasWorking else { return }
         startThread(name: "snapshot") { [self] in
             LongReads.yieldToLoops()
-            let result = make(backend, place, path) { isCancelled() || self.locked(\.hasEnded) }
-            locked { desk in
-                desk.writing -= 1
-                desk.condition.broadcast()
-            }
-            completion(result)
+            while let first = firstOrder() { if makeRoom(for: first) { serveOrders(of: first.backend) } }
         }
     }
 
-    private func make(_ backend: any Backend, _ place: Place, _ path: String, isCancelled: () -> Bool) -> Result<SnapshotSpool, ServiceError> {
-        do {
-            let used = UInt64(max(0, backend.size.usedBytes))
-            room.make(for: Int(used + used / 8 + SnapshotDesk.reservedBytes))
-            if let free = SnapshotDesk.freeBytes(directory), free < used + used / 8 + SnapshotDesk.reservedBytes {
-                throw ServiceError(.resourceExhausted, "etcdserver: no space for a snapshot: the data directory's disk has \(free >> 20) MiB left, \((used + used / 8 + SnapshotDesk.reservedBytes) >> 20) are needed")
+    /// The node ends, and the copy that is being written is given up. Returns when nobody reads the backend here.
+    func stop() {
+        condition.withLock {
+            hasEnded = true
+            condition.broadcast()
+            while isWorking { condition.wait() }
+        }
+    }
+
+    // MARK: Orders
+
+    /// nil ends the thread.
+    private func firstOrder() -> Order? {
+        if condition.withLock({ hasEnded }) { refuse(with: .stopped) { _ in true } }
+        return condition.withLock {
+            orders.removeAll { $0.isCancelled() }
+            isWorking = !orders.isEmpty
+            condition.broadcast()
+            return orders.first
+        }
+    }
+
+    private func takeOrders(where isTaken: (Order) -> Bool) -> [Order] {
+        condition.withLock {
+            let all = exchange(&orders, with: [])
+            var taken: [Order] = []
+            for order in all { if isTaken(order) { taken.append(order) } else { orders.append(order) } }
+            return taken
+        }
+    }
+
+    private func refuse(with error: ServiceError, where isRefused: (Order) -> Bool) {
+        for order in takeOrders(where: isRefused) { order.completion(.failure(error)) }
+    }
+
+    private func serveOrders(of backend: any Backend) {
+        // The member has a new backend after it installed a snapshot.
+        let served = takeOrders { $0.backend === backend }
+        var wanted = served[...]
+        let result = copy(backend) {
+            while wanted.first?.isCancelled() == true { wanted.removeFirst() }
+            return wanted.isEmpty || condition.withLock { hasEnded }
+        }
+        for order in served { order.completion(result) }
+    }
+
+    // MARK: Room
+
+    /// Waits once for room, drops a copy that nobody reads, or refuses calls.
+    /// - Returns: true if a copy can be made now.
+    private func makeRoom(for order: Order) -> Bool {
+        let used = Int(max(0, order.backend.size.usedBytes))
+        let needed = used + used / 8 + SnapshotDesk.reservedBytes
+        room.trimLog(for: needed)
+        let held = condition.withLock { spools }
+        let free = disk.space(of: directory)?.freeBytes ?? .max
+        guard let idlest = held.min(by: { $0.readAt < $1.readAt }) else {
+            guard free < needed else { return true }
+            let facts = "the data directory's disk has \(free >> 20) MiB left, \(needed >> 20) are needed"
+            refuse(with: ServiceError(.resourceExhausted, "etcdserver: no space for a snapshot: \(facts)")) { _ in true }
+            return false
+        }
+        // The copies leave at least as much space as they take.
+        if held.count < SnapshotDesk.maxCopies, free - needed >= held.reduce(0, { $0 + Int($1.size) }) { return true }
+        let now = NIODeadline.now()
+        if idlest.readAt + order.patience <= now {
+            drop(idlest, because: "the client does not read its snapshot, and another one waits for the room")
+        } else if order.deadline <= now {
+            refuse(with: .requestTooManyRequests) { $0.deadline <= now }
+        } else {
+            let seconds = Double((min(idlest.readAt + order.patience, order.deadline) - now).nanoseconds) / 1e9
+            condition.withLock {
+                guard spools.count == held.count, !hasEnded else { return }
+                _ = condition.wait(until: Date(timeIntervalSinceNow: seconds))
             }
+        }
+        return false
+    }
+
+    private func dropCopies() {
+        for spool in condition.withLock({ spools }) {
+            drop(spool, because: "the member needs the disk space of its copy for the snapshot")
+        }
+    }
+
+    private func drop(_ spool: SnapshotSpool, because reason: String) {
+        logger.warning("snapshot given up", metadata: ["reason": "\(reason)"])
+        close(spool, because: reason)
+    }
+
+    private func close(_ spool: SnapshotSpool, because reason: String) {
+        spool.close(because: reason)
+        condition.withLock {
+            spools.removeAll { $0 === spool }
+            condition.broadcast()
+        }
+    }
+
+    // MARK: Copies
+
+    /// Writes the backend's latest commit into a file that has no name.
+    private func copy(_ backend: any Backend, isCancelled: () -> Bool) -> Result<SnapshotCopy, ServiceError> {
+        number += 1
+        let path = "\(directory)/snapshot-\(number).spool"
+        do {
             let file = try disk.open(path, .new)
             defer { try? disk.remove(path) }
             let reader = try backend.makeReader()
             defer { reader.release() }
             let size = try SnapshotExport.write(reader, to: DiskFileSink(file), isCancelled: isCancelled)
-            return .success(SnapshotSpool(file, size: size, place))
+            let spool = SnapshotSpool(file, size: size)
+            condition.withLock { spools.append(spool) }
+            // Freeing a large file takes long, and the last call ends on a client loop.
+            return .success(SnapshotCopy(spool) { LongReads.run { self.close(spool, because: "its calls have ended") } })
         } catch is SnapshotExport.Cancelled {
             return .failure(.stopped)
-        } catch let error as ServiceError {
-            return .failure(error)
         } catch {
             logger.error("a snapshot could not be made", metadata: ["reason": "\(error)"])
             return .failure(ServiceError(.internal, "etcdserver: snapshot: \(error)"))
         }
-    }
-
-    private static func freeBytes(_ path: String) -> UInt64? {
-        var info = statvfs()
-        guard statvfs(path, &info) == 0 else { return nil }
-        return UInt64(info.f_bavail) * UInt64(info.f_frsize)
-    }
-}
-
-/// A whole snapshot in a file without a name: it goes when this does. Read from front to back by one job at a time.
-final class SnapshotSpool: @unchecked Sendable {
-    // @unchecked: `file`, `hash` and `offset` belong to the job that reads.
-    let size: UInt64
-    private let file: any DiskFile
-    private let place: SnapshotDesk.Place
-    private var hash = Digest(.sha256)
-    private var offset: UInt64 = 0
-
-    init(_ file: any DiskFile, size: UInt64, _ place: SnapshotDesk.Place) {
-        self.file = file
-        self.size = size
-        self.place = place
-    }
-    deinit { file.close() }
-
-    struct Piece: Sendable {
-        var bytes: [UInt8]
-        /// What follows it, without the hash.
-        var remaining: UInt64
-        var isHash: Bool
-    }
-
-    /// The next pieces, `blobBytes` each, up to `bytes` altogether. The last one of all is the hash.
-    func read(_ bytes: Int, blobBytes: Int) throws -> [Piece] {
-        var pieces: [Piece] = []
-        let end = min(size, offset + UInt64(bytes))
-        while offset < end {
-            let blob = try file.read(at: offset, count: Int(min(UInt64(blobBytes), size - offset)))
-            guard !blob.isEmpty else { throw DiskError(operation: "read", path: "the snapshot's spool", code: EIO, message: "it ends at \(offset) of \(size) bytes") }
-            hash.update(blob)
-            offset += UInt64(blob.count)
-            pieces.append(Piece(bytes: blob, remaining: size - offset, isHash: false))
-        }
-        if offset == size { pieces.append(Piece(bytes: hash.value(), remaining: 0, isHash: true)) }
-        return pieces
-    }
-}
-
-/// A file as the bulk writer's end.
-struct DiskFileSink: BoltSink {
-    let file: any DiskFile
-    init(_ file: any DiskFile) { self.file = file }
-    func write(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(BoltFault) {
-        do { try file.write(bytes, at: offset) } catch { throw .io("\(error)") }
     }
 }
