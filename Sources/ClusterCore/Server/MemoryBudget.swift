@@ -1,3 +1,4 @@
+import Base
 import Replica
 import Synchronization
 
@@ -66,6 +67,9 @@ final class MemoryBudget: Sendable {
     let largestAnswerBytes: Int
     private let limits: [Int]
     private let counters = Use.allCases.map { _ in Counter() }
+    /// One for each client loop at most. A thread that frees room sees the flag, or the waiter sees the room.
+    private let waiters = Mutex<[@Sendable () -> Void]>([])
+    private let hasWaiters = Atomic(false)
 
     private final class Counter: Sendable { let bytes = Atomic<Int>(0) }
 
@@ -88,10 +92,34 @@ final class MemoryBudget: Sendable {
     }
 
     func limit(_ use: Use) -> Int { limits[use.place] }
-    func used(_ use: Use) -> Int { counters[use.place].bytes.load(ordering: .relaxed) }
+    func used(_ use: Use) -> Int { counters[use.place].bytes.load(ordering: .sequentiallyConsistent) }
     func room(_ use: Use) -> Int { limit(use) - used(use) }
     func isFull(_ use: Use) -> Bool { room(use) <= 0 }
-    func add(_ bytes: Int, to use: Use) { counters[use.place].bytes.add(bytes, ordering: .relaxed) }
+
+    func add(_ bytes: Int, to use: Use) {
+        counters[use.place].bytes.add(bytes, ordering: .sequentiallyConsistent)
+        if bytes < 0, hasWaiters.load(ordering: .sequentiallyConsistent) { wakeIfThereIsRoom() }
+    }
+
+    var roomForLargeRequests: Int { min(room(.partialRequests), room(.requests)) }
+
+    /// Calls `wake` once, when there is room for large requests. It runs on the thread that makes the room.
+    func awaitRoomForLargeRequests(_ wake: @escaping @Sendable () -> Void) {
+        waiters.withLock {
+            $0.append(wake)
+            hasWaiters.store(true, ordering: .sequentiallyConsistent)
+        }
+        wakeIfThereIsRoom()
+    }
+
+    private func wakeIfThereIsRoom() {
+        guard roomForLargeRequests > 0 else { return }
+        let woken = waiters.withLock {
+            hasWaiters.store(false, ordering: .sequentiallyConsistent)
+            return exchange(&$0, with: [])
+        }
+        for wake in woken { wake() }
+    }
 
     struct Figures: Sendable {
         var totalBytes: Int

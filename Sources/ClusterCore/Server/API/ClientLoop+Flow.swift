@@ -26,7 +26,7 @@ extension ClientLoop {
 
         /// The connections that wait for the window of their first large request, in their order.
         var queued = Deque<GRPCConnection>()
-        var isQueueTimed = false
+        var isAwaitingRoom = false
 
         /// The last list of the member that an answer holds.
         var listAddress = 0
@@ -35,8 +35,6 @@ extension ClientLoop {
 
     /// Every connection may hold this much, as its socket does.
     private static let leastShareBytes = 32 << 10
-    /// How often queued connections look for room that other loops have made.
-    private static let queueInterval: TimeAmount = .milliseconds(5)
     /// An answer that holds back a compaction is given up after this many looks without progress: 30 s. A slow socket
     /// takes bytes in bursts that are seconds apart.
     private static let patientLooks = 6 * stalledLooks
@@ -49,28 +47,33 @@ extension ClientLoop {
 
     @inline(__always)
     var hasManyRequests: Bool { budget.used(.requests) > budget.limit(.requests) / 4 }
-    var roomForLargeRequests: Int { min(budget.room(.partialRequests), budget.room(.requests)) }
 
     // MARK: The first large request of a connection
 
     func queueForWindow(_ connection: GRPCConnection) {
         guard !exchange(&connection.windows.isQueued, with: true) else { return }
         flow.queued.append(connection)
-        timeQueue()
+        awaitRoom()
     }
 
-    private func timeQueue() {
-        guard !flow.isQueueTimed, !flow.queued.isEmpty, !life.isClosed else { return }
-        flow.isQueueTimed = true
-        eventLoop.scheduleTask(in: ClientLoop.queueInterval) { [self] in
-            flow.isQueueTimed = false
-            while roomForLargeRequests > 0, let connection = flow.queued.popFirst() {
+    private func awaitRoom() {
+        guard !flow.isAwaitingRoom, !flow.queued.isEmpty else { return }
+        flow.isAwaitingRoom = true
+        budget.awaitRoomForLargeRequests { [weak self] in self?.wake() }
+    }
+
+    /// Thread-safe.
+    private func wake() {
+        eventLoop.execute { [self] in
+            flow.isAwaitingRoom = false
+            guard !life.isClosed else { return }
+            while budget.roomForLargeRequests > 0, let connection = flow.queued.popFirst() {
                 connection.windows.isQueued = false
                 connection.grantLarge()
                 touch(connection)
             }
             flushTouched()
-            timeQueue()
+            awaitRoom()
         }
     }
 

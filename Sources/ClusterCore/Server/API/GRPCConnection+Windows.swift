@@ -108,7 +108,7 @@ extension GRPCConnection {
         }
         while let size = nextLargeSize() {
             // A connection has at most as much as it leaves to the others, and they go first if they have nothing.
-            let room = loop.roomForLargeRequests
+            let room = loop.budget.roomForLargeRequests
             let fits = windows.largeBytes == 0 ? room > 0 : windows.largeBytes + size <= room
             guard fits, loop.flow.queued.isEmpty else {
                 if windows.largeBytes == 0 { loop.queueForWindow(self) }
