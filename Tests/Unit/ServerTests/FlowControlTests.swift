@@ -69,6 +69,31 @@ import Testing
         }
     }
 
+    @Test func socketsThatStandStillHoldOnlyTheirShare() async throws {
+        var bounds = small
+        bounds.stalledTimeout = .seconds(1)
+        try await TestBed.run(bounds: bounds) { bed in
+            let client = try await bed.client()
+            for number in 0..<8 { _ = await client.call(.put, putRequest("k\(number)", Self.megabyte)) }
+            let peers = try (0..<40).map { _ in try RawPeer(port: bed.port) }
+            for peer in peers {
+                peer.send(RawFrame.preface)
+                peer.send([.settings((4, 0x7fff_ffff)), .windowUpdate(0, 0x7fff_0000)])
+                peer.send([
+                    .headers(1, path: MethodID.range.path), .message(1, rangeRequest("k", end: "l"), ends: true),
+                ])
+            }
+            let budget = bed.listener.loops[0].budget
+            var peak = 0
+            let isCut = await eventually {
+                peak = max(peak, budget.used(.answers))
+                return bed.member.events.contains { if case .cancel = $0 { true } else { false } }
+            }
+            // Beyond the part, each has NIO's 64 KiB, one write and one piece.
+            #expect(isCut && peak < budget.limit(.answers) + peers.count * (192 << 10), "\(peak) bytes")
+        }
+    }
+
     @Test func aSlowReaderOfADeletionGetsItAllAndDoesNotHoldBackACompaction() async throws {
         try await FaultTestBed.run(1) { bed in
             let id = try await bed.leader()

@@ -94,13 +94,13 @@ public final class ClientListener: Sendable {
             .serverChannelOption(.backlog, value: backlog)
             .serverChannelInitializer(AcceptPause.add(logger))
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .childChannelOption(.writeBufferWaterMark, value: .init(low: bounds.writeChunkBytes / 2, high: bounds.writeChunkBytes * 2))
             .childChannelInitializer { channel in
                 guard let index = loops.firstIndex(where: { $0.eventLoop === channel.eventLoop }), !loops[index].life.isDraining,
                       connections.enter() else {
                     return channel.eventLoop.makeFailedFuture(ConnectionRefused())
                 }
                 channel.closeFuture.whenComplete { _ in connections.leave() }
+                limitUnsentBytes(of: channel, to: bounds.writeChunkBytes)
                 return loops[index].adopt(channel, through: acceptors?[index], rejections: rejections)
             }
         do {
@@ -111,6 +111,14 @@ public final class ClientListener: Sendable {
             numbers.giveBack()
             throw error
         }
+    }
+
+    /// Without it the kernel takes 4 MB for each client that does not read. That counts in the node's cgroup, and the
+    /// copies for a few hundred such clients keep a loop busy for seconds. Bytes in flight are not limited.
+    private static func limitUnsentBytes(of channel: any Channel, to bytes: Int) {
+        // A socket file does not have the option.
+        let option = NIOBSDSocket.Option(rawValue: TCP_NOTSENT_LOWAT)
+        try? channel.syncOptions?.setOption(.tcpOption(option), value: SocketOptionValue(bytes))
     }
 
     private init(server: any Channel, loops: [ClientLoop], numbers: LoopNumbers.Lease) {

@@ -19,7 +19,7 @@ extension GRPCConnection {
     private static let alwaysSharedBytes = 32 << 10
 
     private var roomForEvents: Int {
-        isWritable ? min(session.connectionSendRoom, loop.bounds.writeChunkBytes) - watches.roundBytes : 0
+        isWritable ? min(session.connectionSendRoom, chunkBytes) - watches.roundBytes : 0
     }
 
     var hasEventsToSend: Bool { !watches.ready.isEmpty && roomForEvents > 0 }

@@ -255,7 +255,7 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
             return false
         }
         isWriting = true
-        let chunk = loop.bounds.writeChunkBytes
+        let chunk = chunkBytes
         do throws(ProtocolFault) {
             while outlet.isWritable {
                 if !watches.ready.isEmpty { fillWatches() }
@@ -291,6 +291,8 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
 
     var isOpen: Bool { outlet != nil }
     var isWritable: Bool { !isClosing && outlet?.isWritable ?? false }
+    /// The most bytes of one write. A socket that stands still holds one such write, and NIO's 64 KiB before it.
+    var chunkBytes: Int { min(loop.bounds.writeChunkBytes, loop.answerShare) }
     var isOfGateway: Bool { if case .gateway = outlet { true } else { false } }
 
     private func measureSocket() {
