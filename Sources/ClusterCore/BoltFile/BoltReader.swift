@@ -11,7 +11,8 @@ public final class BoltReader {
     public init(_ source: any BoltSource, maxPageBytes: Int = 256 << 20) throws(BoltFault) {
         self.source = source
         self.maxPageBytes = maxPageBytes
-        let meta = try BoltReader.findMeta(source)
+        let metas = try BoltReader.validMetas(of: source)
+        guard let meta = metas.max(by: { $0.transaction < $1.transaction }) else { throw .noMeta }
         guard meta.pageCount <= source.size / UInt64(meta.pageSize) else {
             let (bytes, tooMany) = meta.pageCount.multipliedReportingOverflow(by: UInt64(meta.pageSize))
             throw .truncated(expectedBytes: tooMany ? .max : bytes, actualBytes: source.size)
@@ -37,9 +38,9 @@ public final class BoltReader {
         return BoltReader(self, meta: older)
     }
 
-    /// The valid meta page of the later transaction. The first tells where the second is; when it is damaged, the second is looked for behind
-    /// every size that a page can have.
-    private static func findMeta(_ source: any BoltSource) throws(BoltFault) -> BoltMeta {
+    /// Those of the two meta pages that are valid. The first gives the place of the second. If it is damaged, every
+    /// page size is tried.
+    package static func validMetas(of source: any BoltSource) throws(BoltFault) -> [BoltMeta] {
         let first = try readMeta(source, at: 0)
         var second: BoltMeta?
         if let first {
@@ -50,8 +51,7 @@ public final class BoltReader {
                 if second?.pageSize != 1 << exponent { second = nil }
             }
         }
-        guard let best = [first, second].compactMap({ $0 }).max(by: { $0.transaction < $1.transaction }) else { throw .noMeta }
-        return best
+        return [first, second].compactMap { $0 }
     }
 
     private static func readMeta(_ source: any BoltSource, at offset: UInt64) throws(BoltFault) -> BoltMeta? {
@@ -93,7 +93,7 @@ extension BoltSource {
 }
 
 /// A page in memory, overflow included: branch, leaf or free list. Every access is checked against its bytes.
-struct BoltPage {
+package struct BoltPage {
     struct Header {
         var number: UInt64
         var flags: UInt16
@@ -103,14 +103,14 @@ struct BoltPage {
     let header: Header
     /// What the pages of the file call it; 0 for one that is inline.
     let number: UInt64
-    let bytes: [UInt8]
+    package let bytes: [UInt8]
 
-    var isLeaf: Bool { header.flags == BoltFormat.leafFlag }
-    var isBranch: Bool { header.flags == BoltFormat.branchFlag }
+    package var isLeaf: Bool { header.flags == BoltFormat.leafFlag }
+    package var isBranch: Bool { header.flags == BoltFormat.branchFlag }
     var isFreelist: Bool { header.flags == BoltFormat.freelistFlag }
-    var count: Int { header.count }
+    package var count: Int { header.count }
 
-    init(_ number: UInt64, _ bytes: [UInt8]) throws(BoltFault) {
+    package init(_ number: UInt64, _ bytes: [UInt8]) throws(BoltFault) {
         guard bytes.count >= BoltFormat.headerSize else { throw .malformed(page: number, "it is cut off") }
         self.number = number
         self.bytes = bytes
@@ -127,13 +127,14 @@ struct BoltPage {
         }
     }
 
-    struct Element {
+    package struct Element {
         var flags: UInt32
-        var key: Range<Int>
-        var value: Range<Int>
+        package var key: Range<Int>
+        package var value: Range<Int>
+        package var isBucket: Bool { flags == BoltFormat.bucketFlag }
     }
 
-    func element(_ index: Int) throws(BoltFault) -> Element {
+    package func element(_ index: Int) throws(BoltFault) -> Element {
         let at = BoltFormat.headerSize + index * BoltFormat.elementSize
         let (flags, start, keySize, valueSize) = bytes.withUnsafeBytes {
             ($0.little(at, UInt32.self), UInt64(at) + UInt64($0.little(at + 4, UInt32.self)), UInt64($0.little(at + 8, UInt32.self)),
@@ -143,7 +144,7 @@ struct BoltPage {
         return Element(flags: flags, key: try keyRange(index, start, keySize), value: Int(start + keySize)..<Int(start + keySize + valueSize))
     }
 
-    func branch(_ index: Int) throws(BoltFault) -> (key: Range<Int>, child: UInt64) {
+    package func branch(_ index: Int) throws(BoltFault) -> (key: Range<Int>, child: UInt64) {
         let at = BoltFormat.headerSize + index * BoltFormat.elementSize
         let (start, keySize, child) = bytes.withUnsafeBytes {
             (UInt64(at) + UInt64($0.little(at, UInt32.self)), UInt64($0.little(at + 4, UInt32.self)), $0.little(at + 8, UInt64.self))

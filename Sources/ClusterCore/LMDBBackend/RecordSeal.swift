@@ -3,7 +3,7 @@ import Store
 
 /// What stands behind every value in the file: a CRC-32C over table, key and value, so that no rotten record, and none that was written to
 /// another place, is ever taken for data. Callers of `LMDBBackend` never see it.
-enum RecordSeal {
+package enum RecordSeal {
     static let size = 4
 
     @inline(__always)
@@ -15,7 +15,9 @@ enum RecordSeal {
 
     /// The value without its seal; nil when it is not the one that was written under this key.
     @inline(__always)
-    static func open(_ table: Table, _ key: UnsafeRawBufferPointer, _ sealed: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
+    package static func open(
+        _ table: Table, _ key: UnsafeRawBufferPointer, _ sealed: UnsafeRawBufferPointer
+    ) -> UnsafeRawBufferPointer? {
         guard sealed.count >= size else { return nil }
         let value = UnsafeRawBufferPointer(rebasing: sealed[..<(sealed.count - size)])
         let found = UInt32(littleEndian: sealed.loadUnaligned(fromByteOffset: value.count, as: UInt32.self))

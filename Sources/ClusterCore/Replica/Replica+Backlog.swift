@@ -114,7 +114,7 @@ extension Replica {
         return true
     }
 
-    private var rules: Keyspace.Rules {
+    var rules: Keyspace.Rules {
         Keyspace.Rules(
             auth: auth.isEnabled ? auth : nil, isCorrupt: hasAlarm(Alarm.corrupt), isFull: hasAlarm(Alarm.noSpace),
             leases: leases.granted)
@@ -206,7 +206,7 @@ extension Replica {
     // MARK: After a write
 
     /// The keys have changed: the rest of the member follows, and the client gets its answer.
-    private func finish(
+    func finish(
         _ command: KeyCommand, _ result: Keyspace.Applied, _ hash: StateHash, at now: Instant,
         into effects: inout ReplicaEffects
     ) {

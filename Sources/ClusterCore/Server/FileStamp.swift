@@ -1,14 +1,14 @@
 import QuarterdeckPlatform
 
 /// Tells whether a file is still the one that was read.
-struct FileStamp: Hashable, Sendable {
+package struct FileStamp: Hashable, Sendable {
     private var device: UInt64
     private var inode: UInt64
     private var size: Int64
     private var modified: [Int]
 
     /// nil: there is no such file.
-    init?(of path: String) {
+    package init?(of path: String) {
         var info = stat()
         guard stat(path, &info) == 0 else { return nil }
         device = UInt64(truncatingIfNeeded: info.st_dev)

@@ -3,7 +3,7 @@ import CQuarterdeckCrypt
 
 /// Passwords as etcd stores them: bcrypt's text form, by the system's libcrypt. Takes tens of milliseconds on purpose; call it on
 /// `PasswordThread`.
-enum Bcrypt {
+package enum Bcrypt {
     static let costs = 4...31
     static let defaultCost = 10
     /// More is not looked at by the algorithm. etcd refuses it since Go's library does.
@@ -24,6 +24,11 @@ enum Bcrypt {
         guard crypt_gensalt_rn("$2b$", UInt(cost), salt, Int32(salt.count), &setting, Int32(setting.count)) != nil,
               let hash = compute(password, setting) else { throw .hashingFailed }
         return etcdPrefix + hash.dropFirst(etcdPrefix.count)
+    }
+
+    /// For a password that etcd 3.4 has left in its log as text.
+    package static func hash(text: [UInt8]) throws(ServiceError) -> [UInt8] {
+        try hash(Secret(Array(text.prefix(maxPasswordBytes))), cost: defaultCost)
     }
 
     /// False for everything that is no bcrypt hash, too.

@@ -2,7 +2,6 @@ import Base
 import Log
 import PosixDisk
 import QuarterdeckBoltFile
-import QuarterdeckCrypto
 import QuarterdeckPlatform
 import Store
 
@@ -105,18 +104,7 @@ public final class SnapshotAdvance {
             try copy(bucket, leases: bucket.name == SnapshotAdvance.leaseBucket ? leases : [])
         }
         try walk.finish()
-        let size = try writer.finish()
-        var hash = Digest(.sha256), offset: UInt64 = 0
-        while offset < size {
-            let piece = try output.read(at: offset, count: Int(min(1 << 20, size - offset)))
-            guard !piece.isEmpty else { throw SnapshotError("\(path) became shorter while it was written") }
-            hash.update(piece)
-            offset += UInt64(piece.count)
-            try progress(SnapshotProgress(step: "checksum", doneBytes: offset, totalBytes: size))
-        }
-        try hash.value().withUnsafeBytes { try output.write($0, at: size) }
-        try output.sync()
-        return size + UInt64(SnapshotFile.hashBytes)
+        return try SnapshotExport.appendHash(to: output, at: path, size: try writer.finish(), progress)
     }
 }
 

@@ -1,9 +1,12 @@
 import Base
+import Log
+import PosixDisk
 import QuarterdeckBoltFile
+import QuarterdeckCrypto
 import Store
 
 /// A backend's tables as the database file of a real etcd. A copy, key by key: the tables are etcd's buckets.
-enum SnapshotExport {
+package enum SnapshotExport {
     /// What etcd knows of `meta`. What this program keeps there besides is its own.
     private static let metaKeys = [MetaKey.confState, MetaKey.consistentIndex, MetaKey.finishedCompactRevision, MetaKey.scheduledCompactRevision, MetaKey.term]
     private static let clusterVersionKey = Array("clusterVersion".utf8)
@@ -35,6 +38,35 @@ enum SnapshotExport {
             }
         }
         return try writer.finish()
+    }
+
+    /// Writes a whole snapshot, with its hash, into an empty file that exists.
+    package static func save(
+        _ reader: any BackendReader, into path: String, progress: (SnapshotProgress) throws -> Void
+    ) throws {
+        let output = try PosixDisk().open(path, .existing)
+        defer { output.close() }
+        let size = try write(reader, to: DiskFileSink(output)) { false }
+        _ = try appendHash(to: output, at: path, size: size, progress)
+    }
+
+    /// Makes a snapshot of a database of `size` bytes, and syncs it.
+    /// - Returns: the size with the hash.
+    static func appendHash(
+        to output: any DiskFile, at path: String, size: UInt64, _ progress: (SnapshotProgress) throws -> Void
+    ) throws -> UInt64 {
+        var hash = Digest(.sha256)
+        var offset: UInt64 = 0
+        while offset < size {
+            let piece = try output.read(at: offset, count: Int(min(1 << 20, size - offset)))
+            guard !piece.isEmpty else { throw SnapshotError("\(path) became shorter while it was written") }
+            hash.update(piece)
+            offset += UInt64(piece.count)
+            try progress(SnapshotProgress(step: "checksum", doneBytes: offset, totalBytes: size))
+        }
+        try hash.value().withUnsafeBytes { try output.write($0, at: size) }
+        try output.sync()
+        return size + UInt64(SnapshotFile.hashBytes)
     }
 
     private static func meta(_ reader: any BackendReader) throws -> [(key: [UInt8], value: [UInt8])] {

@@ -18,7 +18,7 @@ public final class SnapshotKeys: @unchecked Sendable {
     /// Of the cluster that it was taken from.
     public let members: [Member]
     private let snapshot: StoreSnapshot
-    private let tables: SnapshotTables
+    private let tables: any BackendReader
     private let lock = Mutex(())
 
     /// Reads the whole key table once, which takes time: see `progress`.
@@ -52,6 +52,17 @@ public final class SnapshotKeys: @unchecked Sendable {
             self.members = members
             self.tables = tables
         } catch let fault as BoltFault { throw SnapshotError("\(path): \(fault)") } catch let fault as BackendError { throw SnapshotError("\(path): \(fault.message)") }
+    }
+
+    /// The keys of a store that was loaded elsewhere. The caller must not use `tables` afterwards.
+    package init(_ snapshot: StoreSnapshot, tables: any BackendReader, sizeBytes: UInt64) {
+        self.snapshot = snapshot
+        self.tables = tables
+        self.sizeBytes = sizeBytes
+        revision = snapshot.revision
+        compactRevision = snapshot.compactRevision
+        keyCount = snapshot.keyCount
+        members = []
     }
 
     /// As a node answers it.

@@ -18,6 +18,9 @@ public struct SnapshotStatus: Hashable, Sendable {
     /// - Throws: with the kind of the file, if it is not a database.
     package static func checkForm(_ path: String) throws(SnapshotError) { try SnapshotFile(path: path).checkForm() }
 
+    /// Whether the file ends with a hash. A database that is copied from a data directory does not.
+    package static func hasHash(_ path: String) -> Bool { (try? SnapshotFile(path: path))?.hasHash ?? false }
+
     /// Reads the whole file and checks its structure; the hash at its end is not looked at. (etcd)
     public static func read(_ path: String, progress: (SnapshotProgress) -> Void = { _ in }) throws -> SnapshotStatus {
         let file = try SnapshotFile(path: path)
