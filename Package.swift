@@ -215,6 +215,12 @@ let console = [
             "Base", "CISAL", "Client", "Connections", "Crypto", "HTTP", "Ledger", "Model", "Platform", "Processes",
             "Server", "Store", "System",
         ]),
+    module(
+        "Console/Tools/Rescue",
+        [
+            "Auth", "Base", "BoltFile", "LMDBBackend", "Log", "Model", "Platform", "PosixDisk", "Raft", "Replica",
+            "Server", "Store", "Algorithms",
+        ], exclude: ["DESIGN.md"]),
     module("Console/Tools/Exporter", ["Base", "Client", "Connections", "Model", "System"]),
     module(
         "Console/Tools/Serve",
@@ -246,7 +252,9 @@ let console = [
             "Backup", "Base", "Client", "Connections", "Model", "Platform", "Processes", "Server", "System", "Tunnels",
             "YAML",
         ]),
-    module("Console/Tools/Ctl", ["Base", "Client", "Connections", "Model", "Platform", "Serve", "Server", "System"]),
+    module(
+        "Console/Tools/Ctl",
+        ["Base", "Client", "Connections", "Model", "Platform", "Rescue", "Serve", "Server", "System"]),
     module(
         "Console/Session",
         [
@@ -265,7 +273,7 @@ let console = [
         [
             "Apply", "Backup", "Base", "COpenSSL", "CProcesses", "Client", "Connections", "Ctl", "Exporter", "HTTP",
             "Incidents", "Ledger", "Model", "Platform", "Playground", "Processes", "Procfile", "ProgramTest", "Replica",
-            "KeyScreens", "ScreenKit",
+            "KeyScreens", "Rescue", "ScreenKit",
             "Serve", "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "Tunnels", "UI", "Widgets",
             "YAML", "ArgumentParser", "CAllocator",
         ], linker: allocator),
@@ -372,6 +380,12 @@ let suites = [
     tests("ProgramTestTests", ["Backup", "Base", "Faults", "ProgramTest", "Wire"]),
     tests("RaftTests", ["Base", "Raft"]),
     tests("ReplicaTests", ["Auth", "Base", "Log", "Raft", "Replica", "Store"]),
+    tests(
+        "RescueTests",
+        [
+            "Auth", "Base", "BoltFile", "LMDBBackend", "Log", "Model", "Platform", "PosixDisk", "Raft", "Replica",
+            "Rescue", "Server", "Store",
+        ]),
     tests("ServeTests", ["Base", "Serve", "Server", "System"]),
     tests(
         "ServerTests",

@@ -4,6 +4,7 @@ import Client
 import QuarterdeckConnections
 import QuarterdeckCtl
 import QuarterdeckPlatform
+import QuarterdeckRescue
 import QuarterdeckSystem
 import QuarterdeckUI
 import QuarterdeckWidgets
@@ -13,14 +14,14 @@ import Server
 struct SnapshotCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "snapshot",
-        abstract: "Save, describe and restore snapshots.",
+        abstract: "Save, describe, restore and rescue snapshots.",
         discussion: """
             The files have etcd's format, so they move data between etcd and Quarterdeck in both directions.
 
             Example:
               quarterdeck snapshot save backup.db
             """,
-        subcommands: [Save.self, Status.self, Restore.self]
+        subcommands: [Save.self, Status.self, Restore.self, RescueKeys.self]
     )
 }
 
@@ -162,6 +163,9 @@ extension SnapshotCommand {
             } catch { throw CommandFailure(description: "\(error)", status: 64) }
             guard configuration.initialCluster.contains(where: { $0.name == name }) else {
                 throw CommandFailure(description: "couldn't find local name \"\(name)\" in the initial cluster configuration", status: 64)
+            }
+            if skipHashCheck, let objection = Rescue.objection(toRestoring: file) {
+                throw CommandFailure(description: objection)
             }
             var restore = SnapshotRestore(path: file, configuration: configuration)
             restore.skipsHashCheck = skipHashCheck

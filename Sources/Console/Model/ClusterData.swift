@@ -211,6 +211,8 @@ public struct ClusterState: Hashable, Codable, Sendable {
     public var colour: ClusterColour?
     /// The path of a snapshot file whose keys are shown in place of a cluster's.
     public var file: String?
+    /// Set if `file` is a member's data directory, once that has been read.
+    package var rescue: RescueNotice?
     /// nil: `quarterdeck backup` has not run from here for this cluster.
     public var backup: BackupState?
     /// The directory in which a playground keeps its data after its end. nil: they are deleted, or it is not a playground.

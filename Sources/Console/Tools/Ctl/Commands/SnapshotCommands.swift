@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckConnections
 import QuarterdeckPlatform
+import QuarterdeckRescue
 import QuarterdeckSystem
 import Server
 
@@ -88,6 +89,9 @@ enum SnapshotCommands {
         } catch { throw Failure(.error, "\(error)") }
         guard configuration.initialCluster.contains(where: { $0.name == name }) else {
             throw Failure(.error, "couldn't find local name \(GoText.quoted(name)) in the initial cluster configuration")
+        }
+        if flags.bool("skip-hash-check"), let objection = Rescue.objection(toRestoring: path) {
+            throw Failure(.error, objection)
         }
         var restore = SnapshotRestore(path: path, configuration: configuration)
         restore.skipsHashCheck = flags.bool("skip-hash-check")

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckPlatform
+import QuarterdeckRescue
 
 /// `etcdutl check v2store` of etcd 3.5.33: whether a data directory of etcd holds keys of etcd 2. With them, etcd 3.6 does not start.
 ///
@@ -64,14 +65,12 @@ enum V2StoreCheck {
     }
 }
 
-/// The records of etcd's write-ahead log that matter here. (`server/wal/decoder.go`, `record.proto`, `raft.proto`)
+/// The records of etcd's write-ahead log that matter here.
 private struct LogScan {
     /// The indices of snapshots that were finished.
     private(set) var snapshots: Set<UInt64> = []
     /// The indices of entries that change keys of etcd 2.
     private(set) var keyRequests: [UInt64] = []
-
-    private enum Kind { static let entry: UInt64 = 2, snapshot: UInt64 = 5 }
 
     init(_ directory: String) throws {
         let names = try FileManager.default.contentsOfDirectory(atPath: directory).filter { $0.hasSuffix(".wal") }.sorted()
@@ -88,45 +87,18 @@ private struct LogScan {
 
     private mutating func read(_ file: ByteReader) throws(DecodingFault) {
         var file = file
-        while file.remaining >= 8 {
-            let length = try file.read(UInt64.self)
-            // Space that was reserved and not written yet.
-            if length == 0 { return }
-            // The size is in the lower 56 bits. With the highest bit set, the next three say how much padding follows.
-            let size = Int(length & 0x00ff_ffff_ffff_ffff), padding = length >> 63 == 1 ? Int(length >> 56 & 7) : 0
-            let record = try file.readSlice(size)
-            _ = try file.readSlice(padding)
-            var fields = ByteReader(record), kind: UInt64 = 0
-            while let (field, type) = try fields.readTag() {
-                switch (field, type) {
-                case (1, .varint): kind = try fields.readVarint()
-                case (3, .lengthDelimited):
-                    let data = ByteReader(try fields.readCountedSlice())
-                    if kind == Kind.entry { try take(entry: data) } else if kind == Kind.snapshot { try take(snapshot: data) }
-                default: try fields.skip(type)
-                }
+        while let record = try EtcdLogRecord(from: &file) {
+            switch record.kind {
+            case .entry: take(entry: try EtcdFields(record.data))
+            case .snapshot: snapshots.insert(try EtcdFields(record.data).snapshot.index)
+            default: break
             }
         }
     }
 
-    private mutating func take(snapshot: ByteReader) throws(DecodingFault) {
-        var fields = snapshot, index: UInt64 = 0
-        while let (field, type) = try fields.readTag() { if field == 1, type == .varint { index = try fields.readVarint() } else { try fields.skip(type) } }
-        snapshots.insert(index)
-    }
-
-    private mutating func take(entry: ByteReader) throws(DecodingFault) {
-        var fields = entry, kind: UInt64 = 0, index: UInt64 = 0, changesKeys = false
-        while let (field, type) = try fields.readTag() {
-            switch (field, type) {
-            case (1, .varint): kind = try fields.readVarint()
-            case (3, .varint): index = try fields.readVarint()
-            case (4, .lengthDelimited):
-                let data = try fields.readCountedSlice()
-                if kind == 0, !data.isEmpty { changesKeys = V2Request(data).changesKeys }
-            default: try fields.skip(type)
-            }
-        }
+    private mutating func take(entry fields: EtcdFields) {
+        let (kind, _, index) = fields.entry
+        let changesKeys = kind == 0 && !fields.payload.isEmpty && V2Request(fields.payload).changesKeys
         // A new leader may have replaced the entries from here on.
         while let last = keyRequests.last, last >= index { keyRequests.removeLast() }
         if changesKeys { keyRequests.append(index) }

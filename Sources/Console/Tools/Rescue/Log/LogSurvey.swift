@@ -1,0 +1,97 @@
+import Algorithms
+import Base
+import Store
+
+/// Relates the end of the log to the records. Neither names the other: an entry does not have a revision, and a record
+/// does not have an index.
+struct LogSurvey {
+    /// An entry, and a record that it has written.
+    struct Anchor {
+        var index: LogIndex
+        var id: Record.ID
+        var revision: Revision
+        /// The number of entries before it that can make a revision.
+        fileprivate var writes: Int
+    }
+
+    /// The survey covers the entries behind this one. None of them is missing.
+    let start: LogIndex
+    let end: LogIndex
+    /// By index.
+    private(set) var anchors: [Anchor] = []
+    private(set) var compactions: [Revision] = []
+    private var ruleChanges: [LogIndex] = []
+    private var leaseEvents: [(index: LogIndex, lease: LeaseID, isGrant: Bool)] = []
+
+    /// Bounds the time and the memory. Older entries are not compared with the database.
+    private static let maxEntries = 200_000
+    private static let maxPutsPerEntry = 4
+
+    init(_ log: SalvagedLog, _ scan: DatabaseScan, _ meter: Meter) {
+        end = log.last
+        start = max(log.startOfLastRun, log.last.advanced(by: -min(Self.maxEntries, Int(log.last.rawValue))))
+        // nil: more than one entry or record has this fingerprint.
+        var puts: [Fingerprint: Anchor?] = [:]
+        var copiedKeys: Set<UInt32> = []
+        var writes = 0
+        for index in log.indexes(after: start) {
+            meter.show("comparing with the log", start.distance(to: index), of: start.distance(to: log.last))
+            switch log.request(at: index)?.effect {
+            case .write(let write):
+                writes += 1
+                let all = write.puts
+                copiedKeys.formUnion(all.filter(\.ignoreValue).map { Fingerprint(key: $0.key, value: []).key })
+                for put in all.prefix(Self.maxPutsPerEntry) {
+                    let print = Fingerprint(key: put.key, value: put.value)
+                    let anchor = Anchor(index: index, id: -1, revision: .zero, writes: writes)
+                    puts.updateValue(puts[print] == nil ? anchor : nil, forKey: print)
+                }
+            case .grant(let lease): leaseEvents.append((index, lease, true))
+            case .revoke(let lease):
+                writes += 1
+                leaseEvents.append((index, lease, false))
+            case .rules, nil: ruleChanges.append(index)
+            case .compaction(let revision): compactions.append(revision)
+            case .members, .nothing: break
+            }
+        }
+        for (id, record) in scan.records.enumerated() where record.isPut {
+            guard var anchor = puts[record.fingerprint] ?? nil else { continue }
+            let isUnique = anchor.id < 0 && !copiedKeys.contains(record.fingerprint.key)
+            (anchor.id, anchor.revision) = (Record.ID(id), record.position.revision)
+            puts.updateValue(isUnique ? anchor : nil, forKey: record.fingerprint)
+        }
+        let found = puts.values.compactMap(\.self).filter { $0.id >= 0 }.sorted {
+            ($0.index, $0.id) < ($1.index, $1.id)
+        }
+        anchors = Self.confirmed(found)
+    }
+
+    /// A put that failed can equal an older record. So an anchor counts only if a neighbour agrees with it.
+    private static func confirmed(_ found: [Anchor]) -> [Anchor] {
+        func agree(_ first: Int, _ second: Int) -> Bool {
+            guard first >= 0, second < found.count else { return false }
+            let revisions = found[second].revision.rawValue - found[first].revision.rawValue
+            return revisions > 0 && revisions <= found[second].writes - found[first].writes
+        }
+        return found.indices.filter { agree($0 - 1, $0) || agree($0, $0 + 1) }.map { found[$0] }
+    }
+
+    /// From here to `index`, users, roles and alarms have not changed.
+    func lastRuleChange(through index: LogIndex) -> LogIndex { ruleChanges.last { $0 <= index } ?? start }
+
+    /// Whether a lease existed after this entry, for the leases that the log grants or revokes.
+    /// - Parameter used: the leases that records name. A lease that was never granted can be revoked too, in vain.
+    func leases(after index: LogIndex, used: Set<LeaseID>) -> [LeaseID: Bool] {
+        var exists: [LeaseID: Bool] = [:]
+        for event in leaseEvents where event.index <= index || exists[event.lease] == nil {
+            exists[event.lease] = event.index <= index ? event.isGrant : !event.isGrant && used.contains(event.lease)
+        }
+        return exists
+    }
+
+    /// The leases that are granted or revoked in the entries between these two, in either order.
+    func leasesChanged(between one: LogIndex, _ other: LogIndex) -> Set<LeaseID> {
+        Set(leaseEvents.lazy.filter { $0.index > min(one, other) && $0.index <= max(one, other) }.map(\.lease))
+    }
+}

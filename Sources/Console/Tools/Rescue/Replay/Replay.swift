@@ -1,0 +1,193 @@
+import Base
+import QuarterdeckAuth
+import Raft
+import Replica
+import Store
+
+/// Applies the log to a starting point with our own replica, and notes where the result is not certain.
+final class Replay {
+    /// An entry that we have refused, but the member may have applied.
+    struct OpenCase {
+        var index: LogIndex
+        /// The store's revision at that time.
+        var revision: Revision
+        var keys: [[UInt8]]
+    }
+
+    let start: StartingPoint
+    let tables: RescuedTables
+    private let replica: Replica
+    private let log: SalvagedLog
+    private let engine: MemberDirectory.Engine
+    /// The entries up to here are known to be committed.
+    private let committed: LogIndex
+    private var configuration: Configuration
+
+    private(set) var appliedEntries = 0
+    private(set) var lostEntries: [ClosedRange<LogIndex>] = []
+    /// The revision at the last of the lost entries.
+    private(set) var revisionAtLoss: Revision?
+    /// The first revision that was made from an incomplete state.
+    private(set) var firstGuess: Revision?
+    /// The keys that the entries from then on may have written, with the revision before the last of those entries.
+    private(set) var guessedKeys: [[UInt8]: Revision] = [:]
+    /// Refusals that depend on etcd's release.
+    private(set) var openCases: [OpenCase] = []
+    /// A put was refused for a lease that the starting point may lack by mistake.
+    private(set) var hasMissedLease = false
+    private(set) var uncommitted: (entries: Int, firstRevision: Revision)?
+    /// The last write has named its user, so authentication was enabled.
+    private(set) var hasSeenUser = false
+
+    /// Bounds the changes in memory.
+    private static let maxPendingBytes = 4 << 20
+
+    var store: KeyValueStore { replica.replayedStore }
+    var auth: AuthStore { replica.replayedAuth }
+    var leaseCount: Int { replica.replayedLeases.count }
+    /// The only voter commits whatever it has in its log.
+    var isOnlyVoter: Bool { configuration.voters.count == 1 && !configuration.isJoint }
+
+    /// Loads the starting point.
+    init(_ start: StartingPoint, _ plan: RescuePlan, engine: MemberDirectory.Engine, _ spool: Spool, _ meter: Meter)
+        throws
+    {
+        self.start = start
+        self.engine = engine
+        log = plan.log
+        committed = max(log.commit, plan.newest.applied.index)
+        let members = start.commit.damagedTables.contains(.members) ? [] : start.commit.members
+        configuration = Configuration(
+            voters: members.filter { !$0.isLearner }.map(\.id), learners: members.filter(\.isLearner).map(\.id))
+        tables = try RescuedTables(start, plan.scan, spool, meter)
+        tables.step = "indexing the keys"
+        replica = try Replica(replayingOn: tables)
+    }
+
+    func run(_ meter: Meter) throws {
+        let first = min(start.index, start.commit.applied.index)
+        var expected = start.index.next
+        for index in log.indexes(after: first) {
+            meter.show("applying the log", first.distance(to: index), of: first.distance(to: log.last))
+            guard let request = log.request(at: index) else { continue }
+            if index > expected { noteLoss(expected...index.previous) }
+            expected = max(expected, index.next)
+            do { try take(request) } catch { noteLoss(index...index) }
+            if let fault = store.fault { throw fault }
+            if store.pendingBytes > Self.maxPendingBytes { try replica.commitReplayed() }
+        }
+        if expected <= log.last { noteLoss(expected...log.last) }
+        try replica.commitReplayed()
+    }
+
+    /// Removes the compacted records. Until then, `tables` has the whole history since the start.
+    func compact() throws {
+        while !store.compactStep(maxKeys: 100_000) {}
+        try replica.commitReplayed()
+    }
+
+    /// For a state whose root user is lost. Nobody could log in to it.
+    func disableAuthentication() throws {
+        try apply(Command(kind: .authDisable, proposer: .none, number: 0, origin: .member, body: []), in: .zero)
+    }
+
+    private func noteLoss(_ entries: ClosedRange<LogIndex>) {
+        lostEntries.append(entries)
+        revisionAtLoss = store.revision
+    }
+
+    private func take(_ request: LoggedRequest) throws {
+        let index = request.position.index
+        switch request.effect {
+        case .nothing: return
+        case .members(let change):
+            if index > start.commit.applied.index { configuration = change(configuration) }
+            return
+        case .rules: guard index > start.commit.applied.index else { return }
+        case .write, .grant, .revoke, .compaction: guard index > start.index else { return }
+        }
+        guard var command = request.command else { return }
+        if engine == .etcd { command = try EtcdCommand.withPasswordHash(command) }
+        appliedEntries += 1
+        if index > committed {
+            uncommitted = ((uncommitted?.entries ?? 0) + 1, uncommitted?.firstRevision ?? store.revision.next)
+        }
+        let isGuess = !start.isExact || !lostEntries.isEmpty
+        if isGuess { firstGuess = firstGuess ?? store.revision.next }
+        guard case .write(let write) = request.effect else { return try apply(command, in: request.position.term) }
+        hasSeenUser = command.caller?.user.isEmpty == false
+        if isGuess { return try guess(write, command, in: request.position.term) }
+        guard let refusal = try refusal(of: command, in: request.position.term) else { return }
+        if refusal == .leaseNotFound, write.puts.contains(where: { tables.scan.leases.contains($0.lease) }) {
+            hasMissedLease = true
+        } else if engine == .etcd, dependsOnRelease(refusal, write, command.caller) {
+            openCases.append(OpenCase(index: index, revision: store.revision, keys: write.namedKeys))
+        }
+    }
+
+    private func apply(_ command: Command, in term: Term) throws { _ = try refusal(of: command, in: term) }
+
+    private func refusal(of command: Command, in term: Term) throws -> ServiceError? {
+        try replica.replay(
+            Entry(index: .zero, term: term, kind: .command, proposedAt: .unknown, payload: command.encoded()))
+    }
+
+    /// Older releases check fewer permissions in a transaction. And etcd skips the ranges of one, with their errors, on
+    /// members where no client waits.
+    private func dependsOnRelease(_ refusal: ServiceError, _ write: TxnRequest, _ caller: Caller?) -> Bool {
+        guard refusal == .permissionDenied else { return [.compacted, .futureRev, .authOldRevision].contains(refusal) }
+        let checked = (write.success + write.failure).compactMap { operation -> RequestOp? in
+            switch operation {
+            case .put(let put): .put(PutRequest(key: put.key))
+            case .deleteRange: operation
+            case .range, .txn, .none: nil
+            }
+        }
+        let least = TxnRequest(compare: write.compare, success: checked)
+        return (try? auth.requirePermission(for: least, by: caller) { _ in [] }) != nil
+    }
+
+    // MARK: Across a hole
+
+    /// Whether our keys may lack this revision, or have it under a lower number.
+    private func mayLack(_ revision: Revision) -> Bool {
+        guard revision > .zero, revision < .limit else { return false }
+        return !lostEntries.isEmpty || revision >= firstGuess ?? .limit || start.lost.contains { $0.contains(revision) }
+    }
+
+    /// Applies a write as it most likely went. A client that guards it with a revision that we lack has seen that one.
+    private func guess(_ write: TxnRequest, _ command: Command, in term: Term) throws {
+        for key in write.namedKeys { guessedKeys[key] = store.revision }
+        var write = write
+        for (place, compare) in write.compare.enumerated() where compare.result == .equal {
+            guard case .modRevision(let seen) = compare.operand, compare.target == .modRevision, mayLack(Revision(seen))
+            else { continue }
+            (write.compare[place].result, write.compare[place].operand) = (.less, .modRevision(seen + 1))
+        }
+        for lease in write.puts.map(\.lease) where lease != .none && !lostEntries.isEmpty {
+            var grant = ByteWriter()
+            grant.writeField(1, StartingPoint.unknownLeaseSeconds)
+            grant.writeField(2, lease.rawValue)
+            try apply(
+                Command(kind: .leaseGrant, proposer: .none, number: 0, origin: .member, body: grant.bytes), in: term)
+        }
+        var body = ByteWriter()
+        write.encode(into: &body)
+        let knowsUsers = lostEntries.isEmpty && start.commit.damagedTables.isDisjoint(with: Commit.authTables.keys)
+        let origin = knowsUsers ? command.origin : .member
+        try apply(Command(kind: .txn, proposer: .none, number: 0, origin: origin, body: body.bytes), in: term)
+    }
+}
+
+extension TxnRequest {
+    /// The keys of its puts, and of its deletions of one key.
+    fileprivate var namedKeys: [[UInt8]] {
+        operations.compactMap {
+            switch $0 {
+            case .put(let put): put.key
+            case .deleteRange(let deletion) where deletion.rangeEnd.isEmpty: deletion.key
+            default: nil
+            }
+        }
+    }
+}

@@ -1,0 +1,118 @@
+import Algorithms
+import Base
+import Store
+
+/// A state, and the place in the log from which the replay continues it.
+struct StartingPoint {
+    /// Supplies the small tables. They have the entries up to its index.
+    let commit: Commit
+    /// The keys have the entries up to this one.
+    private(set) var index: LogIndex
+    private(set) var ids: [Record.ID]
+    private(set) var leases: [Commit.Row]
+    /// Records of these revisions may be missing.
+    private(set) var lost: [ClosedRange<Revision>] = []
+    /// The tree has holes, or loose pages have added to it.
+    private(set) var isPatched = false
+
+    /// For a lease whose record is lost. It is long enough for its owner to come back.
+    static let unknownLeaseSeconds: Int64 = 3_600
+
+    var isExact: Bool { !isPatched && commit.damagedTables.isDisjoint(with: Commit.ruleTables) }
+
+    /// A commit as it is.
+    init(_ commit: Commit) {
+        self.commit = commit
+        index = commit.applied.index
+        ids = commit.ids
+        leases = commit.tables[.lease] ?? []
+    }
+
+    /// A commit without its records after the anchor. The replay makes them again, and so checks or replaces them.
+    init(_ commit: Commit, rewoundTo anchor: LogSurvey.Anchor, _ scan: DatabaseScan, _ survey: LogSurvey) {
+        self.init(commit)
+        move(to: anchor, scan, survey)
+    }
+
+    /// A commit with loose records in its holes and behind its end.
+    /// - Parameter isCredible: false: the tree is the wrong one, and its records after the compaction are left out.
+    init(patching commit: Commit, isCredible: Bool, _ scan: DatabaseScan, _ survey: LogSurvey) {
+        self.init(commit)
+        let holes = isCredible ? commit.holes : [Revision.first...Revision.limit]
+        fill(holes + [commit.revision.next...max(commit.revision.next, .limit)], isCredible: isCredible, scan)
+        isPatched = !holes.isEmpty || ids.count > commit.ids.count
+        // Across a hole, a replay is a guess. So it starts as late as it can, but before the gaps that it can close.
+        let anchors = survey.anchors.filter { $0.revision >= commit.compacted && contains($0.id) }
+        if let first = anchors.first, survey.end >= index {
+            let gap = gaps(scan).first { $0.lowerBound > first.revision }?.lowerBound ?? .limit
+            move(to: anchors.last { $0.revision < gap } ?? first, scan, survey)
+        }
+        let compacted = holes.filter { $0.lowerBound <= commit.compacted }
+        for hole in compacted.map({ $0.lowerBound...min($0.upperBound, commit.compacted) }) {
+            guard let last = lost.last, hole.lowerBound <= last.upperBound.next else {
+                lost.append(hole)
+                continue
+            }
+            lost[lost.count - 1] = min(last.lowerBound, hole.lowerBound)...max(last.upperBound, hole.upperBound)
+        }
+        lost += gaps(scan)
+        if commit.damagedTables.contains(.lease) {
+            let logged = survey.leases(after: index, used: scan.leases)
+            set(Dictionary(uniqueKeysWithValues: scan.leases.map { ($0, true) }).merging(logged) { $1 })
+        }
+    }
+
+    func contains(_ id: Record.ID) -> Bool {
+        let place = ids.partitioningIndex { $0 >= id }
+        return place < ids.count && ids[place] == id
+    }
+
+    private func gaps(_ scan: DatabaseScan) -> [ClosedRange<Revision>] {
+        ids.lazy.map { scan[$0].position }.gaps(above: commit.compacted)
+    }
+
+    private mutating func move(to anchor: LogSurvey.Anchor, _ scan: DatabaseScan, _ survey: LogSurvey) {
+        index = anchor.index
+        ids.removeSubrange(ids.partitioningIndex { scan[$0].position.revision > anchor.revision }...)
+        let changed = survey.leasesChanged(between: anchor.index, commit.applied.index)
+        set(survey.leases(after: anchor.index, used: scan.leases).filter { changed.contains($0.key) })
+    }
+
+    private mutating func set(_ exists: [LeaseID: Bool]) {
+        var rows = Dictionary(leases.map { ($0.key, $0.value) }) { first, _ in first }
+        for (lease, exists) in exists where lease != .none {
+            var writer = ByteWriter()
+            LeaseRecord(id: lease, grantedTTLSeconds: Self.unknownLeaseSeconds).encode(into: &writer)
+            rows[LeaseRecord.key(lease)] = exists ? rows[LeaseRecord.key(lease)] ?? writer.bytes : nil
+        }
+        leases = rows.map { ($0.key, $0.value) }
+    }
+
+    /// Loose records are taken only in holes, since most others are records of deleted keys. But every deletion is
+    /// taken, so that fewer of those come back.
+    private mutating func fill(_ holes: [ClosedRange<Revision>], isCredible: Bool, _ scan: DatabaseScan) {
+        let removed = scan.removedRecords()
+        var holes = holes.sorted { $0.lowerBound < $1.lowerBound }[...]
+        let firstHole = holes.first?.lowerBound ?? .limit
+        ids = []
+        for (place, record) in scan.records.enumerated() {
+            let (id, revision) = (Record.ID(place), record.position.revision)
+            while let hole = holes.first, hole.upperBound < revision { holes.removeFirst() }
+            let isInTree = commit.contains(id)
+            let isWanted =
+                if isInTree {
+                    isCredible || revision <= commit.compacted
+                } else if record.isTombstone {
+                    revision >= firstHole
+                } else {
+                    holes.first?.contains(revision) == true && !(removed[place] && revision <= commit.compacted)
+                }
+            guard isWanted else { continue }
+            if let last = ids.last, scan[last].position == record.position {
+                if isInTree == isCredible { ids[ids.count - 1] = id }
+            } else {
+                ids.append(id)
+            }
+        }
+    }
+}

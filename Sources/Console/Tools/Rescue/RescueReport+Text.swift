@@ -1,0 +1,73 @@
+import Base
+import QuarterdeckModel
+
+extension RescueReport {
+    /// More are only counted. JSON has all.
+    private static let maxListed = 8
+
+    /// The verdict, with its reasons.
+    /// - Parameter doubtfulPrefixes: from `Rescue.doubtfulPrefixes`.
+    package func lines(about name: String, doubtfulPrefixes: [(prefix: [UInt8], count: Int)]) -> [String] {
+        let revision = Format.count(notice.revision)
+        let counts = [(keys, "key"), (leases, "lease"), (users, "user")].map { Format.plural(Int64($0), $1) }
+        var lines = [
+            notice.isComplete ? "\(name) is complete up to revision \(revision)." : "\(name) is partial.",
+            "  \(counts.joined(separator: ", ")) at revision \(revision); authentication \(authentication.rawValue)",
+        ]
+        lines += notice.problems.map { "  " + $0 }
+        if !notice.lost.isEmpty { lines.append("  Lost revisions: " + Self.list(notice.lost.map(\.text))) }
+        if notice.doubtfulKeyCount > 0 {
+            let prefixes = doubtfulPrefixes.map { "\(Format.text($0.prefix, limit: 60)) (\(Format.count($0.count)))" }
+            lines.append("  \(Format.plural(Int64(notice.doubtfulKeyCount), "doubtful key")): " + Self.list(prefixes))
+        }
+        return lines + notes.map { "  Note: " + $0 }
+    }
+
+    /// The commands that bring a cluster back from the snapshot.
+    package func advice(forSnapshot path: String) -> [String] {
+        var lines: [String] = []
+        if !isOnlyVoter {
+            lines += [
+                "If the other members have a quorum, do not restore: remove this member, and add it again.",
+                "Otherwise rescue each member, and take the result with the highest revision and the fewest doubts.",
+            ]
+        }
+        lines.append(
+            "Keep the old directory. The raised revision makes clients such as Kubernetes read all keys again.")
+        lines.append("To bring a cluster back" + (engine == .etcd ? " (etcdutl 3.5.10 or later):" : ":"))
+        var own = ["--data-dir", "rescued.etcd"]
+        var founding = ["--initial-cluster-token", "rescued"]
+        if members.count == 1, let member = members.first, !member.name.isEmpty, !member.peerURLs.isEmpty {
+            own += ["--name", member.name]
+            founding += ["--initial-cluster", member.peerURLs.map { "\(member.name)=\($0)" }.joined(separator: ",")]
+            founding += ["--initial-advertise-peer-urls", member.peerURLs.joined(separator: ",")]
+        }
+        let restore = [engine == .etcd ? "etcdutl" : "quarterdeck", "snapshot", "restore", path]
+        let bump = ["--bump-revision", "1000000000", "--mark-compacted"]
+        let serve = engine == .etcd ? ["etcd"] : ["quarterdeck", "serve"]
+        return lines + [
+            "  " + ShellText.line(restore + own + founding + bump),
+            "  " + ShellText.line(serve + own + founding) + "   # and the old flags for URLs and TLS",
+        ]
+    }
+
+    private static func list(_ items: [String]) -> String {
+        let rest = items.count > maxListed ? ", and \(Format.count(items.count - maxListed)) more" : ""
+        return items.prefix(maxListed).joined(separator: ", ") + rest
+    }
+}
+
+extension Rescue {
+    /// The doubtful keys by their first two directories, the largest group first.
+    package func doubtfulPrefixes() throws -> [(prefix: [UInt8], count: Int)] {
+        // Keys without directories would each be a group. The rest is counted under "…".
+        let maxGroups = 10_000
+        var counts: [[UInt8]: Int] = [:]
+        try forEachDoubtfulKey { key in
+            let slashes = key.indices.dropFirst().lazy.filter { key[$0] == UInt8(ascii: "/") }.prefix(2)
+            let prefix = Array(slashes).last.map { Array(key[...$0]) } ?? key
+            counts[counts[prefix] != nil || counts.count < maxGroups ? prefix : Array("…".utf8), default: 0] += 1
+        }
+        return counts.map { ($0.key, $0.value) }.sorted { ($1.count, Key($0.prefix)) < ($0.count, Key($1.prefix)) }
+    }
+}

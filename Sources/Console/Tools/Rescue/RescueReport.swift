@@ -1,0 +1,236 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckPlatform
+import Replica
+import Store
+
+/// What a rescue has found, and how far it can be trusted. Each doubt is a problem, and any problem makes it partial.
+package struct RescueReport: Sendable {
+    package enum Authentication: String, Sendable {
+        case enabled, disabled
+        /// The result has it disabled, but the member may have had it enabled.
+        case lost
+    }
+
+    package internal(set) var notice: RescueNotice
+    /// Whole sentences that do not make the result partial.
+    package private(set) var notes: [String] = []
+    package let engine: MemberDirectory.Engine
+    /// As the database lists them.
+    package let members: [Member]
+    package let isOnlyVoter: Bool
+    package private(set) var authentication = Authentication.disabled
+    package private(set) var compactRevision = Revision.zero
+    package private(set) var keys = 0
+    package let leases: Int
+    package let users: Int
+    /// The requests of the log that were replayed, also those that the database had already.
+    package let appliedEntries: Int
+    package private(set) var uncommittedEntries = 0
+
+    init(_ directory: MemberDirectory, _ plan: RescuePlan, _ trial: Trial) throws {
+        let replay = trial.replay
+        notice = RescueNotice(revision: replay.store.revision)
+        engine = directory.engine
+        members = plan.newest.members
+        isOnlyVoter = replay.isOnlyVoter
+        leases = replay.leaseCount
+        users = replay.auth.userNames.count
+        appliedEntries = replay.appliedEntries
+        judgeFiles(directory, plan)
+        judgeStart(plan, replay)
+        try judgeContradictions(plan, trial)
+        try judgeReplay(plan, replay)
+        judgeEnd(directory, plan, trial)
+        judgeUsers(replay)
+        if engine == .etcd, !replay.start.ids.isEmpty {
+            notes.append("etcd's database does not have checksums, so damage inside of an old value cannot be found.")
+        }
+    }
+
+    mutating func count(in store: KeyValueStore) {
+        notice.revision = store.revision
+        compactRevision = max(.zero, store.compactRevision)
+        keys = store.keyCount
+    }
+
+    /// Loose pages have revisions that the log does not have, and they were added to `tables`.
+    mutating func noteLaterRecords(after revision: Revision, in tables: RescuedTables) throws {
+        let gaps = tables.ids(from: revision.next).lazy.map { tables[$0].position }.gaps(above: revision)
+        let last = tables.ids.last.map { tables[$0].position.revision } ?? revision
+        notice.lost.removeAll { $0.to == nil }
+        notice.lost += gaps.map { .init(from: $0.lowerBound, to: $0.upperBound) } + [.init(from: last.next, to: nil)]
+        if let gap = gaps.last { notice.doubts.insert(.first...gap.upperBound) }
+        try doubtChanges(from: revision.next, in: tables)
+    }
+
+    private mutating func problem(_ text: String) { notice.problems.append(text) }
+
+    private mutating func doubtChanges(from revision: Revision, in tables: RescuedTables) throws {
+        notice.doubts.insert(revision...max(revision, .limit))
+        for id in tables.ids(from: revision) where tables[id].isTombstone {
+            notice.doubts.keys.insert(try tables.key(of: id))
+        }
+    }
+
+    /// A guess is not doubtful if the database has the very record that it has made.
+    private mutating func doubtGuesses(of replay: Replay) throws {
+        guard let first = replay.firstGuess else { return }
+        let tables = replay.tables
+        var keys = replay.guessedKeys
+        for id in tables.ids(from: first) {
+            let (key, revision) = (try tables.key(of: id), tables[id].position.revision)
+            if id >= tables.scan.records.count {
+                keys[key] = max(keys[key] ?? .zero, revision)
+            } else if let guessed = keys[key], guessed < revision {
+                keys[key] = nil
+            }
+        }
+        notice.doubts.keys.formUnion(keys.keys)
+    }
+
+    private mutating func judgeFiles(_ directory: MemberDirectory, _ plan: RescuePlan) {
+        let files = plan.log.files + [plan.scan.pages?.file].compactMap(\.self)
+        if directory.isInUse || files.contains(where: \.hasChanged) {
+            problem("A server is using these files, so they may not fit together. Stop it, and read them again.")
+        }
+        for file in files where file.unreadableBytes > 0 {
+            problem("The disk could not read a part of \(file.path), so values may be wrong.")
+            notice.doubts.insert(.first ... .limit)
+        }
+        if let path = plan.scan.pages?.file.path, directory.databases.count > 1 {
+            notes.append("Of \(directory.databases.count) databases, \(path) was used.")
+        }
+        for path in plan.log.damagedSegments { notes.append("\(path) is damaged. Its intact entries were read.") }
+    }
+
+    private mutating func judgeStart(_ plan: RescuePlan, _ replay: Replay) {
+        let start = replay.start
+        if start.isExact, replay.lostEntries.isEmpty {
+            guard !plan.newest.isWhole() else { return }
+            return notes.append("The database is damaged or missing. The log and older pages have replaced it.")
+        }
+        if plan.scan.records.isEmpty {
+            problem("The database is missing or empty, and the log does not have all entries since the first.")
+        } else if start.isPatched {
+            problem("Pages of the database are lost. Loose pages fill in: keys may be missing, and deleted ones back.")
+        }
+        for range in start.lost {
+            notice.lost.append(.init(from: range.lowerBound, to: range.upperBound))
+            // A finished compaction leaves one record of each key, so a loss there does not hide a later change.
+            let isCompacted = start.commit.isCompactionFinished && range.upperBound <= start.commit.compacted
+            notice.doubts.insert(isCompacted ? range : .first...range.upperBound)
+        }
+        if start.commit.damagedTables.contains(.lease) {
+            problem("Leases are lost. Those that keys name were granted again, for one hour.")
+        }
+        if start.commit.damagedTables.contains(.alarm) { problem("The alarms are lost.") }
+    }
+
+    private mutating func judgeContradictions(_ plan: RescuePlan, _ trial: Trial) throws {
+        let (replay, tables) = (trial.replay, trial.replay.tables)
+        if !trial.differingKeys.isEmpty {
+            problem("The database contradicts the log about \(Format.plural(Int64(trial.differingKeys.count), "key")).")
+            notice.doubts.keys.formUnion(trial.differingKeys)
+        }
+        if trial.hasStaleRecords {
+            problem("The database has records that a compaction had removed, so deleted keys may be back.")
+            notice.doubts.insert(.first...replay.start.commit.compacted)
+        }
+        if trial.followsContradiction || !plan.isLogOfDatabase {
+            problem("The log does not lead to this database. One of them may belong to another member or time.")
+            notice.doubts.insert(.first ... .limit)
+        }
+        guard let first = trial.conflicts.first.map({ tables[$0].position.revision }), replay.firstGuess == nil else {
+            return
+        }
+        problem(
+            "The files have two versions of revision \(Format.count(first)). A server may have started on damaged data."
+        )
+        for id in trial.conflicts { notice.doubts.keys.insert(try tables.key(of: id)) }
+        // Only a replay from before the fork is sure to follow the right branch.
+        let isInStart = replay.start.ids.last.map { tables[$0].position.revision >= first } ?? false
+        try doubtChanges(from: isInStart ? .first : first, in: tables)
+    }
+
+    private mutating func judgeReplay(_ plan: RescuePlan, _ replay: Replay) throws {
+        if let entries = replay.lostEntries.first, let revision = replay.revisionAtLoss {
+            let more = replay.lostEntries.count > 1 ? ", and more" : ""
+            problem(
+                "The log lacks entries \(Format.count(entries.lowerBound.rawValue)) to "
+                    + "\(Format.count(entries.upperBound.rawValue))\(more). Later entries were applied as a guess.")
+            notice.doubts.insert(.first ... .limit)
+            notice.lost.append(.init(from: min(revision.next, replay.firstGuess ?? .limit), to: nil))
+        }
+        try doubtGuesses(of: replay)
+        // If the database agrees with a later revision, the member has refused the entry too.
+        let open = replay.openCases.filter {
+            $0.revision >= replay.tables.confirmedThrough
+                && ($0.index > plan.newest.applied.index || !plan.isNewestSound)
+        }
+        if let first = open.first {
+            problem("Entry \(Format.count(first.index.rawValue)) was refused, but some releases of etcd apply it.")
+            notice.doubts.keys.formUnion(open.flatMap(\.keys))
+            try doubtChanges(from: first.revision.next, in: replay.tables)
+        }
+        guard !isOnlyVoter else { return }
+        notes.append("Other members may have later writes than this one.")
+        if plan.log.mayBeReplacedThrough > max(replay.start.index, plan.newest.applied.index) {
+            problem("A new leader may have replaced entries in the damaged part of the log.")
+            notice.doubts.insert(plan.newest.revision.next...max(plan.newest.revision.next, .limit))
+        }
+        guard let (entries, first) = replay.uncommitted else { return }
+        uncommittedEntries = entries
+        let count = entries == 1 ? "1 entry is" : "\(Format.count(entries)) entries are"
+        problem(
+            "\(count) not known to be committed. The cluster may have acknowledged or dropped the writes after "
+                + "revision \(Format.count(first.previous)).")
+        try doubtChanges(from: first, in: replay.tables)
+    }
+
+    private mutating func judgeEnd(_ directory: MemberDirectory, _ plan: RescuePlan, _ trial: Trial) {
+        let (log, applied) = (plan.log, plan.newest.applied.index)
+        if log.files.isEmpty {
+            problem(
+                "The log is missing, and with it the last writes. If it is elsewhere, name its folder with --wal-dir.")
+        } else if log.isEndLost || max(log.last, applied) < log.reach || log.reach < applied || !trial.later.isEmpty {
+            problem("The end of the log is torn or lost. Writes that were acknowledged there may be missing.")
+        } else {
+            return
+        }
+        if notice.lost.last?.to != nil || notice.lost.isEmpty {
+            notice.lost.append(.init(from: notice.revision.next, to: nil))
+        }
+    }
+
+    private mutating func judgeUsers(_ replay: Replay) {
+        let commit = replay.start.commit
+        let isDamaged = !commit.damagedTables.isDisjoint(with: Commit.authTables.keys)
+        if replay.auth.isEnabled, replay.auth.user(.root)?.roles.contains(.root) == true {
+            authentication = .enabled
+            if isDamaged { problem("Some users or roles are lost. Authentication stays enabled.") }
+        } else if isDamaged || replay.auth.isEnabled
+            || !replay.lostEntries.isEmpty && (replay.hasSeenUser || commit.applied.index == .zero)
+        {
+            authentication = .lost
+            problem(
+                "Users and roles are lost, so AUTHENTICATION IS OFF. If it was on, set it up before clients connect.")
+        }
+        if (try? replay.tables.hasAlarm) == true {
+            notes.append("An alarm is active. After the restore, `etcdctl alarm list` shows it.")
+        }
+    }
+}
+
+extension RescuedTables {
+    fileprivate var hasAlarm: Bool {
+        get throws {
+            var isFound = false
+            try scan(.alarm, from: []) { _, _ in
+                isFound = true
+                return false
+            }
+            return isFound
+        }
+    }
+}
