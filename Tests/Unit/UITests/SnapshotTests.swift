@@ -33,6 +33,23 @@ import Testing
         #expect(!session.commands.contains { if case .openWatch = $0 { true } else { false } })
     }
 
+    @Test func aRescueStatesItsVerdictAndMarksDoubtfulKeys() {
+        var session = Self.open()
+        var state = session.model.cluster
+        var rescue = RescueNotice(revision: 48_213)
+        state.rescue = rescue
+        session.tell(.cluster(state))
+        #expect(session.screen.contains("Complete up to revision 48,213") && !session.screen.contains("? registry"))
+        rescue.problems = ["Pages of the database are lost."]
+        rescue.lost = [RescueNotice.Loss(from: 7, to: 1_200)]
+        rescue.doubts.keys = [Array("registry".utf8)]
+        rescue.doubtfulKeyCount = 1
+        state.rescue = rescue
+        session.tell(.cluster(state))
+        #expect(session.screen.contains("Partial: lost revisions: 7 to 1,200; 1 doubtful key (?)."))
+        #expect(session.screen.contains("? registry") && !session.screen.contains("? bin"))
+    }
+
     @Test func itIsNeitherLiveNorOldAndHasNoEndpoints() {
         var session = Self.open()
         session.wait(60_000)

@@ -9,6 +9,10 @@ import Synchronization
 
 /// Shows the keys of a snapshot file in the console, like those of a cluster that never changes. It does not start a node or write anything.
 package final class SnapshotRunner: CommandRunner {
+    /// Reads the keys, on a thread of its own. `progress` throws once the console has ended.
+    package typealias Loader =
+        @Sendable (_ progress: @escaping (SnapshotProgress) throws -> Void) throws -> (SnapshotKeys, RescueNotice?)
+
     private struct State {
         var keys: KeyReader?
         /// Commands that arrived before the file was read.
@@ -19,13 +23,16 @@ package final class SnapshotRunner: CommandRunner {
     }
 
     private let path: String
+    private let load: Loader
     private let cluster: ClusterState
     private let mailbox: Mailbox
     private let tasks = TaskTree.started()
     private let state = Mutex(State())
 
-    package init(_ path: String, mailbox: Mailbox) {
+    /// - Parameter load: nil: `path` is a snapshot file.
+    package init(_ path: String, mailbox: Mailbox, load: Loader? = nil) {
         self.path = path
+        self.load = load ?? { (try SnapshotKeys(path, progress: $0), nil) }
         self.mailbox = mailbox
         cluster = SnapshotRunner.cluster(path)
     }
@@ -45,11 +52,11 @@ package final class SnapshotRunner: CommandRunner {
     package func start() {
         startThread { [self] in
             do {
-                let keys = try SnapshotKeys(path) { [weak self] progress in
+                let (keys, rescue) = try load { [weak self] progress in
                     guard let self, !state.withLock({ $0.isStopped }) else { throw CancellationError() }
-                    tell(nil, "reading \(100 * progress.doneBytes / max(1, progress.totalBytes)) %")
+                    tell(nil, "\(progress.step) \(100 * progress.doneBytes / max(1, progress.totalBytes)) %")
                 }
-                tell(keys, nil)
+                tell(keys, nil, rescue)
                 let reader = KeyReader(FileKeys(keys: keys), scope: nil, mailbox: mailbox, in: tasks)
                 let waiting = state.withLock { state in
                     state.keys = reader
@@ -67,8 +74,9 @@ package final class SnapshotRunner: CommandRunner {
         }
     }
 
-    private func tell(_ keys: SnapshotKeys?, _ step: String?) {
+    private func tell(_ keys: SnapshotKeys?, _ step: String?, _ rescue: RescueNotice? = nil) {
         var cluster = cluster
+        cluster.rescue = rescue
         cluster.engine = step
         if let keys {
             cluster.connection = .connected

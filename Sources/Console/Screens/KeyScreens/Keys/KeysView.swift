@@ -140,6 +140,7 @@ extension KeysScreen {
             let width = end - x - 2 - facts.cellWidth
             let isMarked = state.isMarked(summary.key)
             if isMarked { canvas.text("•", x, y, .ink(.match, .bold)) }
+            drawDoubt(&canvas, about: summary, isMarked ? x + 1 : x, y)
             let used = canvas.text(text, x + 2, y, width: width, .ink(isMarked ? .match : .text))
             drawListedValue(&canvas, summary, place, names: names, used: x + 2 + used, end: end - facts.cellWidth)
             canvas.spans(facts, end - facts.cellWidth, y)
@@ -147,6 +148,12 @@ extension KeysScreen {
         case .gap(let gap):
             canvas.text(gap.failure.map { "! \($0) · ↵ again" } ?? "loading…", x + 2, y, width: end - x - 2, .ink(gap.failure == nil ? .faint : .bad))
         }
+    }
+
+    /// Marks a rescued key that may be old, wrong or deleted.
+    private func drawDoubt(_ canvas: inout Canvas, about summary: KeySummary, _ column: Int, _ row: Int) {
+        guard cluster.rescue?.doubts.contains(summary.key.bytes, changedAt: summary.modRevision) == true else { return }
+        canvas.text("?", column, row, .ink(.warn, .bold))
     }
 
     /// From the first width on, the rows have the age of the last change. From the second, also size and version.
@@ -237,6 +244,7 @@ extension KeysScreen {
             .drawing { canvas, place in
                 let facts = keyFacts(summary, nil, columns: place.columns), end = place.endColumn - facts.cellWidth
                 if state.isMarked(summary.key) { canvas.text("•", place.column, place.row, .ink(.match, .bold)) }
+                drawDoubt(&canvas, about: summary, place.column + (state.isMarked(summary.key) ? 1 : 0), place.row)
                 let used = canvas.spans(
                     Self.highlighted(summary.key, words, width: end - place.column - 2), place.column + 2, place.row)
                 drawListedValue(&canvas, summary, place, names: names, used: place.column + 2 + used, end: end)

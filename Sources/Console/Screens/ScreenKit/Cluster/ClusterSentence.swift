@@ -30,10 +30,26 @@ extension ClusterReader {
         Sentence.Line(tone: .warning, texts: trouble.texts)
     }
 
+    private static func sentence(of rescue: RescueNotice) -> Sentence {
+        guard let problem = rescue.problems.first else {
+            let verdict = "Complete up to revision \(Format.count(rescue.revision))"
+            return Sentence(.neutral, "\(verdict): the keys of a member's data directory.", verdict + ".")
+        }
+        let marks = rescue.doubtfulKeyCount == 0 ? nil : Format.plural(Int64(rescue.doubtfulKeyCount), "doubtful key")
+        let facts = [rescue.lostText, marks.map { $0 + " (?)" }].compactMap(\.self)
+        let all = facts.isEmpty ? "Partial: keys may be missing." : "Partial: \(facts.joined(separator: "; "))."
+        let short = marks.map { "Partial: \($0) (?)" } ?? "Partial: keys may be missing."
+        let more = "The full report is printed when you quit."
+        return Sentence(
+            .warning, all, short, "Partial",
+            next: Sentence.Line(tone: .neutral, texts: ["\(problem) \(more)", problem, more, "Report: after you quit"]))
+    }
+
     /// The state of the cluster in one line. With trouble it is the worst problem, and the next one is below it.
     package var membersSentence: Sentence {
         if let file = cluster.file {
             if case .lost(_, let reason) = cluster.connection { return Sentence(.bad, "The snapshot cannot be read: \(reason)") }
+            if let rescue = cluster.rescue { return Self.sentence(of: rescue) }
             return Sentence(
                 .neutral, "These are the keys of a snapshot file. They cannot be changed.", "The keys of a snapshot", facts: [[Span(Format.fittedTail(file, 40), .dim)]])
         }
