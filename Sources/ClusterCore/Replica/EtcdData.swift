@@ -22,11 +22,11 @@ package enum EtcdData {
             }
             guard let first = found.first else { continue }
             let database = found.first { $0.hasSuffix("/db") }
-            let advice = database.map { "`quarterdeck open \($0)` shows the keys in its database" }
             throw .unusable(
                 "\(directory) holds the data of a real etcd member (\(database ?? first)), which Quarterdeck cannot "
                     + "use: keep it, and choose another \(flag). To move the data, restore a snapshot of that cluster; "
-                    + (advice ?? "its database, snap/db, is not in this directory"))
+                    + "if that etcd does not start, `quarterdeck snapshot rescue DATA-DIR FILE` saves its keys as one, "
+                    + "and `quarterdeck open DATA-DIR` shows them")
         }
     }
 

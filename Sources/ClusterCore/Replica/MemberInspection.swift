@@ -37,7 +37,8 @@ public struct MemberInspection: Sendable {
     /// The advice for any damage. It must be safe for an only member: damaged files cannot prove that others exist.
     public static let remedy = "Keep this data directory: it may hold the only copy of the data. "
         + "If the other members have a quorum, remove this member from the cluster and add it again with a new "
-        + "directory. Otherwise restore the latest snapshot or backup into a new directory."
+        + "directory. Otherwise `quarterdeck snapshot rescue DATA-DIR FILE` saves its keys as a snapshot: restore "
+        + "that, or the latest backup, into a new directory."
 }
 
 extension MemberFiles {

@@ -9,7 +9,7 @@ import QuarterdeckPlatform
 public enum DatabaseRewrite {
     private static let remedy =
         "It was not changed, because its free pages may hold the missing data. Keep a copy of the directory, "
-        + "and restore a snapshot or replace the member"
+        + "and restore a snapshot or replace the member. " + SnapshotError.lastResort
 
     /// The copy replaces the file when it is durable and has been read back, so an interruption costs nothing.
     /// A damaged file is refused: its free pages may hold the only copy of some records.

@@ -7,6 +7,11 @@ import QuarterdeckPlatform
 public struct SnapshotError: Error, CustomStringConvertible, Sendable {
     public var description: String
     public init(_ description: String) { self.description = description }
+
+    /// The end of a refusal of a damaged database.
+    package static let lastResort =
+        "If there is no other copy, `quarterdeck snapshot rescue` saves the keys that are left in this file, or better "
+        + "in the member's whole data directory"
 }
 
 /// How far a long step has come, in bytes.
@@ -69,7 +74,8 @@ final class SnapshotFile: BoltSource {
             case .noMeta:
                 throw SnapshotError("\(path) is no snapshot: \(kind()); "
                     + "expected a file that etcdctl snapshot save or quarterdeck snapshot save has written")
-            case .truncated: throw SnapshotError("\(path): \(error): copy it again, or save a new one")
+            case .truncated:
+                throw SnapshotError("\(path): \(error): copy it again, or save a new one. \(SnapshotError.lastResort)")
             default: throw SnapshotError("\(path): \(error)")
             }
         }

@@ -51,6 +51,7 @@ public struct SnapshotRestore: Sendable {
         let file = try SnapshotFile(path: path)
         try file.checkForm()
         if !skipsHashCheck { try file.verifyHash(progress) }
+        if !file.hasHash { try refuseContradictions() }
 
         let isNew = try !disk.exists(directory)
         let isLogNew = try logDirectory.map { directory throws(DiskError) in try !disk.exists(directory) } ?? false
@@ -86,6 +87,19 @@ public struct SnapshotRestore: Sendable {
         try disk.syncDirectory(directory)
         try disk.syncDirectory(SnapshotRestore.parent(of: directory))
         return outcome
+    }
+
+    /// A database from a data directory may have lost a part of its last commit, and still be a well-formed tree.
+    private func refuseContradictions() throws {
+        let finding: String
+        do {
+            let reader = try BoltReader(SnapshotFile(path: path))
+            guard let contradiction = try DatabaseAudit.contradiction(in: reader) else { return }
+            finding = "\(path) contradicts itself: \(contradiction)"
+        } catch let fault as BoltFault {
+            finding = "\(path): \(fault)"
+        }
+        throw SnapshotError("\(finding). \(SnapshotError.lastResort)")
     }
 
     /// - Parameter hasLog: set when this restore has created the log.

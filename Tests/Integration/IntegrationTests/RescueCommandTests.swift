@@ -1,0 +1,236 @@
+import Base
+import Client
+import Foundation
+import QuarterdeckTestSupport
+import Server
+import Testing
+
+@testable import QuarterdeckTestProgram
+
+/// One member of etcd or of Quarterdeck. What it served before it was killed is the judge of a rescue.
+private final class LoneMember {
+    /// nil: our node.
+    let release: EtcdRelease?
+    let scratch: Scratch
+    let client: EtcdClient
+    private let ports: [Int]
+    private var process: ChildProcess?
+
+    var directory: String { scratch.file("data") }
+    var database: String { directory + (release == nil ? "/member/store/0000000000000001.lmdb" : "/member/snap/db") }
+    var segment: String {
+        let name = release == nil ? "log/wal-0000000000000001.log" : "wal/0000000000000000-0000000000000000.wal"
+        return directory + "/member/" + name
+    }
+
+    init(_ release: EtcdRelease?) throws {
+        self.release = release
+        scratch = try Scratch()
+        ports = try TestPorts.free(2)
+        client = try EtcdClient(endpoints: ["127.0.0.1:\(ports[0])"])
+    }
+
+    private var identity: [String] {
+        let peer = "http://127.0.0.1:\(ports[1])"
+        return ["--name", "n1", "--initial-cluster", "n1=\(peer)", "--initial-advertise-peer-urls", peer]
+    }
+
+    /// - Returns: false if it has ended instead of serving.
+    @discardableResult
+    func start(in directory: String? = nil) async throws -> Bool {
+        let url = "http://127.0.0.1:\(ports[0])"
+        let flags = [
+            "--data-dir", directory ?? self.directory, "--listen-client-urls", url, "--advertise-client-urls", url,
+            "--listen-peer-urls", "http://127.0.0.1:\(ports[1])", "--snapshot-count", "100",
+        ]
+        let program = try release.map { [try $0.server(), "--unsafe-no-fsync"] } ?? [quarterdeck, "serve"]
+        let started = try ChildProcess(program + flags + identity, in: scratch)
+        process = started
+        try await eventually("a start or an end", seconds: 120) {
+            guard started.status == nil else { return true }
+            return (try? await client.range(RangeQuery(.single(Key("x"))), options: .init(timeout: .seconds(1)))) != nil
+        }
+        return started.status == nil
+    }
+
+    func kill() async throws { try await process?.killNow() }
+
+    func keys() async throws -> [KeyValue] { try await client.range(RangeQuery(.from(Key([0])))).kvs }
+
+    /// Guarded writes that succeed and fail, deletions, leases, and a compaction.
+    func work(_ steps: Range<Int>) async throws {
+        var generator = SeededGenerator(seed: UInt64(steps.lowerBound))
+        for step in steps {
+            let key = "/app/\(Int.random(in: 0..<200, using: &generator))"
+            let value = "value \(step) " + String(repeating: "x", count: step % 31 == 0 ? 6_000 : 300)
+            switch step % 20 {
+            case 0: _ = try await client.grantLease(ttlSeconds: 900, id: LeaseID(Int64(step + 1)))
+            case 1, 2: try await client.put(key, value, lease: LeaseID(Int64(step - step % 20 + 1)))
+            case 3 where step % 40 == 23: _ = try await client.revokeLease(LeaseID(Int64(step - 2)))
+            case 4: _ = try? await client.put(key, value, lease: LeaseID(-5))
+            case 5: try await client.delete(key)
+            case 6 where step % 200 == 106:
+                let revision = try await client.put(key, value).header.revision
+                _ = try await client.compact(Revision(revision.rawValue - 20), isPhysical: true)
+            default:
+                let seen = step % 7 == 0 ? Revision(1) : try await client.get(key)?.modRevision ?? .zero
+                let unchanged = Comparison(key, .equal, .modRevision(seen))
+                try await client.txn(Transaction(if: [unchanged], then: [.put(PutCommand(key, value))]))
+            }
+        }
+    }
+
+    /// Waits until etcd's database has every write.
+    func committedDatabase() async throws -> Data {
+        let revision = try await client.put("mark", "1").header.revision
+        try await eventually("a commit") { (try? SnapshotSummary.read(database).revision) == revision }
+        return try Data(contentsOf: URL(fileURLWithPath: database))
+    }
+
+    func edit(_ path: String, _ change: (inout Data) -> Void) throws {
+        var bytes = try Data(contentsOf: URL(fileURLWithPath: path))
+        change(&bytes)
+        try bytes.write(to: URL(fileURLWithPath: path))
+    }
+
+    /// The log then cannot replace the database, as in any member that has run for a while.
+    func loseFirstEntries() throws { try edit(segment) { $0.resetBytes(in: 512..<2_048) } }
+
+    func run(_ command: [String]) async throws -> (status: Int32, text: String) {
+        let process = try ChildProcess(command, environment: ["ETCDCTL_API": "3"], in: scratch)
+        return (try await process.exit(seconds: 120), process.output + process.errors)
+    }
+
+    /// Rescues the directory, and starts the same engine from the result.
+    func rescueAndStart() async throws -> (status: Int32, text: String) {
+        let (file, restored) = (scratch.file("rescued.db"), scratch.file("restored"))
+        let files = try [database, segment].map { try Data(contentsOf: URL(fileURLWithPath: $0)) }
+        let result = try await run([quarterdeck, "snapshot", "rescue", directory, file])
+        let isUnchanged = try [database, segment].map { try Data(contentsOf: URL(fileURLWithPath: $0)) } == files
+        #expect(isUnchanged)
+        let tool = try release.map { try $0 == .v3_4 ? $0.etcdctl() : EtcdTools.path("etcdutl") } ?? quarterdeck
+        let restore = try await run([tool, "snapshot", "restore", file, "--data-dir", restored] + identity)
+        try #require(restore.status == 0, "\(restore.text)\n\(result.text)")
+        try #require(try await start(in: restored))
+        return result
+    }
+}
+
+private func withMember(_ release: EtcdRelease?, _ body: (LoneMember) async throws -> Void) async throws {
+    let member = try LoneMember(release)
+    var failure: (any Error)?
+    do {
+        try #require(try await member.start())
+        try await body(member)
+    } catch {
+        failure = error
+    }
+    await member.client.close()
+    try await member.kill()
+    if let failure { throw failure }
+}
+
+extension Integration {
+    @Suite(.serialized, .enabled(if: EtcdTools.isWanted, EtcdTools.advice)) struct RescueCommandTests {
+        @Test(arguments: [EtcdRelease.v3_5, .v3_4, nil])
+        func theLogAloneBringsBackKeysLeasesAndUsers(_ release: EtcdRelease?) async throws {
+            try await withMember(release) { member in
+                let client = member.client
+                try await member.work(0..<300)
+                for name in ["root", "app"] {
+                    try await client.addUser(name, password: "secret")
+                    try await client.addRole(name)
+                    try await client.grantRole(name, to: name)
+                }
+                try await client.grantPermission(Permission(.readWrite, .prefix(Key("/app/"))), to: "app")
+                try await client.enableAuth()
+                client.logIn(as: "app", password: "secret")
+                try await client.put("/app/allowed", "1")
+                await #expect(throws: (any Error).self) { try await client.put("/denied", "1") }
+                client.logIn(as: "root", password: "secret")
+                let (keys, leases) = (try await member.keys(), Set(try await client.leases()))
+                try await member.kill()
+                try member.edit(member.database) { $0.resetBytes(in: 0..<$0.count) }
+
+                let result = try await member.rescueAndStart()
+                #expect(result.status == 0 && result.text.contains("authentication enabled"), "\(result.text)")
+                client.logIn(as: "root", password: "secret")
+                #expect(try await member.keys() == keys)
+                #expect(Set(try await client.leases()) == leases)
+            }
+        }
+
+        @Test(arguments: [EtcdRelease.v3_5, .v3_4, nil])
+        func aKilledMemberIsComplete(_ release: EtcdRelease?) async throws {
+            try await withMember(release) { member in
+                try await member.work(0..<400)
+                let keys = try await member.keys()
+                try await member.kill()
+                try member.loseFirstEntries()
+                let result = try await member.rescueAndStart()
+                #expect(result.status == 0 && result.text.contains("complete up to revision"), "\(result.text)")
+                #expect(try await member.keys() == keys)
+            }
+        }
+
+        @Test(arguments: EtcdRelease.allCases, [1, 2, 3] as [UInt64])
+        func aTornCommitSurvivesACrashLoop(_ release: EtcdRelease, seed: UInt64) async throws {
+            try await withMember(release) { member in
+                try await member.work(0..<380)
+                let before = try await member.committedDatabase()
+                let puts = (0..<30).map { Transaction.Operation.put(PutCommand("/last/\($0)", "\($0)")) }
+                try await member.client.txn(Transaction(then: puts))
+                _ = try await member.committedDatabase()
+                let keys = try await member.keys()
+                try await member.kill()
+                var generator = SeededGenerator(seed: seed)
+                try member.edit(member.database) { bytes in
+                    for start in stride(from: 8_192, to: before.count, by: 4_096) where Bool.random(using: &generator) {
+                        bytes[start..<start + 4_096] = before[start..<start + 4_096]
+                    }
+                }
+                for _ in 0..<3 {
+                    try await member.start()
+                    try await member.kill()
+                }
+                try member.loseFirstEntries()
+
+                let result = try await member.rescueAndStart()
+                let found = try await member.keys()
+                let right = keys.count { key in found.contains { $0.key == key.key && $0.value == key.value } }
+                #expect(result.status == 1 ? right * 100 >= keys.count * 99 : found == keys, "\(result.text)")
+            }
+        }
+
+        @Test func everyDeadEndLeadsToTheRescue() async throws {
+            try await withMember(.v3_5) { member in
+                let (directory, file) = (member.directory, member.scratch.file("rescued.db"))
+                func expect(_ arguments: [String], _ status: Int32, _ text: String) async throws {
+                    let result = try await member.run([quarterdeck] + arguments)
+                    #expect(result.status == status && result.text.contains(text), "\(arguments): \(result)")
+                }
+                let old = try await member.committedDatabase()
+                try await member.work(0..<40)
+                try await expect(["snapshot", "rescue", directory, file], 2, "a running server holds")
+                try await member.kill()
+                try member.edit(member.database) { $0 = old }
+
+                let restore = [
+                    "snapshot", "restore", member.database, "--skip-hash-check", "--data-dir", file + ".etcd",
+                ]
+                try await expect(restore, 1, "is behind the member's log")
+                try await expect(["check", directory], 2, "quarterdeck snapshot rescue")
+                try await expect(["serve", "--data-dir", directory], 1, "quarterdeck snapshot rescue")
+                try await expect(["snapshot", "rescue", directory, directory + "/x.db"], 2, "inside of the member's")
+                try await expect(["snapshot", "rescue", member.database, file, "-w", "json"], 0, "\"complete\":true")
+                try await expect(["snapshot", "rescue", directory, file], 2, "exists already")
+
+                try FileManager.default.removeItem(atPath: member.segment)
+                try member.edit(member.database) { $0.resetBytes(in: 0..<64) }
+                try await expect(restore, 1, "contradicts itself")
+                let console = try PseudoTerminal([quarterdeck, "open", directory])
+                try console.wait(for: "Partial: lost revisions", seconds: 60)
+            }
+        }
+    }
+}
