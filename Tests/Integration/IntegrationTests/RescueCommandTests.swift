@@ -7,7 +7,7 @@ import Testing
 
 @testable import QuarterdeckTestProgram
 
-/// One member of etcd or of Quarterdeck. What it served before it was killed is the judge of a rescue.
+/// One member of etcd or of Quarterdeck. A rescue must return the keys that it served before it was killed.
 private final class LoneMember {
     /// nil: our node.
     let release: EtcdRelease?
@@ -98,7 +98,8 @@ private final class LoneMember {
 
     func run(_ command: [String]) async throws -> (status: Int32, text: String) {
         let process = try ChildProcess(command, environment: ["ETCDCTL_API": "3"], in: scratch)
-        return (try await process.exit(seconds: 120), process.output + process.errors)
+        let status = try await process.exit(seconds: 120)
+        return (status, process.output + process.errors)
     }
 
     /// Rescues the directory, and starts the same engine from the result.
@@ -148,7 +149,8 @@ extension Integration {
                 try await client.put("/app/allowed", "1")
                 await #expect(throws: (any Error).self) { try await client.put("/denied", "1") }
                 client.logIn(as: "root", password: "secret")
-                let (keys, leases) = (try await member.keys(), Set(try await client.leases()))
+                let keys = try await member.keys()
+                let leases = Set(try await client.leases())
                 try await member.kill()
                 try member.edit(member.database) { $0.resetBytes(in: 0..<$0.count) }
 

@@ -117,12 +117,7 @@ let engines = [MemberDirectory.Engine.etcd, .quarterdeck]
         let member = try StoppedMember(engine, workload.commands, logStart: 300)
         let oldest = try #require(
             workload.keys.values.filter { $0.value.count < 300 }.min { $0.revision < $1.revision })
-        try member.edit(member.database) { bytes in
-            while let place = bytes.firstRange(of: oldest.value)?.lowerBound {
-                let page = place / 4_096 * 4_096
-                bytes.replaceSubrange(page..<page + 4_096, with: repeatElement(0, count: 4_096))
-            }
-        }
+        try member.wipePages(with: oldest.value)
         let result = try member.rescue()
         let lost = try #require(result.report.notice.lost.first)
         #expect(lost.from.rawValue <= oldest.revision && lost.to?.rawValue ?? 0 >= oldest.revision)
@@ -130,6 +125,15 @@ let engines = [MemberDirectory.Engine.etcd, .quarterdeck]
         #expect(result.doubtful.isSuperset(of: wrong) && result.doubtful.count < workload.keys.count / 2)
         let right = result.keys.count { $0.value.value == workload.keys[$0.key]?.value }
         #expect(right > workload.keys.count * 3 / 4)
+    }
+
+    @Test(arguments: engines) func theLogFillsAHoleBelowTheCompaction(_ engine: MemberDirectory.Engine) throws {
+        let member = try StoppedMember(engine, workload.commands, logStart: 20)
+        let old = workload.keys.values.filter { $0.value.count < 300 && (120..<200).contains($0.revision) }
+        let lost = try #require(old.min { $0.revision < $1.revision })
+        try member.wipePages(with: lost.value)
+        let result = try member.rescue()
+        #expect(result.keys.mapValues(\.value) == workload.keys.mapValues(\.value) && !result.report.notice.isComplete)
     }
 
     @Test(arguments: engines) func uncommittedEntriesAreCountedApart(_ engine: MemberDirectory.Engine) throws {

@@ -92,6 +92,16 @@ final class StoppedMember {
         }
     }
 
+    /// Overwrites the pages of the database in which this value begins.
+    func wipePages(with value: [UInt8]) throws {
+        try edit(database) { bytes in
+            while let place = Data(bytes).range(of: Data(value))?.lowerBound {
+                let page = place / 4_096 * 4_096
+                bytes.replaceSubrange(page..<page + 4_096, with: repeatElement(0, count: 4_096))
+            }
+        }
+    }
+
     struct Result {
         var report: RescueReport
         /// As the saved snapshot has them.

@@ -4,7 +4,7 @@ import QuarterdeckPlatform
 import Replica
 import Store
 
-/// What a rescue has found, and how far it can be trusted. Each doubt is a problem, and any problem makes it partial.
+/// The findings of a rescue, and how far they can be trusted. Each doubt is a problem, which makes it partial.
 package struct RescueReport: Sendable {
     package enum Authentication: String, Sendable {
         case enabled, disabled
@@ -115,6 +115,7 @@ package struct RescueReport: Sendable {
         } else if start.isPatched {
             problem("Pages of the database are lost. Loose pages fill in: keys may be missing, and deleted ones back.")
         }
+        notice.doubts.keys.formUnion(start.patch.map(\.key))
         for range in start.lost {
             notice.lost.append(.init(from: range.lowerBound, to: range.upperBound))
             // A finished compaction leaves one record of each key, so a loss there does not hide a later change.

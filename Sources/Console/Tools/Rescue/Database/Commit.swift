@@ -29,7 +29,7 @@ struct Commit {
     private var roots: [Table: TableRoot] = [:]
 
     static let authTables: [Table: AuthTable] = [.auth: .settings, .authUsers: .users, .authRoles: .roles]
-    /// The tables besides the keys that decide what an entry does.
+    /// These tables decide, together with the keys, what an entry does.
     static let ruleTables: [Table] = [.lease, .alarm, .auth, .authUsers, .authRoles]
 
     var revision: Revision { max(newest, compacted) }
@@ -41,7 +41,7 @@ struct Commit {
     /// The state of a new member.
     init() {}
 
-    /// Stands in when no root is left. Without a compaction in the log, the last gap before the log is taken for it.
+    /// Stands in when no root is left. Without a compaction in the log, the last gap before the log counts as one.
     init(withoutRootIn scan: DatabaseScan, _ survey: LogSurvey) {
         damagedTables = Set(Self.ruleTables)
         holes = [Revision.first...Revision.limit]

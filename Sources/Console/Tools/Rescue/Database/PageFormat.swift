@@ -15,7 +15,7 @@ protocol PageFormat {
 
     func leaf(_ page: UInt64) -> Leaf?
     func branch(_ page: UInt64) -> [Branch]?
-    /// nil if the value is damaged, as far as the format can tell.
+    /// nil if the value is cut off, or fails the checksum that the format has.
     func value(of cell: Leaf.Cell, in table: Table) -> [UInt8]?
 }
 

@@ -96,7 +96,7 @@ package struct MemberDirectory: Sendable {
 
     /// The absolute path. A link to a file keeps its name, since a member may have its database on another disk.
     private static func resolved(_ path: String) throws(SnapshotError) -> String {
-        guard access(path, F_OK) == 0 else { throw .cannotRead(path, errno) }
+        guard access(path, isDirectory(path) ? X_OK : F_OK) == 0 else { throw .cannotRead(path, errno) }
         let folder = isDirectory(path) ? path : path.parentFolder.isEmpty ? "." : path.parentFolder
         guard let real = realpath(folder, nil) else { throw .cannotRead(path, errno) }
         defer { free(real) }

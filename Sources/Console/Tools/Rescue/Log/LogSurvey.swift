@@ -10,8 +10,8 @@ struct LogSurvey {
         var index: LogIndex
         var id: Record.ID
         var revision: Revision
-        /// The number of entries before it that can make a revision.
-        fileprivate var writes: Int
+        /// The number of writes and revocations in the survey up to this one.
+        var writes: Int
     }
 
     /// The survey covers the entries behind this one. None of them is missing.

@@ -60,9 +60,12 @@ final class Replay {
         configuration = Configuration(
             voters: members.filter { !$0.isLearner }.map(\.id), learners: members.filter(\.isLearner).map(\.id))
         tables = try RescuedTables(start, plan.scan, spool, meter)
+        try tables.insert(start.patch.enumerated().lazy.compactMap { $1.row(number: $0, plan.log) })
         tables.step = "indexing the keys"
         replica = try Replica(replayingOn: tables)
     }
+
+    func hasLease(_ lease: LeaseID) -> Bool { replica.replayedLeases.contains(lease) }
 
     func run(_ meter: Meter) throws {
         let first = min(start.index, start.commit.applied.index)

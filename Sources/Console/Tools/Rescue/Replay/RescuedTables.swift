@@ -53,6 +53,12 @@ final class RescuedTables: Backend, BackendReader, @unchecked Sendable {
         isRemoved.append(false)
     }
 
+    /// Adds rows at any place in the key table. Call it before a store loads the tables.
+    func insert(_ rows: some Sequence<Commit.Row>) throws(BackendError) {
+        for row in rows { try add(row.key, row.value) }
+        if !made.isEmpty { ids = ids.sorted { self[$0].position < self[$1].position } }
+    }
+
     func key(of id: Record.ID) throws -> [UInt8] { try decodeKeyValue(bytes(of: id)).key }
 
     private func bytes(of id: Record.ID) throws(BackendError) -> [UInt8] {

@@ -81,7 +81,7 @@ struct StartAudit {
 }
 
 extension Compare {
-    fileprivate func requiresAbsence(of key: [UInt8]) -> Bool {
+    func requiresAbsence(of key: [UInt8]) -> Bool {
         self.key == key && rangeEnd.isEmpty && result == .equal
             && [.version, .createRevision, .modRevision].contains(target)
             && [.none, .version(0), .createRevision(0), .modRevision(0)].contains(operand)

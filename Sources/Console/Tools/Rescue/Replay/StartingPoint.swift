@@ -15,6 +15,9 @@ struct StartingPoint {
     /// The tree has holes, or loose pages have added to it.
     private(set) var isPatched = false
 
+    /// Changes in `lost` that the log still has.
+    var patch: [LogPatch.Change] = []
+
     /// For a lease whose record is lost. It is long enough for its owner to come back.
     static let unknownLeaseSeconds: Int64 = 3_600
 

@@ -27,7 +27,11 @@ struct Trial {
             guard differs, isShorter || isExplained, plan.isNewestSound else { return trial }
             if !isExplained { isContradicted = true }
         }
-        var trial = try Trial(try replay(plan.lastResort()), plan, meter)
+        var start = plan.lastResort()
+        if start.lost.contains(where: { $0.lowerBound <= start.commit.compacted }) {
+            start.patch = try LogPatch.changes(before: replay(start), plan)
+        }
+        var trial = try Trial(try replay(start), plan, meter)
         trial.followsContradiction = isContradicted
         return trial
     }

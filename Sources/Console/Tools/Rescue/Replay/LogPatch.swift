@@ -1,0 +1,125 @@
+import Base
+import QuarterdeckAuth
+import Store
+
+/// Fills the holes below the compaction from the log. A replay cannot, because the state before those entries is gone.
+/// So this follows each key by itself, and takes the revisions of the entries from the anchors around them.
+struct LogPatch {
+    /// The last change of a key that the starting point lacks. It is a guess.
+    struct Change {
+        var key: [UInt8]
+        /// The entry with its put. nil: the key was deleted.
+        var index: LogIndex?
+        /// It has one of these revisions.
+        var revisions: ClosedRange<Revision>
+    }
+
+    private let replay: Replay
+    private let snapshot: StoreSnapshot
+    private var changes: [[UInt8]: Change] = [:]
+    /// The pages had the records of these changes. If the starting point does not, a compaction has removed them.
+    private var anchored: Set<LogIndex> = []
+    private var deletedRanges = KeyRangeSet()
+
+    /// - Parameter replay: has not run.
+    static func changes(before replay: Replay, _ plan: RescuePlan) throws -> [Change] {
+        var patch = LogPatch(replay: replay, snapshot: replay.store.snapshot())
+        var anchors = plan.survey.anchors[...]
+        var previous: LogSurvey.Anchor?
+        var writes = 0
+        for index in plan.log.indexes(after: plan.survey.start).prefix(while: { $0 <= replay.start.index }) {
+            guard let request = plan.log.request(at: index) else { continue }
+            if case .revoke = request.effect { writes += 1 }
+            guard case .write(let write) = request.effect else { continue }
+            writes += 1
+            while let anchor = anchors.first, anchor.index < index { previous = anchors.removeFirst() }
+            guard let next = anchors.first, let revisions = revisions(of: writes, previous, next) else { continue }
+            guard revisions.lowerBound <= replay.start.commit.compacted else { break }
+            if next.index == index { patch.anchored.insert(index) }
+            try patch.take(write, by: request.command?.caller, at: index, revisions)
+        }
+        return try patch.changes.values.filter(patch.isNeeded).sorted { Key($0.key) < Key($1.key) }
+    }
+
+    /// Each write makes one revision or none. nil: none is left for this one, so it has failed.
+    private static func revisions(
+        of write: Int, _ previous: LogSurvey.Anchor?, _ next: LogSurvey.Anchor
+    ) -> ClosedRange<Revision>? {
+        guard write < next.writes else { return next.revision...next.revision }
+        let before = previous?.revision ?? .first
+        let lowest = max(before.next, Revision(next.revision.rawValue - Int64(next.writes - write)))
+        let reached = previous.map { Revision(before.rawValue + Int64(write - $0.writes)) }
+        let highest = min(next.revision.previous, reached ?? .limit)
+        return lowest <= highest ? lowest...highest : nil
+    }
+
+    private mutating func take(
+        _ write: TxnRequest, by caller: Caller?, at index: LogIndex, _ revisions: ClosedRange<Revision>
+    ) throws {
+        for case .deleteRange(let deletion) in write.operations where !deletion.rangeEnd.isEmpty {
+            deletedRanges.insert(deletion.range)
+        }
+        // A write without a user was made while authentication was off.
+        let isPermitted =
+            caller?.user.isEmpty != false
+            || (try? replay.auth.requirePermission(for: write, by: caller) { _ in [] }) != nil
+        guard try anchored.contains(index) || isPermitted && write.compare.allSatisfy(holds) else { return }
+        for operation in write.success {
+            var change = Change(key: [], index: nil, revisions: revisions)
+            switch operation {
+            case .put(let put) where put.lease == .none || replay.hasLease(put.lease):
+                (change.key, change.index) = (put.key, index)
+            // Its lease has ended since.
+            case .put(let put) where replay.tables.scan.leases.contains(put.lease): change.key = put.key
+            case .deleteRange(let deletion) where deletion.rangeEnd.isEmpty: change.key = deletion.key
+            default: continue
+            }
+            if try storedRevision(of: change.key) ?? .zero < revisions.lowerBound { changes[change.key] = change }
+        }
+    }
+
+    /// Knows the two guards that most clients use: a key is absent, or has not changed.
+    private func holds(_ compare: Compare) throws -> Bool {
+        let change = changes[compare.key]
+        let stored = try storedRevision(of: compare.key)
+        if compare.requiresAbsence(of: compare.key) { return change.map { $0.index == nil } ?? (stored == nil) }
+        guard compare.target == .modRevision, compare.result == .equal, compare.rangeEnd.isEmpty,
+            case .modRevision(let seen) = compare.operand
+        else { return false }
+        if let change { return change.index != nil && change.revisions.contains(Revision(seen)) }
+        return stored == Revision(seen) || stored ?? .zero < Revision(seen) && isLost(Revision(seen)...Revision(seen))
+    }
+
+    private func isNeeded(_ change: Change) throws -> Bool {
+        guard let index = change.index else {
+            return try storedRevision(of: change.key).map { isLost($0...$0) } == true
+        }
+        return isLost(change.revisions) && !anchored.contains(index) && !deletedRanges.contains(change.key)
+    }
+
+    private func isLost(_ revisions: ClosedRange<Revision>) -> Bool {
+        replay.start.lost.contains { $0.overlaps(revisions) }
+    }
+
+    /// As of the compaction.
+    private func storedRevision(of key: [UInt8]) throws -> Revision? {
+        let request = RangeRequest(key: key, revision: replay.start.commit.compacted, keysOnly: true)
+        return key.isEmpty ? nil : try snapshot.range(request, reader: replay.tables).kvs.keyValues.first?.modRevision
+    }
+}
+
+extension LogPatch.Change {
+    /// A row of the key table. Its place in the revision is one that no transaction reaches.
+    /// - Parameter number: differs for each change.
+    func row(number: Int, _ log: SalvagedLog) -> Commit.Row? {
+        let revision = revisions.lowerBound
+        let place = Table.revisionKey(main: revision.rawValue, sub: 1 << 30 + UInt32(number), isTombstone: index == nil)
+        guard let index else { return (place, KeyValue(key: key).encoded()) }
+        guard case .write(let write) = log.request(at: index)?.effect,
+            let put = write.puts.first(where: { $0.key == key }), !put.ignoreValue
+        else { return nil }
+        let value = encodeKeyValue(
+            key: key, createRevision: revision, modRevision: revision, version: 1, value: put.value, lease: put.lease)
+        return (place, value)
+    }
+}
