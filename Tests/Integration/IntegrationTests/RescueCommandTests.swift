@@ -204,6 +204,45 @@ extension Integration {
             }
         }
 
+        /// These two releases apply both requests, though the user does not have the right to them.
+        @Test(arguments: EtcdRelease.allCases)
+        func theDatabaseShowsWhichPermissionsTheReleaseChecks(_ release: EtcdRelease) async throws {
+            try await withMember(release) { member in
+                let client = member.client
+                try await member.work(0..<40)
+                for name in ["root", "app"] { try await client.addUser(name, password: "secret") }
+                try await client.addRole("root")
+                try await client.grantRole("root", to: "root")
+                try await client.enableAuth()
+                client.logIn(as: "root", password: "secret")
+                try await client.put("/kept", "1")
+                let alarm = Alarm(member: try await client.members().members[0].id, kind: .noSpace)
+                _ = try await client.raise(alarm)
+                client.logIn(as: "app", password: "secret")
+                try await client.delete("/kept")
+                client.logIn(as: "root", password: "secret")
+                _ = try await client.disarm(alarm)
+                client.logIn(as: "app", password: "secret")
+                try await client.txn(
+                    Transaction(then: [.transaction(Transaction(then: [.put(PutCommand("/n", "1"))]))]))
+                client.logIn(as: "root", password: "secret")
+                _ = try await member.committedDatabase()
+                let keys = try await member.keys()
+                try await member.kill()
+                // Without its root, the tree is of no use but as evidence.
+                try member.edit(member.database) { bytes in
+                    while let name = bytes.range(of: Data("consistent_index".utf8)) {
+                        bytes.resetBytes(in: name.lowerBound / 4_096 * 4_096..<name.upperBound)
+                    }
+                }
+
+                let result = try await member.rescueAndStart()
+                #expect(result.status == 0, "\(result.text)")
+                client.logIn(as: "root", password: "secret")
+                #expect(try await member.keys() == keys)
+            }
+        }
+
         @Test func everyDeadEndLeadsToTheRescue() async throws {
             try await withMember(.v3_5) { member in
                 let (directory, file) = (member.directory, member.scratch.file("rescued.db"))

@@ -136,6 +136,28 @@ let engines = [MemberDirectory.Engine.etcd, .quarterdeck]
         #expect(result.keys.mapValues(\.value) == workload.keys.mapValues(\.value) && !result.report.notice.isComplete)
     }
 
+    @Test(arguments: engines) func aReadOfARevisionThatIsCompactedLaterHasSucceeded(_ engine: MemberDirectory.Engine)
+        throws
+    {
+        var work = Workload(seed: 1, count: 290)
+        let old = RangeRequest(key: [1], revision: Revision(work.revision - 60))
+        work.add(.txn, TxnRequest(success: [.range(old), .put(PutRequest(key: [1], value: [2]))]).encode)
+        work.add(.compaction, CompactionRequest(revision: Revision(work.revision - 30)).encode)
+        for number in 0..<30 as Range<UInt8> { work.add(.put, PutRequest(key: [2, number], value: [number]).encode) }
+        let result = try StoppedMember(engine, work.commands, logStart: 200).rescue()
+        #expect(result.report.notice.problems == [] && result.keys[[1]]?.revision == work.revision + 1)
+    }
+
+    @Test(arguments: engines) func aHoleBeforeAnAlarmDoesNotCostTheLaterKeys(_ engine: MemberDirectory.Engine) throws {
+        var work = workload
+        work.add(.alarm) { body in [1, 2, 3].forEach { body.writeField($0, UInt64(1)) } }
+        let member = try StoppedMember(engine, work.commands, logStart: 200, unapplied: 0)
+        try member.wipePages(with: Array(try text(from: 330).utf8))
+        let result = try member.rescue()
+        #expect(result.report.notice.revision.rawValue == workload.revision && !result.report.notice.isComplete)
+        #expect(result.keys.mapValues(\.value) == workload.keys.mapValues(\.value))
+    }
+
     @Test(arguments: engines) func uncommittedEntriesAreCountedApart(_ engine: MemberDirectory.Engine) throws {
         let result = try StoppedMember(engine, workload.commands, logStart: 200, voters: 3).rescue()
         let committed = Workload(seed: 1, count: 380).keys

@@ -20,19 +20,15 @@ package final class Rescue {
     package init(
         _ directory: MemberDirectory, scratchFolder: String, progress: @escaping (SnapshotProgress) -> Void = { _ in }
     ) throws {
-        let meter = Meter(progress)
-        let log = try SalvagedLog.read(directory, meter)
-        let plan = try Self.plan(directory, log, meter)
-        let trial = try Trial.best(
-            of: plan, replay: { try Replay($0, plan, engine: directory.engine, Spool(in: scratchFolder), meter) }, meter
-        )
+        let plan = try Self.plan(directory, scratchFolder: scratchFolder, Meter(progress))
+        let trial = try Trial.best(of: plan)
         let replay = trial.replay
         tables = replay.tables
         report = try RescueReport(directory, plan, trial)
         if report.authentication == .lost { try replay.disableAuthentication() }
         try replay.compact()
         var store = replay.store
-        if !trial.later.isEmpty, replay.firstGuess == nil {
+        if trial.endsBeforeRecords {
             for id in trial.later
             where id == trial.later.lowerBound || plan.scan[id - 1].position != plan.scan[id].position {
                 tables.append(id)
@@ -51,7 +47,11 @@ package final class Rescue {
     }
 
     /// A follower may have a database from its leader beside its own. The one that reaches furthest counts.
-    private static func plan(_ directory: MemberDirectory, _ log: SalvagedLog, _ meter: Meter) throws -> RescuePlan {
+    private static func plan(_ directory: MemberDirectory, scratchFolder: String, _ meter: Meter) throws -> RescuePlan {
+        let log = try SalvagedLog.read(directory, meter)
+        func plan(_ scan: DatabaseScan) -> RescuePlan {
+            RescuePlan(scan, log, directory.engine, scratchFolder: scratchFolder, meter)
+        }
         func rank(_ plan: RescuePlan) -> (Int, Revision, LogIndex) {
             let isUsable = plan.isNewestSound && log.last > .zero && log.continues(plan.newest.applied.index)
             return (isUsable ? 1 : 0, plan.scan.records.last?.position.revision ?? .zero, plan.newest.applied.index)
@@ -60,10 +60,10 @@ package final class Rescue {
         for path in directory.databases {
             let file = try SourceFile(path)
             let pages: any PageFormat = directory.engine == .etcd ? BoltPages(file) : LMDBPages(file)
-            let plan = RescuePlan(DatabaseScan(pages, meter), log, meter)
-            if best.map({ rank(plan) > rank($0) }) ?? true { best = plan }
+            let next = plan(DatabaseScan(pages, meter))
+            if best.map({ rank(next) > rank($0) }) ?? true { best = next }
         }
-        return best ?? RescuePlan(DatabaseScan(), log, meter)
+        return best ?? plan(DatabaseScan())
     }
 
     /// Writes a snapshot that etcdutl restores into an empty file.

@@ -41,6 +41,7 @@ package struct RescueReport: Sendable {
         judgeStart(plan, replay)
         try judgeContradictions(plan, trial)
         try judgeReplay(plan, replay)
+        try judgeOpenCases(plan, trial)
         judgeEnd(directory, plan, trial)
         judgeUsers(replay)
         if engine == .etcd, !replay.start.ids.isEmpty {
@@ -142,6 +143,10 @@ package struct RescueReport: Sendable {
             problem("The log does not lead to this database. One of them may belong to another member or time.")
             notice.doubts.insert(.first ... .limit)
         }
+        if replay.firstGuess != nil {
+            // The guess has missed these changes.
+            for id in trial.conflicts + trial.later { notice.doubts.keys.insert(try tables.key(of: id)) }
+        }
         guard let first = trial.conflicts.first.map({ tables[$0].position.revision }), replay.firstGuess == nil else {
             return
         }
@@ -164,16 +169,6 @@ package struct RescueReport: Sendable {
             notice.lost.append(.init(from: min(revision.next, replay.firstGuess ?? .limit), to: nil))
         }
         try doubtGuesses(of: replay)
-        // If the database agrees with a later revision, the member has refused the entry too.
-        let open = replay.openCases.filter {
-            $0.revision >= replay.tables.confirmedThrough
-                && ($0.index > plan.newest.applied.index || !plan.isNewestSound)
-        }
-        if let first = open.first {
-            problem("Entry \(Format.count(first.index.rawValue)) was refused, but some releases of etcd apply it.")
-            notice.doubts.keys.formUnion(open.flatMap(\.keys))
-            try doubtChanges(from: first.revision.next, in: replay.tables)
-        }
         guard !isOnlyVoter else { return }
         notes.append("Other members may have later writes than this one.")
         if plan.log.mayBeReplacedThrough > max(replay.start.index, plan.newest.applied.index) {
@@ -189,12 +184,28 @@ package struct RescueReport: Sendable {
         try doubtChanges(from: first, in: replay.tables)
     }
 
+    /// If the database agrees with a later revision, an entry has gone as in the replay.
+    private mutating func judgeOpenCases(_ plan: RescuePlan, _ trial: Trial) throws {
+        let tables = trial.replay.tables
+        let open = trial.replay.openCases.filter {
+            (trial.isReleaseOpen || $0.leniency.isEmpty) && $0.revision >= tables.confirmedThrough
+                && ($0.index > plan.newest.applied.index || !plan.isNewestSound)
+        }
+        guard let first = open.first else { return }
+        problem(
+            "Some releases of etcd refuse entry \(Format.count(first.index.rawValue)) and others apply it. "
+                + "The files do not show which one ran: check the doubtful keys.")
+        notice.doubts.keys.formUnion(open.flatMap(\.keys) + trial.keysOfOtherReleases)
+        try doubtChanges(from: first.revision.next, in: tables)
+    }
+
     private mutating func judgeEnd(_ directory: MemberDirectory, _ plan: RescuePlan, _ trial: Trial) {
         let (log, applied) = (plan.log, plan.newest.applied.index)
         if log.files.isEmpty {
             problem(
                 "The log is missing, and with it the last writes. If it is elsewhere, name its folder with --wal-dir.")
-        } else if log.isEndLost || max(log.last, applied) < log.reach || log.reach < applied || !trial.later.isEmpty {
+        } else if log.isEndLost || max(log.last, applied) < log.reach || log.reach < applied || trial.endsBeforeRecords
+        {
             problem("The end of the log is torn or lost. Writes that were acknowledged there may be missing.")
         } else {
             return
@@ -217,21 +228,8 @@ package struct RescueReport: Sendable {
             problem(
                 "Users and roles are lost, so AUTHENTICATION IS OFF. If it was on, set it up before clients connect.")
         }
-        if (try? replay.tables.hasAlarm) == true {
+        if (try? replay.tables.hasAlarm()) == true {
             notes.append("An alarm is active. After the restore, `etcdctl alarm list` shows it.")
-        }
-    }
-}
-
-extension RescuedTables {
-    fileprivate var hasAlarm: Bool {
-        get throws {
-            var isFound = false
-            try scan(.alarm, from: []) { _, _ in
-                isFound = true
-                return false
-            }
-            return isFound
         }
     }
 }

@@ -32,6 +32,8 @@ struct Commit {
     /// These tables decide, together with the keys, what an entry does.
     static let ruleTables: [Table] = [.lease, .alarm, .auth, .authUsers, .authRoles]
 
+    /// etcd writes it from 3.6 on.
+    var hasStorageVersion: Bool { tables[.meta]?.contains { $0.key == MetaKey.storageVersion } == true }
     var revision: Revision { max(newest, compacted) }
     var members: [Member] {
         let list = (tables[.members] ?? []).map { [UInt8(ascii: "[")] + $0.value + [UInt8(ascii: "]")] }
@@ -48,7 +50,8 @@ struct Commit {
         let last = scan.records.last?.position.revision ?? .zero
         let firstLogged = survey.anchors.first?.revision ?? .limit
         let gap = scan.records.lazy.map(\.position).gaps(above: .zero).last { $0.upperBound < firstLogged }
-        compacted = max(.zero, survey.compactions.filter { $0 <= last }.max() ?? gap?.upperBound ?? .zero)
+        compacted = max(
+            .zero, survey.compactions.map(\.revision).filter { $0 <= last }.max() ?? gap?.upperBound ?? .zero)
     }
 
     /// Reads the list of tables and the table `meta`. `loadTables` reads the rest.

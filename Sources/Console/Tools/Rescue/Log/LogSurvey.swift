@@ -19,7 +19,7 @@ struct LogSurvey {
     let end: LogIndex
     /// By index.
     private(set) var anchors: [Anchor] = []
-    private(set) var compactions: [Revision] = []
+    private(set) var compactions: [(index: LogIndex, revision: Revision)] = []
     private var ruleChanges: [LogIndex] = []
     private var leaseEvents: [(index: LogIndex, lease: LeaseID, isGrant: Bool)] = []
 
@@ -51,7 +51,7 @@ struct LogSurvey {
                 writes += 1
                 leaseEvents.append((index, lease, false))
             case .rules, nil: ruleChanges.append(index)
-            case .compaction(let revision): compactions.append(revision)
+            case .compaction(let revision): compactions.append((index, revision))
             case .members, .nothing: break
             }
         }

@@ -2,8 +2,8 @@ import Base
 import QuarterdeckAuth
 import Store
 
-/// Fills the holes below the compaction from the log. A replay cannot, because the state before those entries is gone.
-/// So this follows each key by itself, and takes the revisions of the entries from the anchors around them.
+/// Fills the holes of a starting point from the log. A replay cannot pass a compaction or a change of users, because the
+/// state before it is gone. So this follows each key by itself, and takes the revisions of the entries from the anchors around them.
 struct LogPatch {
     /// The last change of a key that the starting point lacks. It is a guess.
     struct Change {
@@ -19,7 +19,6 @@ struct LogPatch {
     private var changes: [[UInt8]: Change] = [:]
     /// The pages had the records of these changes. If the starting point does not, a compaction has removed them.
     private var anchored: Set<LogIndex> = []
-    private var deletedRanges = KeyRangeSet()
 
     /// - Parameter replay: has not run.
     static func changes(before replay: Replay, _ plan: RescuePlan) throws -> [Change] {
@@ -34,10 +33,10 @@ struct LogPatch {
             writes += 1
             while let anchor = anchors.first, anchor.index < index { previous = anchors.removeFirst() }
             guard let next = anchors.first, let revisions = revisions(of: writes, previous, next) else { continue }
-            guard revisions.lowerBound <= replay.start.commit.compacted else { break }
             if next.index == index { patch.anchored.insert(index) }
             try patch.take(write, by: request.command?.caller, at: index, revisions)
         }
+        try patch.deleteKeysWithoutLease()
         return try patch.changes.values.filter(patch.isNeeded).sorted { Key($0.key) < Key($1.key) }
     }
 
@@ -56,13 +55,9 @@ struct LogPatch {
     private mutating func take(
         _ write: TxnRequest, by caller: Caller?, at index: LogIndex, _ revisions: ClosedRange<Revision>
     ) throws {
-        for case .deleteRange(let deletion) in write.operations where !deletion.rangeEnd.isEmpty {
-            deletedRanges.insert(deletion.range)
-        }
-        // A write without a user was made while authentication was off.
-        let isPermitted =
-            caller?.user.isEmpty != false
-            || (try? replay.auth.requirePermission(for: write, by: caller) { _ in [] }) != nil
+        // A write without a user was made while authentication was off. The others are judged by the rights of today.
+        let then = caller.map { Caller(user: $0.user, revision: replay.auth.revision) }
+        let isPermitted = caller?.user.isEmpty != false || replay.auth.permits(write, by: then)
         guard try anchored.contains(index) || isPermitted && write.compare.allSatisfy(holds) else { return }
         for operation in write.success {
             var change = Change(key: [], index: nil, revisions: revisions)
@@ -72,9 +67,34 @@ struct LogPatch {
             // Its lease has ended since.
             case .put(let put) where replay.tables.scan.leases.contains(put.lease): change.key = put.key
             case .deleteRange(let deletion) where deletion.rangeEnd.isEmpty: change.key = deletion.key
+            case .deleteRange(let deletion):
+                try delete(deletion, at: revisions)
+                continue
             default: continue
             }
             if try storedRevision(of: change.key) ?? .zero < revisions.lowerBound { changes[change.key] = change }
+        }
+    }
+
+    private mutating func delete(_ deletion: DeleteRangeRequest, at revisions: ClosedRange<Revision>) throws {
+        let request = RangeRequest(
+            key: deletion.key, rangeEnd: deletion.rangeEnd, keysOnly: true,
+            maxModRevision: revisions.lowerBound.previous)
+        let stored = try snapshot.range(request, reader: replay.tables).kvs.keyValues.map(\.key)
+        for key in stored + changes.keys.filter({ deletion.range.contains(Key($0)) }) {
+            changes[key] = Change(key: key, index: nil, revisions: revisions)
+        }
+    }
+
+    /// The keys of a lease that has ended were deleted with it.
+    private mutating func deleteKeysWithoutLease() throws {
+        var keys: [[UInt8]] = []
+        replay.store.forEachLeasedKey { key, lease in if !replay.hasLease(lease) { keys.append(key.bytes) } }
+        for key in keys where changes[key] == nil {
+            guard let stored = try storedRevision(of: key), let last = replay.start.lost.last?.upperBound,
+                stored <= last
+            else { continue }
+            changes[key] = Change(key: key, index: nil, revisions: stored...last)
         }
     }
 
@@ -92,18 +112,17 @@ struct LogPatch {
 
     private func isNeeded(_ change: Change) throws -> Bool {
         guard let index = change.index else {
-            return try storedRevision(of: change.key).map { isLost($0...$0) } == true
+            return try storedRevision(of: change.key).map { isLost($0...$0) || isLost(change.revisions) } == true
         }
-        return isLost(change.revisions) && !anchored.contains(index) && !deletedRanges.contains(change.key)
+        return isLost(change.revisions) && !anchored.contains(index)
     }
 
     private func isLost(_ revisions: ClosedRange<Revision>) -> Bool {
         replay.start.lost.contains { $0.overlaps(revisions) }
     }
 
-    /// As of the compaction.
     private func storedRevision(of key: [UInt8]) throws -> Revision? {
-        let request = RangeRequest(key: key, revision: replay.start.commit.compacted, keysOnly: true)
+        let request = RangeRequest(key: key, keysOnly: true)
         return key.isEmpty ? nil : try snapshot.range(request, reader: replay.tables).kvs.keyValues.first?.modRevision
     }
 }

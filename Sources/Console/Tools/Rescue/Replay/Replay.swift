@@ -6,12 +6,14 @@ import Store
 
 /// Applies the log to a starting point with our own replica, and notes where the result is not certain.
 final class Replay {
-    /// An entry that we have refused, but the member may have applied.
+    /// An entry that our rules refuse, but that etcd may have applied.
     struct OpenCase {
         var index: LogIndex
         /// The store's revision at that time.
         var revision: Revision
         var keys: [[UInt8]]
+        /// Empty: it does not depend on the release, but on the member and its restarts.
+        var leniency: Leniency
     }
 
     let start: StartingPoint
@@ -21,6 +23,11 @@ final class Replay {
     private let engine: MemberDirectory.Engine
     /// The entries up to here are known to be committed.
     private let committed: LogIndex
+    private let newestIndex: LogIndex
+    private let leniency: Leniency
+    /// False: the release is known to check permissions under an alarm.
+    private let mayBeLenientUnderAlarm: Bool
+    private var hasAlarm: Bool
     private var configuration: Configuration
 
     private(set) var appliedEntries = 0
@@ -31,10 +38,11 @@ final class Replay {
     private(set) var firstGuess: Revision?
     /// The keys that the entries from then on may have written, with the revision before the last of those entries.
     private(set) var guessedKeys: [[UInt8]: Revision] = [:]
-    /// Refusals that depend on etcd's release.
     private(set) var openCases: [OpenCase] = []
-    /// A put was refused for a lease that the starting point may lack by mistake.
-    private(set) var hasMissedLease = false
+    /// A write was refused for a lease or a revision that only the rewind may have taken away.
+    private(set) var mayHaveRefusedWrongly = false
+    /// The revision after the last entry that the newest commit has.
+    private(set) var revisionAtNewest: Revision?
     private(set) var uncommitted: (entries: Int, firstRevision: Revision)?
     /// The last write has named its user, so authentication was enabled.
     private(set) var hasSeenUser = false
@@ -49,19 +57,21 @@ final class Replay {
     var isOnlyVoter: Bool { configuration.voters.count == 1 && !configuration.isJoint }
 
     /// Loads the starting point.
-    init(_ start: StartingPoint, _ plan: RescuePlan, engine: MemberDirectory.Engine, _ spool: Spool, _ meter: Meter)
-        throws
-    {
+    init(_ start: StartingPoint, _ leniency: Leniency, _ plan: RescuePlan) throws {
         self.start = start
-        self.engine = engine
+        self.leniency = leniency
+        engine = plan.engine
+        mayBeLenientUnderAlarm = plan.likelyLeniency.contains(.underAlarm)
+        newestIndex = plan.newest.applied.index
         log = plan.log
         committed = max(log.commit, plan.newest.applied.index)
         let members = start.commit.damagedTables.contains(.members) ? [] : start.commit.members
         configuration = Configuration(
             voters: members.filter { !$0.isLearner }.map(\.id), learners: members.filter(\.isLearner).map(\.id))
-        tables = try RescuedTables(start, plan.scan, spool, meter)
+        tables = try RescuedTables(start, plan.scan, Spool(in: plan.scratchFolder), plan.meter)
         try tables.insert(start.patch.enumerated().lazy.compactMap { $1.row(number: $0, plan.log) })
         tables.step = "indexing the keys"
+        hasAlarm = try tables.hasAlarm()
         replica = try Replica(replayingOn: tables)
     }
 
@@ -76,6 +86,7 @@ final class Replay {
             if index > expected { noteLoss(expected...index.previous) }
             expected = max(expected, index.next)
             do { try take(request) } catch { noteLoss(index...index) }
+            if index == newestIndex, index > start.index { revisionAtNewest = store.revision }
             if let fault = store.fault { throw fault }
             if store.pendingBytes > Self.maxPendingBytes { try replica.commitReplayed() }
         }
@@ -117,15 +128,51 @@ final class Replay {
         }
         let isGuess = !start.isExact || !lostEntries.isEmpty
         if isGuess { firstGuess = firstGuess ?? store.revision.next }
-        guard case .write(let write) = request.effect else { return try apply(command, in: request.position.term) }
-        hasSeenUser = command.caller?.user.isEmpty == false
-        if isGuess { return try guess(write, command, in: request.position.term) }
-        guard let refusal = try refusal(of: command, in: request.position.term) else { return }
-        if refusal == .leaseNotFound, write.puts.contains(where: { tables.scan.leases.contains($0.lease) }) {
-            hasMissedLease = true
-        } else if engine == .etcd, dependsOnRelease(refusal, write, command.caller) {
-            openCases.append(OpenCase(index: index, revision: store.revision, keys: write.namedKeys))
+        var write = TxnRequest()
+        if case .write(let logged) = request.effect {
+            write = logged
+            hasSeenUser = command.caller?.user.isEmpty == false
+            if isGuess { command = try guess(write, command, in: request.position.term) }
         }
+        try apply(command, write, at: request.position)
+        if command.kind == .alarm {
+            try replica.commitReplayed()
+            hasAlarm = try tables.hasAlarm()
+        }
+    }
+
+    /// Applies a command by our rules, and once more without a caller if the member has not checked that.
+    private func apply(_ command: Command, _ write: TxnRequest, at position: LogPosition) throws {
+        let isDenied = command.kind.rawValue >= Command.Kind.authEnable.rawValue && !auth.isRoot(command.caller)
+        let revision = store.revision
+        guard let refusal = try refusal(of: command, in: position.term) ?? (isDenied ? .permissionDenied : nil) else {
+            return
+        }
+        let isRewound = position.index <= start.commit.applied.index
+        let namesUsedLease = write.puts.contains { tables.scan.leases.contains($0.lease) }
+        if isRewound, refusal == .compacted || refusal == .leaseNotFound && namesUsedLease {
+            mayHaveRefusedWrongly = true
+        }
+        guard engine == .etcd, let needed = leniency(for: refusal, of: command, write) else { return }
+        openCases.append(OpenCase(index: position.index, revision: revision, keys: write.namedKeys, leniency: needed))
+        guard !leniency.isDisjoint(with: needed) else { return }
+        var unchecked = command
+        unchecked.origin = .member
+        try apply(unchecked, in: position.term)
+    }
+
+    /// The leniencies with which etcd applies a command that we refuse. nil: etcd refuses it too.
+    private func leniency(for refusal: ServiceError, of command: Command, _ write: TxnRequest) -> Leniency? {
+        var needed: Leniency = []
+        if [.permissionDenied, .userEmpty, .authOldRevision].contains(refusal), hasAlarm, mayBeLenientUnderAlarm {
+            needed.insert(.underAlarm)
+        }
+        guard refusal == .permissionDenied, command.kind == .txn else {
+            return !needed.isEmpty || [.compacted, .futureRev, .authOldRevision].contains(refusal) ? needed : nil
+        }
+        if auth.permits(write.alwaysChecked(withRanges: true), by: command.caller) { needed.insert(.inTransactions) }
+        return !needed.isEmpty || auth.permits(write.alwaysChecked(withRanges: false), by: command.caller)
+            ? needed : nil
     }
 
     private func apply(_ command: Command, in term: Term) throws { _ = try refusal(of: command, in: term) }
@@ -133,21 +180,6 @@ final class Replay {
     private func refusal(of command: Command, in term: Term) throws -> ServiceError? {
         try replica.replay(
             Entry(index: .zero, term: term, kind: .command, proposedAt: .unknown, payload: command.encoded()))
-    }
-
-    /// Older releases check fewer permissions in a transaction. And etcd skips the ranges of one, with their errors, on
-    /// members where no client waits.
-    private func dependsOnRelease(_ refusal: ServiceError, _ write: TxnRequest, _ caller: Caller?) -> Bool {
-        guard refusal == .permissionDenied else { return [.compacted, .futureRev, .authOldRevision].contains(refusal) }
-        let checked = (write.success + write.failure).compactMap { operation -> RequestOp? in
-            switch operation {
-            case .put(let put): .put(PutRequest(key: put.key))
-            case .deleteRange: operation
-            case .range, .txn, .none: nil
-            }
-        }
-        let least = TxnRequest(compare: write.compare, success: checked)
-        return (try? auth.requirePermission(for: least, by: caller) { _ in [] }) != nil
     }
 
     // MARK: Across a hole
@@ -158,8 +190,8 @@ final class Replay {
         return !lostEntries.isEmpty || revision >= firstGuess ?? .limit || start.lost.contains { $0.contains(revision) }
     }
 
-    /// Applies a write as it most likely went. A client that guards it with a revision that we lack has seen that one.
-    private func guess(_ write: TxnRequest, _ command: Command, in term: Term) throws {
+    /// A write as it most likely went. A client that guards it with a revision that we lack has seen that one.
+    private func guess(_ write: TxnRequest, _ command: Command, in term: Term) throws -> Command {
         for key in write.namedKeys { guessedKeys[key] = store.revision }
         var write = write
         for (place, compare) in write.compare.enumerated() where compare.result == .equal {
@@ -178,7 +210,7 @@ final class Replay {
         write.encode(into: &body)
         let knowsUsers = lostEntries.isEmpty && start.commit.damagedTables.isDisjoint(with: Commit.authTables.keys)
         let origin = knowsUsers ? command.origin : .member
-        try apply(Command(kind: .txn, proposer: .none, number: 0, origin: origin, body: body.bytes), in: term)
+        return Command(kind: .txn, proposer: .none, number: 0, origin: origin, body: body.bytes)
     }
 }
 

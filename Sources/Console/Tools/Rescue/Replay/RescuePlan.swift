@@ -7,15 +7,22 @@ final class RescuePlan {
     /// The state that the database claims to be in.
     private(set) var newest = Commit()
     let log: SalvagedLog
+    let engine: MemberDirectory.Engine
+    let scratchFolder: String
+    let meter: Meter
     /// Those that a meta page names come first. Their tables are not loaded.
     private let commits: [Commit]
-    private let meter: Meter
     private(set) lazy var survey = LogSurvey(log, scan, meter)
 
     /// Each takes a walk through the branches. The pages of older ones are nearly always reused.
     private static let maxCommits = 12
 
-    init(_ scan: DatabaseScan, _ log: SalvagedLog, _ meter: Meter) {
+    init(
+        _ scan: DatabaseScan, _ log: SalvagedLog, _ engine: MemberDirectory.Engine, scratchFolder: String,
+        _ meter: Meter
+    ) {
+        self.engine = engine
+        self.scratchFolder = scratchFolder
         self.scan = scan
         self.log = log
         self.meter = meter
@@ -39,10 +46,17 @@ final class RescuePlan {
     /// Whether the log is the one that the newest commit has applied.
     var isLogOfDatabase: Bool { Self.agree(newest, log) }
     /// The newest commit is whole, and the log does not contradict it.
-    var isNewestSound: Bool { newest.isWhole() && isCredible(newest) }
+    var isNewestSound: Bool { newest.isWhole() && isNewestCredible }
+    var isNewestCredible: Bool { isCredible(newest) }
+    var likelyLeniency: Leniency { engine == .etcd && !newest.hasStorageVersion ? .underAlarm : [] }
 
     /// The starts from which a replay is exact, in the order in which to try them.
-    var exactStarts: [() -> StartingPoint?] { [fromFirstEntry, rewound, previousCommit] }
+    var exactStarts: [() -> StartingPoint?] {
+        [
+            fromFirstEntry, { self.rewound(pastCompaction: true) }, { self.rewound(pastCompaction: false) },
+            previousCommit,
+        ]
+    }
 
     /// The best that is left.
     func lastResort() -> StartingPoint {
@@ -57,9 +71,11 @@ final class RescuePlan {
         log.last > .zero && isContinued(Commit()) ? StartingPoint(Commit()) : nil
     }
 
-    private func rewound() -> StartingPoint? {
+    /// - Parameter pastCompaction: a transaction before the compaction's entry may read a revision that is gone now.
+    private func rewound(pastCompaction: Bool) -> StartingPoint? {
         for var commit in commits where isContinued(commit) {
-            let earliest = survey.lastRuleChange(through: commit.applied.index)
+            let compaction = survey.compactions.last { $0.index <= commit.applied.index && !pastCompaction }
+            let earliest = max(survey.lastRuleChange(through: commit.applied.index), compaction?.index ?? .zero)
             guard let anchor = firstAnchor(of: commit, from: earliest) else { continue }
             commit.loadTables(from: scan)
             guard commit.isWhole(through: anchor.revision), isCredible(commit), commit.contains(anchor.id) else {

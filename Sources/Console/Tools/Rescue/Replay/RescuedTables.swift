@@ -59,6 +59,19 @@ final class RescuedTables: Backend, BackendReader, @unchecked Sendable {
         if !made.isEmpty { ids = ids.sorted { self[$0].position < self[$1].position } }
     }
 
+    func hasSameRecords(as other: RescuedTables) -> Bool {
+        ids.elementsEqual(other.ids) { self[$0].hasSameBytes(as: other[$1]) }
+    }
+
+    func hasAlarm() throws(BackendError) -> Bool {
+        var isFound = false
+        try scan(.alarm, from: []) { _, _ in
+            isFound = true
+            return false
+        }
+        return isFound
+    }
+
     func key(of id: Record.ID) throws -> [UInt8] { try decodeKeyValue(bytes(of: id)).key }
 
     private func bytes(of id: Record.ID) throws(BackendError) -> [UInt8] {

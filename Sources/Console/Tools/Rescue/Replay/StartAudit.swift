@@ -40,7 +40,7 @@ struct StartAudit {
         if case .revoke = request.effect { hasRevocation = true }
         guard case .write(let write) = request.effect else { return }
         let caller = request.command?.caller
-        if write.success.count == 1, (try? auth.requirePermission(for: write, by: caller) { _ in [] }) != nil {
+        if write.success.count == 1, auth.permits(write, by: caller) {
             try check(write.success[0], if: write.compare)
         }
         for operation in write.operations {

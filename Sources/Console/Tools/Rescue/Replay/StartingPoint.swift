@@ -46,9 +46,11 @@ struct StartingPoint {
         isPatched = !holes.isEmpty || ids.count > commit.ids.count
         // Across a hole, a replay is a guess. So it starts as late as it can, but before the gaps that it can close.
         let anchors = survey.anchors.filter { $0.revision >= commit.compacted && contains($0.id) }
-        if let first = anchors.first, survey.end >= index {
+        if let last = anchors.last, survey.end >= index {
+            let rules = survey.lastRuleChange(through: index)
+            let first = anchors.first { $0.index >= rules } ?? last
             let gap = gaps(scan).first { $0.lowerBound > first.revision }?.lowerBound ?? .limit
-            move(to: anchors.last { $0.revision < gap } ?? first, scan, survey)
+            move(to: anchors.last { $0.revision < gap } ?? last, scan, survey)
         }
         let compacted = holes.filter { $0.lowerBound <= commit.compacted }
         for hole in compacted.map({ $0.lowerBound...min($0.upperBound, commit.compacted) }) {

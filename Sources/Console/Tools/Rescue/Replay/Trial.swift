@@ -14,33 +14,60 @@ struct Trial {
     let later: Range<Record.ID>
     /// An earlier trial has contradicted a database that looks sound, and nothing explains it.
     private(set) var followsContradiction = false
+    /// Another release of etcd would give another result, and the database does not rule that out.
+    private(set) var isReleaseOpen = false
+    /// The keys that such a release would have changed at the end.
+    private(set) var keysOfOtherReleases: [[UInt8]] = []
 
-    /// Tries the exact starts in turn. The result of one is rejected if a sound database has more than it.
-    static func best(of plan: RescuePlan, replay: (StartingPoint) throws -> Replay, _ meter: Meter) throws -> Trial {
+    /// The pages continue where the log ends.
+    var endsBeforeRecords: Bool { !later.isEmpty && conflicts.isEmpty && replay.firstGuess == nil }
+    private var disagreements: Int { conflicts.count + later.count }
+
+    /// Tries the exact starts in turn. A lost write makes a database shorter than the replay. So if the replay is the
+    /// shorter one, its start or its rules were wrong.
+    static func best(of plan: RescuePlan) throws -> Trial {
         var isContradicted = false
         for start in plan.exactStarts.lazy.compactMap({ $0() }) {
-            var trial = try Trial(try replay(start), plan, meter)
+            var trial = try Trial(forAnyRelease: start, plan)
             trial.followsContradiction = isContradicted
-            let isShorter = trial.replay.store.revision < plan.newest.newest
-            let isExplained = trial.replay.hasMissedLease || !trial.replay.openCases.isEmpty
-            let differs = isShorter || trial.conflicts.contains(where: plan.newest.contains)
-            guard differs, isShorter || isExplained, plan.isNewestSound else { return trial }
-            if !isExplained { isContradicted = true }
+            let replay = trial.replay
+            let isShorter = replay.revisionAtNewest ?? replay.store.revision < plan.newest.newest
+            let isExplained = replay.mayHaveRefusedWrongly || !replay.openCases.isEmpty
+            guard trial.disagreements > 0, !trial.endsBeforeRecords || plan.isNewestSound && isShorter,
+                isShorter || isExplained && plan.isNewestSound && trial.conflicts.contains(where: plan.newest.contains),
+                plan.isNewestCredible
+            else { return trial }
+            if !isExplained, plan.isNewestSound { isContradicted = true }
         }
         var start = plan.lastResort()
-        if start.lost.contains(where: { $0.lowerBound <= start.commit.compacted }) {
-            start.patch = try LogPatch.changes(before: replay(start), plan)
-        }
-        var trial = try Trial(try replay(start), plan, meter)
+        if !start.lost.isEmpty { start.patch = try LogPatch.changes(before: Replay(start, [], plan), plan) }
+        var trial = try Trial(forAnyRelease: start, plan)
         trial.followsContradiction = isContradicted
         return trial
     }
 
-    private init(_ replay: Replay, _ plan: RescuePlan, _ meter: Meter) throws {
+    /// If the log has entries on which etcd's releases differ, the database decides between their rules.
+    private init(forAnyRelease start: StartingPoint, _ plan: RescuePlan) throws {
+        try self.init(Replay(start, plan.likelyLeniency, plan), plan)
+        let met = replay.openCases.reduce([] as Leniency) { $0.union($1.leniency) }
+        for variant in [.inTransactions, .underAlarm, [.inTransactions, .underAlarm]] as [Leniency]
+        where met.isSuperset(of: variant) {
+            let other = try Trial(Replay(start, plan.likelyLeniency.symmetricDifference(variant), plan), plan)
+            if other.disagreements < disagreements {
+                self = other
+            } else if other.disagreements == disagreements, !other.replay.tables.hasSameRecords(as: replay.tables) {
+                isReleaseOpen = true
+                let tables = other.replay.tables
+                keysOfOtherReleases += try tables.ids(from: tables.confirmedThrough.next).map(tables.key)
+            }
+        }
+    }
+
+    private init(_ replay: Replay, _ plan: RescuePlan) throws {
         self.replay = replay
-        differingKeys = try StartAudit.differingKeys(before: replay, plan, meter)
+        differingKeys = try StartAudit.differingKeys(before: replay, plan, plan.meter)
         hasStaleRecords = try !replay.start.isPatched && Self.hasStaleRecords(replay)
-        try replay.run(meter)
+        try replay.run(plan.meter)
         later = plan.scan.firstID(from: replay.store.revision.next)..<Record.ID(plan.scan.records.count)
         findConflicts(plan.scan)
     }
