@@ -1,5 +1,7 @@
 import ArgumentParser
+import Base
 import QuarterdeckPlatform
+import QuarterdeckRescue
 import QuarterdeckScreenKit
 import QuarterdeckSystem
 import QuarterdeckUI
@@ -27,6 +29,13 @@ struct CheckCommand: ParsableCommand {
     func run() throws {
         var directory = directory
         while directory.count > 1, directory.hasSuffix("/") { directory.removeLast() }
+        if MemberDirectory.isDirectory(directory), (try? MemberDirectory(directory))?.engine == .etcd {
+            let name = ShellText.word(directory)
+            throw CommandFailure(
+                description: "\(directory) holds the data of a real etcd member, and check reads only a Quarterdeck "
+                    + "node's. `quarterdeck open \(name)` shows whether its keys are complete, and "
+                    + "`quarterdeck snapshot rescue \(name) FILE` saves them", status: 2)
+        }
         let line = ProgressLine()
         let found: MemberInspection
         do throws(DataDirectoryCheck.Refusal) {

@@ -39,7 +39,9 @@ extension SnapshotCommand {
             do {
                 rescue = try save()
             } catch {
-                throw CommandFailure(description: "\(error)", status: 2)
+                let isFull = "\(error)".lowercased().contains("no space left")
+                let advice = isFull ? ": choose a disk with room for a copy of the database" : ""
+                throw CommandFailure(description: "\(error)\(advice)", status: 2)
             }
             switch format {
             case .simple:
@@ -63,6 +65,7 @@ extension SnapshotCommand {
             guard !source.contains(file) else {
                 throw SnapshotError("\(file) would be inside of the member's directory: choose a place outside of it")
             }
+            guard access(file, F_OK) != 0 else { throw SnapshotError("\(file) exists already: choose a new name") }
             let output = try AtomicFile(file, replaces: false)
             let line = ProgressLine()
             defer { line.clear() }

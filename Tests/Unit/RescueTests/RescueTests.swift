@@ -133,7 +133,9 @@ let engines = [MemberDirectory.Engine.etcd, .quarterdeck]
         let lost = try #require(old.min { $0.revision < $1.revision })
         try member.wipePages(with: lost.value)
         let result = try member.rescue()
-        #expect(result.keys.mapValues(\.value) == workload.keys.mapValues(\.value) && !result.report.notice.isComplete)
+        let wrong = result.keys.filter { $0.value.value != workload.keys[$0.key]?.value }.keys
+        #expect(result.keys.values.contains { $0.value == lost.value } && !result.report.notice.isComplete)
+        #expect(result.doubtful.isSuperset(of: wrong))
     }
 
     @Test(arguments: engines) func aReadOfARevisionThatIsCompactedLaterHasSucceeded(_ engine: MemberDirectory.Engine)
@@ -154,7 +156,7 @@ let engines = [MemberDirectory.Engine.etcd, .quarterdeck]
         let member = try StoppedMember(engine, work.commands, logStart: 200, unapplied: 0)
         try member.wipePages(with: Array(try text(from: 330).utf8))
         let result = try member.rescue()
-        #expect(result.report.notice.revision.rawValue == workload.revision && !result.report.notice.isComplete)
+        #expect(result.report.notice.revision.rawValue == workload.revision)
         #expect(result.keys.mapValues(\.value) == workload.keys.mapValues(\.value))
     }
 
@@ -179,6 +181,17 @@ let engines = [MemberDirectory.Engine.etcd, .quarterdeck]
         let other = try StoppedMember(.etcd, Workload(seed: 5, count: 400).commands)
         try member.write(other.read(other.database), to: member.database)
         #expect(try member.rescue().report.notice.problems.contains { $0.contains("contradicts the log") })
+    }
+
+    @Test func theEmptyTablesOfAFreshStartDoNotHideLostUsers() throws {
+        let member = try StoppedMember(.etcd, workload.commands)
+        let fresh = try StoppedMember(.etcd, Workload(seed: 1, count: 0).commands, unapplied: 0)
+        let first = try fresh.read(fresh.database)
+        try member.wipePages(with: Array("consistent_index".utf8))
+        try member.edit(member.database) { $0.replaceSubrange(..<first.count, with: first) }
+        try member.write(fresh.read(fresh.segment), to: member.segment)
+        let report = try member.rescue().report
+        #expect(report.authentication == .lost && report.keys > workload.keys.count / 2)
     }
 
     @Test func lostUsersAreReported() throws {

@@ -42,7 +42,7 @@ package final class Rescue {
         snapshot = store.snapshot()
         report.count(in: store)
         var doubtful = 0
-        try forEachDoubtfulKey { _ in doubtful += 1 }
+        report.absentDoubtfulKeys = try forEachDoubtfulKey { _ in doubtful += 1 }
         report.notice.doubtfulKeyCount = doubtful
     }
 
@@ -81,9 +81,11 @@ package final class Rescue {
     }
 
     /// First those that the result has, in order. Then those that it lacks, in order.
-    package func forEachDoubtfulKey(_ body: ([UInt8]) throws -> Void) throws {
+    /// - Returns: the number of the latter.
+    @discardableResult
+    package func forEachDoubtfulKey(_ body: ([UInt8]) throws -> Void) throws -> Int {
         let doubts = report.notice.doubts
-        guard !doubts.isEmpty else { return }
+        guard !doubts.isEmpty else { return 0 }
         var absent = doubts.keys
         var request = RangeRequest(key: [0], rangeEnd: [0], limit: 10_000, keysOnly: true)
         while case let page = try snapshot.range(request, reader: tables).kvs.keyValues, let last = page.last {
@@ -94,6 +96,7 @@ package final class Rescue {
             request.key = last.key + [0]
         }
         for key in absent.sorted(by: { compareBytes($0, $1) < 0 }) { try body(key) }
+        return absent.count
     }
 
     /// The reason not to restore a member's database by itself: its log has later changes of keys.

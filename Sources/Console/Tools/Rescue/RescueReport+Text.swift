@@ -18,7 +18,9 @@ extension RescueReport {
         if !notice.lost.isEmpty { lines.append("  Lost revisions: " + Self.list(notice.lost.map(\.text))) }
         if notice.doubtfulKeyCount > 0 {
             let prefixes = doubtfulPrefixes.map { "\(Format.text($0.prefix, limit: 60)) (\(Format.count($0.count)))" }
-            lines.append("  \(Format.plural(Int64(notice.doubtfulKeyCount), "doubtful key")): " + Self.list(prefixes))
+            let absent = absentDoubtfulKeys == 0 ? "" : ", of which \(Format.count(absentDoubtfulKeys)) may be missing"
+            let count = Format.plural(Int64(notice.doubtfulKeyCount), "doubtful key")
+            lines.append("  \(count)\(absent): " + Self.list(prefixes))
         }
         return lines + notes.map { "  Note: " + $0 }
     }
@@ -28,13 +30,18 @@ extension RescueReport {
         var lines: [String] = []
         if !isOnlyVoter {
             lines += [
-                "If the other members have a quorum, do not restore: remove this member, and add it again.",
+                "If other members exist and have a quorum, do not restore: remove this member, and add it again.",
                 "Otherwise rescue each member, and take the result with the highest revision and the fewest doubts.",
             ]
         }
         lines.append(
             "Keep the old directory. The raised revision makes clients such as Kubernetes read all keys again.")
-        lines.append("To bring a cluster back" + (engine == .etcd ? " (etcdutl 3.5.10 or later):" : ":"))
+        if members.count != 1 {
+            lines.append(
+                "Give both commands --name, --initial-advertise-peer-urls and --initial-cluster for this member.")
+            lines.append("Add any other members afterwards, with `etcdctl member add` and empty directories.")
+        }
+        lines.append("To start a cluster of one member" + (engine == .etcd ? " (etcdutl 3.5.10 or later):" : ":"))
         var own = ["--data-dir", "rescued.etcd"]
         var founding = ["--initial-cluster-token", "rescued"]
         if members.count == 1, let member = members.first, !member.name.isEmpty, !member.peerURLs.isEmpty {
@@ -47,7 +54,7 @@ extension RescueReport {
         let serve = engine == .etcd ? ["etcd"] : ["quarterdeck", "serve"]
         return lines + [
             "  " + ShellText.line(restore + own + founding + bump),
-            "  " + ShellText.line(serve + own + founding) + "   # and the old flags for URLs and TLS",
+            "  " + ShellText.line(serve + own + founding) + "   # and the old flags for listening, clients and TLS",
         ]
     }
 

@@ -22,6 +22,8 @@ package struct RescueReport: Sendable {
     package private(set) var authentication = Authentication.disabled
     package private(set) var compactRevision = Revision.zero
     package private(set) var keys = 0
+    /// The doubtful keys that the result does not have.
+    package internal(set) var absentDoubtfulKeys = 0
     package let leases: Int
     package let users: Int
     /// The requests of the log that were replayed, also those that the database had already.
@@ -114,7 +116,7 @@ package struct RescueReport: Sendable {
         if plan.scan.records.isEmpty {
             problem("The database is missing or empty, and the log does not have all entries since the first.")
         } else if start.isPatched {
-            problem("Pages of the database are lost. Loose pages fill in: keys may be missing, and deleted ones back.")
+            problem("Some pages of the database are lost. Keys may be missing, and deleted keys may be back.")
         }
         notice.doubts.keys.formUnion(start.patch.map(\.key))
         for range in start.lost {
@@ -170,7 +172,7 @@ package struct RescueReport: Sendable {
         }
         try doubtGuesses(of: replay)
         guard !isOnlyVoter else { return }
-        notes.append("Other members may have later writes than this one.")
+        notes.append("If the cluster has other members, they may have later writes than this one.")
         if plan.log.mayBeReplacedThrough > max(replay.start.index, plan.newest.applied.index) {
             problem("A new leader may have replaced entries in the damaged part of the log.")
             notice.doubts.insert(plan.newest.revision.next...max(plan.newest.revision.next, .limit))

@@ -35,12 +35,19 @@ final class RescuePlan {
         let sorted = (all.filter(\.isNamed) + loose).filter { $0.isNamed || Self.agree($0, log) }
             .sorted { ($0.isNamed ? 1 : 0, $0.applied.index) > ($1.isNamed ? 1 : 0, $1.applied.index) }
         commits = Array(sorted.prefix(Self.maxCommits))
-        guard var latest = commits.max(by: { $0.applied.index < $1.applied.index }) else {
-            newest = Commit(withoutRootIn: scan, survey)
-            return
+        var latest = commits.max { $0.applied.index < $1.applied.index }
+        latest?.loadTables(from: scan)
+        if let fresh = latest, fresh.compacted == .zero, endsFarBeforeRecords(fresh.newest) {
+            // A server has started from nothing in this file. Its empty tables must not stand for the lost ones.
+            latest = all.filter { $0.applied.index > fresh.applied.index }.max { $0.applied.index < $1.applied.index }
+            latest?.loadTables(from: scan)
         }
-        latest.loadTables(from: scan)
-        newest = latest
+        newest = latest ?? Commit(withoutRootIn: scan, survey)
+    }
+
+    /// Whether most records of the database come after this revision.
+    func endsFarBeforeRecords(_ revision: Revision) -> Bool {
+        scan.firstID(from: revision.next) < scan.records.count / 2
     }
 
     /// Whether the log is the one that the newest commit has applied.

@@ -31,6 +31,7 @@ struct Trial {
             var trial = try Trial(forAnyRelease: start, plan)
             trial.followsContradiction = isContradicted
             let replay = trial.replay
+            if trial.endsBeforeRecords, plan.endsFarBeforeRecords(replay.store.revision) { continue }
             let isShorter = replay.revisionAtNewest ?? replay.store.revision < plan.newest.newest
             let isExplained = replay.mayHaveRefusedWrongly || !replay.openCases.isEmpty
             guard trial.disagreements > 0, !trial.endsBeforeRecords || plan.isNewestSound && isShorter,
