@@ -1,0 +1,103 @@
+import Base
+import Store
+
+/// A replay from one starting point, compared with all records of the database.
+struct Trial {
+    let replay: Replay
+    /// Keys of the starting point that contradict the log.
+    let differingKeys: Set<[UInt8]>
+    /// The starting point has records that its compaction had removed.
+    let hasStaleRecords: Bool
+    /// Records of the database for which the result has another change, or none.
+    private(set) var conflicts: [Record.ID] = []
+    /// Records of the database after the end of the result.
+    let later: Range<Record.ID>
+    /// An earlier trial has contradicted a database that looks sound, and nothing explains it.
+    private(set) var followsContradiction = false
+    /// Another release of etcd would give another result, and the database does not rule that out.
+    private(set) var isReleaseOpen = false
+    /// The keys that such a release would have changed at the end.
+    private(set) var keysOfOtherReleases: [[UInt8]] = []
+
+    /// The pages continue where the log ends.
+    var endsBeforeRecords: Bool { !later.isEmpty && conflicts.isEmpty && replay.firstGuess == nil }
+    private var disagreements: Int { conflicts.count + later.count }
+
+    /// Tries the exact starts in turn. A lost write makes a database shorter than the replay. So if the replay is the
+    /// shorter one, its start or its rules were wrong.
+    static func best(of plan: RescuePlan) throws -> Trial {
+        var isContradicted = false
+        for start in plan.exactStarts.lazy.compactMap({ $0() }) {
+            var trial = try Trial(forAnyRelease: start, plan)
+            trial.followsContradiction = isContradicted
+            let replay = trial.replay
+            if trial.endsBeforeRecords, plan.endsFarBeforeRecords(replay.store.revision) { continue }
+            let isShorter = replay.revisionAtNewest ?? replay.store.revision < plan.newest.newest
+            let isExplained = replay.mayHaveRefusedWrongly || !replay.openCases.isEmpty
+            guard trial.disagreements > 0, !trial.endsBeforeRecords || plan.isNewestSound && isShorter,
+                isShorter || isExplained && plan.isNewestSound && trial.conflicts.contains(where: plan.newest.contains),
+                plan.isNewestCredible
+            else { return trial }
+            if !isExplained, plan.isNewestSound { isContradicted = true }
+        }
+        var start = plan.lastResort()
+        if !start.lost.isEmpty { start.patch = try LogPatch.changes(before: Replay(start, [], plan), plan) }
+        var trial = try Trial(forAnyRelease: start, plan)
+        trial.followsContradiction = isContradicted
+        return trial
+    }
+
+    /// If the log has entries on which etcd's releases differ, the database decides between their rules.
+    private init(forAnyRelease start: StartingPoint, _ plan: RescuePlan) throws {
+        try self.init(Replay(start, plan.likelyLeniency, plan), plan)
+        let met = replay.openCases.reduce([] as Leniency) { $0.union($1.leniency) }
+        for variant in [.inTransactions, .underAlarm, [.inTransactions, .underAlarm]] as [Leniency]
+        where met.isSuperset(of: variant) {
+            let other = try Trial(Replay(start, plan.likelyLeniency.symmetricDifference(variant), plan), plan)
+            if other.disagreements < disagreements {
+                self = other
+            } else if other.disagreements == disagreements, !other.replay.tables.hasSameRecords(as: replay.tables) {
+                isReleaseOpen = true
+                let tables = other.replay.tables
+                keysOfOtherReleases += try tables.ids(from: tables.confirmedThrough.next).map(tables.key)
+            }
+        }
+    }
+
+    private init(_ replay: Replay, _ plan: RescuePlan) throws {
+        self.replay = replay
+        differingKeys = try StartAudit.differingKeys(before: replay, plan, plan.meter)
+        hasStaleRecords = try !replay.start.isPatched && Self.hasStaleRecords(replay)
+        try replay.run(plan.meter)
+        later = plan.scan.firstID(from: replay.store.revision.next)..<Record.ID(plan.scan.records.count)
+        findConflicts(plan.scan)
+    }
+
+    /// A finished compaction leaves one put for each key that was alive.
+    private static func hasStaleRecords(_ replay: Replay) throws -> Bool {
+        let (commit, tables) = (replay.start.commit, replay.tables)
+        guard commit.isCompactionFinished, commit.compacted > .zero else { return false }
+        let request = RangeRequest(key: [0], rangeEnd: [0], revision: commit.compacted, countOnly: true)
+        let puts = tables.ids.count { tables[$0].isPut && tables[$0].position.revision <= commit.compacted }
+        return try replay.store.snapshot().range(request, reader: tables).count != puts
+    }
+
+    private mutating func findConflicts(_ scan: DatabaseScan) {
+        let tables = replay.tables
+        var place = 0
+        for id in 0..<later.lowerBound {
+            let record = scan[id]
+            while place < tables.ids.count, tables[tables.ids[place]].position < record.position { place += 1 }
+            guard place < tables.ids.count, case let own = tables[tables.ids[place]], own.position == record.position
+            else {
+                if record.position.revision > replay.start.commit.compacted { conflicts.append(id) }
+                continue
+            }
+            // The log has checksums. If only the value differs from a replayed one, the database is wrong.
+            let isRepaired =
+                own.fingerprint.key == record.fingerprint.key && own.isTombstone == record.isTombstone
+                && place >= replay.start.ids.count && record.fingerprint != own.fingerprint
+            if tables.ids[place] != id, !isRepaired { conflicts.append(id) }
+        }
+    }
+}
