@@ -1,4 +1,5 @@
 import Base
+import Logging
 
 /// The keys of a range at one revision, and how they came to differ from those before.
 public struct FollowedKeys: Sendable {
@@ -25,6 +26,7 @@ public struct FollowedRange: AsyncSequence, Sendable {
     let client: EtcdClient
     let range: KeyRange
     let options: CallOptions
+    var waitsForCluster = false
 
     /// Begins with the keys as they are now.
     public func makeAsyncIterator() -> Iterator { Iterator(followed: self) }
@@ -38,7 +40,8 @@ public struct FollowedRange: AsyncSequence, Sendable {
 
         fileprivate init(followed: FollowedRange) { self.followed = followed }
 
-        /// Waits for the next change. Throws when the first reading fails, or when the cluster refuses to show the keys.
+        /// Waits for the next change. Throws when the cluster refuses to show the keys. Without `waitsForCluster` it
+        /// also throws when the first read gets no answer.
         public mutating func next() async throws -> FollowedKeys? {
             while true {
                 if var changes = watch {
@@ -100,7 +103,8 @@ public struct FollowedRange: AsyncSequence, Sendable {
             } catch let error as EtcdError {
                 // A compaction came between two pages.
                 if error.isService(.compacted) { return false }
-                guard keys != nil, error.isAccident else { throw error }
+                guard keys != nil || followed.waitsForCluster, error.isAccident else { throw error }
+                followed.client.configuration.logger.warning("keys not read", metadata: ["reason": "\(error)"])
                 if setConnected(false) { return true }
                 failures += 1
                 try await followed.client.pause(after: failures)
@@ -110,7 +114,7 @@ public struct FollowedRange: AsyncSequence, Sendable {
             found.changes = found.differences(from: keys?.entries ?? [:])
             keys = found
             var query = WatchQuery(followed.range, startRevision: found.revision.next)
-            query.reportsConnection = true
+            (query.reportsConnection, query.reportsMemberBehind) = (true, true)
             watch = followed.client.watch(query, options: followed.options).makeAsyncIterator()
             return true
         }
@@ -141,4 +145,16 @@ extension EtcdClient {
 
     /// The keys that begin with `prefix`: as they are, then as they are after each change.
     public func follow(prefix: String, options: CallOptions = CallOptions()) -> FollowedRange { follow(.prefix(Key(prefix)), options: options) }
+
+    /// The same, with a choice for a program that starts before its cluster.
+    /// - Parameter waitsForCluster: repeat the first read until a member answers, and log each failure. false: the
+    ///   sequence throws after the time limit of one call.
+    public func follow(_ range: KeyRange, waitsForCluster: Bool, options: CallOptions = .init()) -> FollowedRange {
+        FollowedRange(client: self, range: range, options: options, waitsForCluster: waitsForCluster)
+    }
+
+    /// The same for the keys that begin with `prefix`.
+    public func follow(prefix: String, waitsForCluster: Bool, options: CallOptions = .init()) -> FollowedRange {
+        follow(.prefix(Key(prefix)), waitsForCluster: waitsForCluster, options: options)
+    }
 }

@@ -18,6 +18,8 @@ public struct WatchQuery: Hashable, Sendable {
     public var skipsDeletes = false
     /// Report from time to time how far the server has got, also without changes.
     public var wantsProgress = false
+    /// Report a member that takes the watch below a revision that was seen: see `WatchBatch.isMemberBehind`.
+    public var reportsMemberBehind = false
     /// Report when no member has the watch for a while, and when one has it again.
     var reportsConnection = false
     /// Set what is not among the parameters afterwards.
@@ -64,8 +66,10 @@ public struct WatchBatch: Hashable, Sendable {
     public var nextRevision: Revision
     /// Not nil: neither events nor progress, but news of the connection (`WatchQuery.reportsConnection`).
     var isConnected: Bool?
-    /// Also news of the connection: the member that has taken the watch is below a revision that was reported.
-    var isMemberBehind = false
+    /// The member that has taken the watch is below `nextRevision - 1`. The batch has no events, and comes only with
+    /// `WatchQuery.reportsMemberBehind`. A member that lags catches up. A restored cluster uses its revisions again,
+    /// and the watch misses those changes. The revision of a linearizable read shows which it is.
+    public internal(set) var isMemberBehind = false
 }
 
 /// The changes of a range of keys, each exactly once and in order, for as long as somebody reads.
@@ -304,7 +308,7 @@ final class Watcher: StreamSource, @unchecked Sendable {
         cursor.created(at: answer.header.revision)
         outage?.cancel()
         outage = nil
-        if query.reportsConnection, answer.header.revision != .zero, answer.header.revision < cursor.reported {
+        if query.reportsMemberBehind, answer.header.revision != .zero, answer.header.revision < cursor.reported {
             let news = WatchBatch(header: answer.header, events: [], nextRevision: cursor.resume, isMemberBehind: true)
             push(news, bytes: 0)
         }

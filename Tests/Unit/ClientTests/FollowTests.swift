@@ -112,6 +112,26 @@ import Testing
         }
     }
 
+    @Test(arguments: [false, true]) func theFirstReadWaitsForTheClusterOnlyIfAsked(waits: Bool) async throws {
+        let answer = range([putEvent("c/a", 5, value: "1")], at: 7)
+        let calls = NIOLockedValueBox(0)
+        let server = ScriptedServer()
+        server.unary[.range] = { connection, stream, _, _ in
+            // The first call gets no answer in any of its attempts.
+            if calls.withLockedValue({ $0 }) > 0 { connection.respond(stream, answer) }
+        }
+        try await server.start()
+        let client = try EtcdClient(configuration: quick(server.endpoint))
+        let options = CallOptions(timeout: .milliseconds(300)) { _ in calls.withLockedValue { $0 += 1 } }
+        try await within(.seconds(30)) {
+            var iterator = client.follow(prefix: "c/", waitsForCluster: waits, options: options).makeAsyncIterator()
+            let keys = try? await iterator.next()
+            #expect(keys?["c/a"]?.valueText == (waits ? "1" : nil))
+        }
+        await client.close()
+        try await server.stop()
+    }
+
     @Test func keysThatMayBeOldAreCalledSo() async throws {
         let isAway = NIOLockedValueBox(false)
         let answer = range([putEvent("c/a", 5, value: "1")], at: 7)
