@@ -66,6 +66,11 @@ struct TestCommand: ParsableCommand {
     var outage: GoDuration?
     @Option(help: ArgumentHelp("Learn what the program uses for at least this long. (default: 3s)", valueName: "time"))
     var learn: GoDuration?
+    @Option(
+        help: ArgumentHelp(
+            "End the run within this time. Steps that do not fit are not tried. "
+                + "(default: 4m; none with --patience or --outage)", valueName: "time"))
+    var timeLimit: GoDuration?
     @Option(help: ArgumentHelp("Repeat the choices of an earlier run. (default: a random one)", valueName: "n"))
     var seed: UInt64?
     @Flag(help: "Print one JSON document in place of the lines.")
@@ -95,7 +100,8 @@ struct TestCommand: ParsableCommand {
             throw ValidationError("--junit \(junit): its folder does not exist, or cannot be written")
         }
         guard !(screen && console.plain) else { throw ValidationError("--screen and --plain exclude each other") }
-        for (flag, time) in [("--patience", patience), ("--learn", learn), ("--outage", outage)] {
+        let times = [("--patience", patience), ("--learn", learn), ("--outage", outage), ("--time-limit", timeLimit)]
+        for (flag, time) in times {
             guard let time, !(1_000_000_000...3_600_000_000_000).contains(time.nanoseconds) else { continue }
             throw ValidationError("\(flag): give a time from 1s to 1h")
         }
@@ -159,6 +165,9 @@ struct TestCommand: ParsableCommand {
         plan.outageMilliseconds = outage.map { $0.nanoseconds / 1_000_000 }
         if let patience { plan.patienceMilliseconds = patience.nanoseconds / 1_000_000 }
         if let learn { plan.learnMilliseconds = learn.nanoseconds / 1_000_000 }
+        // A user who sets the length of the steps expects a longer run.
+        if patience != nil || outage != nil { plan.timeLimitMilliseconds = nil }
+        if let timeLimit { plan.timeLimitMilliseconds = timeLimit.nanoseconds / 1_000_000 }
         return plan
     }
 
@@ -176,7 +185,7 @@ struct TestCommand: ParsableCommand {
             let program = report.program.isEmpty ? name : report.program
             let extent = report.steps.isEmpty ? "" : " to the end"
             Quarterdeck.complain("\(program) could not be tested\(extent): \(obstacle)")
-            for line in report.output.suffix(10) { Say.error("  | " + line) }
+            for line in report.lastWords { Say.error("  | " + line) }
         }
         if let junit { try write(report.junit, to: junit) }
         throw interruption ?? ExitCode(report.status)
@@ -218,7 +227,7 @@ struct TestCommand: ParsableCommand {
         report.engine = opened.cluster.engine ?? "embedded"
         report.recording = folder == nil ? console.record : console.record.flatMap { keep($0, of: report) }
         if screen { printer.repeatAll(of: report) }
-        printer.conclude(report, again: again(report))
+        printer.conclude(report, again: again(report, of: plan))
         return (report, interruption)
     }
 
@@ -250,9 +259,8 @@ struct TestCommand: ParsableCommand {
     }
 
     /// The command line that plays the steps to look into again.
-    private func again(_ report: TestReport) -> String? {
-        let outcome: StepResult.Outcome = report.count(.failed) > 0 ? .failed : .toLookAt
-        let steps = report.steps.filter { $0.outcome == outcome && !$0.isKnownFailure }.map(\.step.rawValue)
+    private func again(_ report: TestReport, of plan: TestPlan) -> String? {
+        let steps = report.stepsToRepeat.map(\.rawValue)
         guard !steps.isEmpty else { return nil }
         // The files of the last three exist now.
         let replaced = ["--only", "--seed", "--skip", "--require", "--record", "--junit", "--data-dir"]
@@ -263,7 +271,7 @@ struct TestCommand: ParsableCommand {
             if !replaced.contains(String(word.prefix { $0 != "=" })) { kept.append(word) }
         }
         let own = ["--only", steps.joined(separator: ","), "--seed", "\(report.seed)"]
-        let required = steps.filter { step in require.contains { $0.split(separator: ",").contains(step[...]) } }
+        let required = report.stepsToRepeat.filter(plan.expectations.required.contains).map(\.rawValue)
         let demand = required.isEmpty ? [] : ["--require", required.joined(separator: ",")]
         let program = command.isEmpty ? [] : ["--"] + command
         return "\(OwnExecutable.calledAs) test " + ForeignText.masked(ShellText.line(kept + own + demand + program))

@@ -29,7 +29,7 @@ extension Integration.TestCommandTests {
         ] {
             #expect(lines.contains { $0.hasPrefix(start) }, "\(start): \(process.output)")
         }
-        #expect(process.output.contains(" --only compaction --seed 7 -- etcdctl watch --prefix /config/\n"))
+        #expect(process.output.contains(" --only leader,compaction --seed 7 -- etcdctl watch --prefix /config/\n"))
         #expect(process.output.hasSuffix("replay quarterdeck-test-2.rec\n"))
 
         let count = """
@@ -74,6 +74,13 @@ extension Integration.TestCommandTests {
         #expect((0..<3).map { report["steps"][$0]["outcome"].text } == ["not-tried", "failed", "not-tried"])
         #expect(try await test(["--only", "lease", "--require", "lease"] + program, in: scratch).status == 1)
         #expect(try await test(["--only", "lease", "--require", "lock"] + program, in: scratch).status == 64)
+    }
+
+    @Test func aStepThatDoesNotFitIntoTheTimeLimitLeavesTheRunIncomplete() async throws {
+        let flags = ["--json", "--only", "outage", "--require", "outage", "--outage", "10m", "--time-limit", "5m"]
+        let (status, process) = try await test(flags + Self.watcher, in: Scratch())
+        #expect(status == 2 && process.errors.contains("Raise it with --time-limit 10m"), "\(process.errors)")
+        #expect(try JSON(process.output)["steps"][0]["outcome"].text == "not-tried")
     }
 
     @Test func aRestartIsShown() async throws {

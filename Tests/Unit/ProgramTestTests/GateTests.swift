@@ -16,16 +16,24 @@ import Testing
         #expect(report.status == 1 && report.steps[1].seen == "--require demands this step, but it holds no lock")
     }
 
-    @Test func aRunInWhichEveryStepFailsEndsInFourMinutes() {
-        let outage: Milliseconds = 30_000
-        let plan = TestPlan(command: ["x"], environment: [:], seed: 1)
-        var elapsed: Milliseconds = 20_000
-        for (index, step) in plan.steps.enumerated() {
-            let patience = TestBudget(plan: plan, outage: outage).patience(
-                for: Array(plan.steps[index...]), elapsed: elapsed)
-            elapsed += 7_000 + (patience ?? plan.patienceMilliseconds) + (step == .outage ? outage : 0)
-        }
-        #expect(elapsed <= 240_000)
+    @Test func aStepWithoutTimeIsNotTriedAndNamesTheFlag() {
+        var budget = TestBudget(limit: TestPlan(command: [], environment: [:], seed: 1).timeLimitMilliseconds, start: 0)
+        #expect(budget.allows(30_000, at: 190_000) && !budget.allows(60_000, at: 190_000))
+        #expect(budget.endsAt < 240_000 && TestBudget(limit: nil, start: 0).allows(3_600_000, at: 3_600_000))
+        let results = [budget.miss(.outage), budget.miss(.start, after: 12_000)]
+        #expect(results.allSatisfy { $0.outcome == .notTried && $0.seen.contains("--time-limit") })
+        #expect(
+            budget.obstacle == "the time limit of 4 min was too short for outage and start. "
+                + "Raise it with --time-limit 8m, or play the rest with --only outage,start")
+    }
+
+    @Test func aFailureIsRepeatedWithTheEarlierStepsOfItsLife() {
+        var report = TestReport(seed: 1)
+        var failure = StepResult(.cutOff, .failed, "invalid auth token")
+        failure.earlierSteps = [.leader]
+        for step in [StepResult(.leader, .passed, ""), failure, StepResult(.lease, .passed, "")] { report.take(step) }
+        report.take(StepResult(.lock, .toLookAt, ""))
+        #expect(report.stepsToRepeat == [.leader, .cutOff])
     }
 
     @Test func evidenceStaysInsideTheWatchedRanges() {

@@ -123,6 +123,45 @@ import Testing
         #expect(Takeover(trace, habits, live: nil)?.holder == 6)
     }
 
+    @Test mutating func probesDuringTheFaultNeedNotContinue() {
+        func probe(by process: ProcessID, of member: UInt64, at now: Milliseconds) {
+            trace.add(.range, by: process, at: now) {
+                ($0.subject, $0.member, $0.failure) = (Key("/probe"), MemberID(member), member == 1 ? "no leader" : nil)
+            }
+        }
+        for now in stride(from: Milliseconds(500), to: 25_000, by: 500) {
+            probe(by: 1, of: 2, at: now)
+            if now == 4_000 { learn() }
+            if (5_000...6_000).contains(now) { probe(by: 2, of: 1, at: now) }
+        }
+        situation.bad = .init(member: MemberID(1), trouble: .hung)
+        #expect(seen == "passed")
+    }
+
+    enum Job: CaseIterable { case repeatsElsewhere, waitsFirst, givesUp }
+
+    /// Each run asks n1 first, which is cut off from 4 s on.
+    @Test(arguments: Job.allCases) mutating func aShortJobMayBeRefusedByTheBadMemberOnce(job: Job) {
+        func run(at now: Milliseconds) {
+            let process = ProcessID(now)
+            let isRefused = now >= 4_000
+            trace.meet(process, name: "report", at: now)
+            trace.add(.range, by: process, at: now) { call in
+                (call.subject, call.failure) = (Key("/state"), isRefused ? "no leader" : nil)
+                if isRefused, job == .waitsFirst { call.began -= 2_000 }
+            }
+            if isRefused, job != .givesUp || now % 1_000 == 0 {
+                trace.add(.range, by: process, at: now + 5) { ($0.subject, $0.member) = (Key("/state"), MemberID(2)) }
+            }
+            trace.noteEnd(of: process, at: now + 10)
+        }
+        for now in stride(from: Milliseconds(250), to: 4_000, by: 250) { run(at: now) }
+        learn()
+        situation.bad = .init(member: MemberID(1), trouble: .cutOff)
+        for now in stride(from: Milliseconds(4_000), to: 25_000, by: 250) { run(at: now) }
+        #expect(job == .repeatsElsewhere ? seen == "passed" : seen?.contains("to n1, and fail") == true)
+    }
+
     @Test mutating func aRevokedLeaseIsGoneEvenIfTheClusterDoesNotAnswer() {
         trace.register("/services/a", lease: 1, by: 1, at: 3_000)
         learn()

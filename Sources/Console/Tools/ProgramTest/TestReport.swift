@@ -43,6 +43,16 @@ package struct TestReport: Codable, Sendable {
     /// 0: nothing failed. 1: a step failed. 2: the test could not run to its end.
     package var status: Int32 { count(.failed) > 0 ? 1 : obstacle != nil ? 2 : 0 }
 
+    /// The steps that have failed, or else those to look at, and the steps before them that may be the cause.
+    package var stepsToRepeat: [TestStep] {
+        let outcome: StepResult.Outcome = count(.failed) > 0 ? .failed : .toLookAt
+        let wanted = steps.filter { $0.outcome == outcome && !$0.isKnownFailure }
+        return TestStep.allCases.filter(Set(wanted.flatMap { $0.earlierSteps + [$0.step] }).contains)
+    }
+
+    /// The end of `output`, without stack traces.
+    package var lastWords: [String] { OutputTail.messages(in: output).suffix(10) }
+
     /// `2 failed, 3 passed, 1 to look at, 1 not tried, in 94 s.`
     package var summary: String {
         let counts = StepResult.Outcome.allCases.filter { count($0) > 0 }.map { "\(count($0)) \($0.words)" }
@@ -129,8 +139,8 @@ extension StepResult {
         let text = outcome == .notTried || isKnownFailure ? "\(words): \(seen)" : seen
         let first = "  \(isASCII ? signs.ascii : signs.unicode) \(step.title.padded(Self.titleWidth))\(text)"
         // Its own last words usually say why it has ended.
-        let lastWords =
-            seen.hasPrefix("it ended") ? output.filter { !$0.isEmpty }.suffix(3).map { "      | " + $0 } : []
+        let hasEnded = ["it ended", "after the fault, it ended"].contains(where: seen.hasPrefix)
+        let lastWords = hasEnded ? OutputTail.messages(in: output).suffix(3).map { "      | " + $0 } : []
         let before = restart.map { ["    (The program was started again \($0).)"] } ?? []
         return before + [first] + lastWords + (advice.map { ["      " + $0] } ?? [])
     }

@@ -10,9 +10,10 @@ package enum TestStep: String, CaseIterable, Codable, Sendable {
     case lock
     case token
     case lostAnswer = "lost-answer"
-    case restore
     case quota
     case outage
+    // The last two start the program themselves, so a failure before them costs no further restart.
+    case restore
     case start
 
     package var title: String {
@@ -52,6 +53,12 @@ package enum TestStep: String, CaseIterable, Codable, Sendable {
 
     /// Whether it is a common design to end here, and to leave the rest to a supervisor.
     var allowsEnd: Bool { [.lease, .lock, .restore, .outage].contains(self) }
+
+    /// Whether it begins with a new start of the program.
+    var startsProgram: Bool { [.restore, .start].contains(self) }
+
+    /// Whether the program cannot reach the cluster for a while. Calls that fail then leave no trace.
+    var refusesConnections: Bool { [.compaction, .token, .restore, .outage].contains(self) }
 
     /// Whether it changes the user's keys only while the program is away, so that the check sees what was missed.
     var leavesEvidence: Bool { [.compaction, .restore, .outage].contains(self) }
@@ -109,6 +116,8 @@ package struct StepResult: Codable, Sendable {
     package var isKnownFailure = false
     /// The user's check decides it.
     var isForCheck = false
+    /// The steps that the same life of the program had gone through. They may be the cause of a failure.
+    var earlierSteps: [TestStep] = []
 
     private enum CodingKeys: String, CodingKey {
         case step, outcome, seen, advice, seconds, output, figures, restart

@@ -7,7 +7,8 @@ import QuarterdeckModel
 /// its rate again. Slow answers of working members are the machine's doing, and do not count against the program.
 struct CallJudge {
     /// A working member on an overloaded machine may take this long.
-    private static let slowAnswer: Milliseconds = 5_000
+    fileprivate static let slowAnswer: Milliseconds = 5_000
+    private static let quickAnswer: Milliseconds = 1_000
     /// The share of the failures is taken from this last time.
     private static let shareTime: Milliseconds = 10_000
     /// Above this rate the processor, and not a timer, usually sets the pace.
@@ -27,15 +28,34 @@ struct CallJudge {
         self.trace = trace
         self.habits = habits
         self.situation = situation
-        let recent = trace.calls(endedSince: situation.since - 2 * habits.longestPause - 2_000)
+        let recent = Self.withoutDetours(
+            trace.calls(endedSince: situation.since - 2 * habits.longestPause - 2_000), trace, habits, situation)
         calls = habits.sorted(recent, in: trace, at: situation.now)
         troubled = recent.filter { $0.ended >= situation.since && Self.isTrouble($0, habits, situation) }
         calmSince = max(situation.overAt, troubled.last?.ended ?? 0)
     }
 
+    /// A short process cannot know the bad member. It does right if it is refused at once, and repeats the call on
+    /// another member.
+    private static func withoutDetours(
+        _ calls: ArraySlice<TracedCall>, _ trace: CallTrace, _ habits: Habits, _ situation: Situation
+    ) -> [TracedCall] {
+        guard let bad = situation.bad?.member, !habits.jobs.isEmpty else { return Array(calls) }
+        let elsewhere = Dictionary(grouping: calls.filter { $0.member != bad && $0.hasSucceeded }, by: \.process)
+        return calls.filter { call in
+            guard call.member == bad, call.failure != nil, call.wait < quickAnswer,
+                case .jobs = habits.worker(of: call.process, in: trace, at: situation.now)
+            else { return true }
+            let isRepeated = (elsewhere[call.process] ?? []).contains {
+                $0.began >= call.ended && $0.method == call.method && $0.subject == call.subject
+            }
+            let mayRepeat = !trace.hasEnded(call.process) && situation.now - call.ended < quickAnswer
+            return !isRepeated && !mayRepeat
+        }
+    }
+
     private static func isTrouble(_ call: TracedCall, _ habits: Habits, _ situation: Situation) -> Bool {
-        // A question about members, or for the health of each, shows nothing of the program's own work.
-        guard call.subject != nil || call.method == .leaseGrant || call.method == .authenticate else { return false }
+        guard call.isWork else { return false }
         if call.member == situation.bad?.member { return call.failure != nil || call.began > situation.since }
         guard let failure = call.failure else { return call.isLost }
         let isOwnChoice = failure == TracedCall.givenUp && (call.blocks || call.wait < 100)
@@ -72,11 +92,18 @@ struct CallJudge {
         if let last = troubled.last, last.ended > situation.deadline {
             var finding = share(like: last)
             // The program may hide these failures from its users by trying again.
-            finding.isWeak = finding.isWeak || isDriveBack
+            if isDriveBack {
+                finding.isWeak = true
+                finding.seen += ", but --drive works as before"
+            }
             return .wrong(finding)
         }
-        if let finding = stuck() { return .wrong(finding) }
-        return open.contains { $0.member == bad || !$0.blocks && now - $0.began > 1_000 } ? .unknown : .back(calmSince)
+        if var finding = stuck() {
+            if finding.isWeak { finding.seen += ", but it may work without that answer" }
+            return .wrong(finding)
+        }
+        return open.contains { $0.member == bad || !$0.blocks && now - $0.began > Self.quickAnswer }
+            ? .unknown : .back(calmSince)
     }
 
     /// `1 of 3 calls still goes to n1, and fails`.
@@ -86,10 +113,15 @@ struct CallJudge {
         let own = troubled.filter { $0.ended >= start && self.worker(of: $0) == worker }
         let kinds = calls[worker] ?? [:]
         let hit = kinds.filter { $0.value.contains { $0.ended >= start && Self.isTrouble($0, habits, situation) } }
-        let good = hit.values.joined().count { $0.ended >= start && !Self.isTrouble($0, habits, situation) }
+        // Grants and logins have no family of keys.
+        let methods = Set(own.filter { $0.subject == nil }.map(\.method))
+        let keyless = trace.calls(endedSince: start).filter {
+            methods.contains($0.method) && self.worker(of: $0) == worker
+        }
+        let good = (hit.values.joined() + keyless).count { $0.ended >= start && !Self.isTrouble($0, habits, situation) }
         let all = own.count + good
         let ratio = Int((Double(all) / Double(max(1, own.count))).rounded())
-        let calls = hit.count == 1 ? hit.keys.first?.text ?? "calls" : "calls"
+        let calls = hit.count == 1 && methods.isEmpty ? hit.keys.first?.text ?? "calls" : "calls"
         let (who, plural) = ratio > 1 ? ("1 of \(Format.count(ratio)) \(calls)", false) : ("its \(calls)", true)
         let fails = plural ? "fail" : "fails"
         let counts =
@@ -107,8 +139,8 @@ struct CallJudge {
             finding = .failure("\(who) still \(fails) (\(counts): \(failure))", advice)
         }
         finding.seen = subject(worker) + finding.seen
-        // A single failure may be chance.
         finding.isWeak = own.count < 2 && last.member != situation.bad?.member
+        if finding.isWeak { finding.seen += ", which may be chance" }
         return finding
     }
 
@@ -116,7 +148,11 @@ struct CallJudge {
     private var rotation: Standing {
         guard let bad = situation.bad?.member else { return .back(0) }
         for habit in habits.calls {
-            for own in calls.values.compactMap({ $0[habit.kind] }) where own[own.count - 1].ended >= calmSince {
+            for own in calls.values.compactMap({ $0[habit.kind] }) {
+                // Another worker may have made such calls only because of the fault, as probes of its member.
+                guard let last = own.last, last.hasSucceeded, last.ended >= calmSince,
+                    !habit.hasStopped(after: now - last.ended)
+                else { continue }
                 let visits = own.count { $0.member == bad && $0.began > situation.since }
                 // The few calls from before the fault may all have gone to one member.
                 let others = Set(own.map(\.member)).subtracting([bad])
@@ -136,7 +172,7 @@ struct CallJudge {
         for (worker, kinds) in calls.sorted(by: { $0.key < $1.key }) {
             let answered = (kinds[habit.kind] ?? []).filter { $0.hasSucceeded && $0.member != situation.bad?.member }
             guard let last = kinds[habit.kind]?.last(where: \.hasSucceeded)?.ended else { continue }
-            if now - max(last, situation.overAt) > max(Self.slowAnswer, 3 * habit.longestPause) {
+            if habit.hasStopped(after: now - max(last, situation.overAt)) {
                 stopped.append((worker, last))
             } else if case .process(let process) = worker, trace.hasEnded(process) {
                 stopped.append((worker, last))
@@ -201,6 +237,11 @@ struct CallJudge {
         var seen = "\(who)its \(habit.kind.text) stopped: none in \(pause), and \(rate) before"
         if let last = failed.last ?? own.last(where: { $0.subject == nil }) {
             let failure = last.failure ?? "the answer was lost"
+            guard last.member != situation.bad?.member else {
+                let fate = last.failure.map { "failed (\($0))" } ?? "got old data"
+                let member = situation.name(last.member)
+                return .failure("\(seen); the last \(last.operation) went to \(member), and \(fate)", Advice.move)
+            }
             seen += "; the last \(last.operation) failed (\(failure))"
             return .failure(seen, failure.isAboutLogin ? Advice.logIn : Advice.carryOn)
         }
@@ -208,7 +249,8 @@ struct CallJudge {
         let isAtFault = stopped.map { $0.last <= situation.overAt + Self.slowAnswer } ?? false
         let isCertain = isAtFault && !situation.isCalm
         guard habit.beats < 5 else {
-            return isCertain ? .failure(seen, Advice.carryOn) : .suspicion(seen, Advice.carryOn)
+            let doubt = seen + ", but it had no error, and may have finished that work"
+            return isCertain ? .failure(seen, Advice.carryOn) : .suspicion(doubt, Advice.carryOn)
         }
         var finding = Finding.suspicion(seen, "They may have belonged to its start. Later steps do not expect them.")
         finding.unsureHabit = habit.kind
@@ -217,6 +259,12 @@ struct CallJudge {
 
     private func worker(of call: TracedCall) -> Worker { habits.worker(of: call.process, in: trace, at: now) }
     private func subject(_ worker: Worker) -> String { habits.name(of: worker, in: trace).map { $0 + ": " } ?? "" }
+}
+
+extension Habits.Calls {
+    fileprivate func hasStopped(after pause: Milliseconds) -> Bool {
+        pause > max(CallJudge.slowAnswer, 3 * longestPause)
+    }
 }
 
 extension Situation {

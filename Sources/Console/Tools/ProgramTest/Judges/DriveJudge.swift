@@ -35,6 +35,6 @@ struct DriveJudge {
         let wait = Format.span(milliseconds: (last.ended ?? situation.now) - last.began)
         let usual = Format.span(milliseconds: before.longestWait)
         let seen = last.failure.map { "failed; it \($0)" } ?? "took up to \(wait), and at most \(usual) before"
-        return .suspicion("\(share) \(seen)", advice)
+        return .suspicion("\(share) \(seen)", "A busy machine can cause that: play this step again. " + advice)
     }
 }

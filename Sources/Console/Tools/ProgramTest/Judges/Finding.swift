@@ -98,6 +98,9 @@ enum Advice {
         "Compare the revision of each answer with the last one that you saw. If it is lower, read and watch again."
     static let logIn = "Log in again after \"invalid auth token\", then repeat the call and open the watches again."
     static let register = "When the renewals of a lease end, grant a new one, put its keys again, and renew it."
+    static let putAgain = "The keys of a lease are deleted with it. Put them again with each new lease."
+    static let lowerTerm =
+        "It is connected, but uses no key any more. Accept a cluster whose term and revision are lower than before."
     static let deadline = "Give each call a deadline, and try the next endpoint when it passes."
     static let carryOn = "Expect errors of etcd: wait a moment, and try again."
     static let connect = "Try the first connection and the first calls again, until they succeed."

@@ -31,10 +31,12 @@ struct HabitLearner {
         let isOver = elapsed >= Self.limit
         guard elapsed >= leastTime, isOver || isQuiet && !trace.awaitsFirstRenewal(at: now) else { return nil }
         let since = max(min(changedAt, now - Self.quietTime, first + Self.limit / 2), first + Self.startTime)
-        let habits = Habits(trace, since: since, at: now)
+        let habits = Habits(trace, since: since, at: now, needsFirmRhythm: true)
+        guard !isOver else { return habits }
         let isUndecided =
             habits.isEmpty && elapsed < Self.repeatLimit || mayRepeat(trace, habits, since: since, at: now)
-        return isOver || !isUndecided ? habits : nil
+            || Habits(trace, since: since, at: now).calls != habits.calls
+        return isUndecided ? nil : habits
     }
 
     /// Whether a rare call may still turn out to be regular, such as that of a slow worker beside a fast heartbeat.

@@ -56,8 +56,10 @@ struct Habits: Equatable, Codable {
 
     init() {}
 
-    /// - Parameter since: the end of the program's start.
-    init(_ trace: CallTrace, since: Milliseconds, at now: Milliseconds) {
+    /// - Parameters:
+    ///   - since: the end of the program's start.
+    ///   - needsFirmRhythm: leave out calls that have come only a few times, and unevenly.
+    init(_ trace: CallTrace, since: Milliseconds, at now: Milliseconds, needsFirmRhythm: Bool = false) {
         logsIn = trace.hasLoggedIn
         for (name, ended) in Dictionary(grouping: trace.processes.values.filter { $0.endedAt != nil }, by: \.name) {
             let longest = ended.map { ($0.endedAt ?? now) - $0.firstCallAt }.max() ?? 0
@@ -70,7 +72,7 @@ struct Habits: Equatable, Codable {
             residents.contains($0.process) && passing[$0.topic] == nil
         }
         learnWatches(trace, at: now)
-        learnCalls(trace, since: since, at: now)
+        learnCalls(trace, since: since, at: now, needsFirmRhythm: needsFirmRhythm)
         let runs = trace.runs.reversed().drop { $0.ended == nil }.prefix { $0.failure == nil }
         // The first runs may have waited for the program's start.
         let settled = runs.prefix(max(3, runs.count { $0.began >= since }))
@@ -94,7 +96,9 @@ struct Habits: Equatable, Codable {
         watches.sort()
     }
 
-    private mutating func learnCalls(_ trace: CallTrace, since: Milliseconds, at now: Milliseconds) {
+    private mutating func learnCalls(
+        _ trace: CallTrace, since: Milliseconds, at now: Milliseconds, needsFirmRhythm: Bool
+    ) {
         let answered = trace.calls.filter { $0.subject != nil && $0.hasSucceeded }
         families = KeyFamilies(answered)
         let failures = Dictionary(grouping: trace.calls(endedSince: since).compactMap(\.failure)) { $0 }
@@ -104,7 +108,9 @@ struct Habits: Equatable, Codable {
             if case .process(let process) = worker, !residents.contains(process) { continue }
             let all = kinds.values.joined()
             for (kind, own) in kinds {
-                guard let rhythm = Rhythm(own.map(\.ended), since: since, at: now) else { continue }
+                guard let rhythm = Rhythm(own.map(\.ended), since: since, at: now),
+                    rhythm.isFirm || !needsFirmRhythm
+                else { continue }
                 let span = now - rhythm.start
                 let counted = own.filter { $0.ended >= rhythm.start }
                 let habit = Calls(
@@ -161,6 +167,7 @@ struct Habits: Equatable, Codable {
     var longestTTLSeconds: Int64 { registrations.map(\.ttlSeconds).max() ?? 0 }
     var longestPause: Milliseconds { calls.map(\.longestPause).max() ?? 0 }
     var writes: [Calls] { calls.filter(\.kind.isWrite) }
+    var rate: Double { calls.map(\.rate).reduce(0, +) }
     var writeRate: Double { writes.map(\.rate).reduce(0, +) }
     var locks: [HeldKey] { registrations.compactMap(\.lock).uniqued(by: \.name) }
     var leases: [Registration] { registrations.uniqued(by: \.lease) }
@@ -176,7 +183,6 @@ struct Habits: Equatable, Codable {
         func counted(_ all: [String], _ one: String, _ many: String) -> String? {
             all.isEmpty ? nil : "\(Format.count(all.count)) \(all.count == 1 ? one : many) \(examples(all))"
         }
-        let rate = calls.map(\.rate).reduce(0, +)
         let parts = [
             counted(
                 watches.map { $0.isForLock ? Format.text($0.range.start.pattern) : $0.range.text }, "watch", "watches"),

@@ -39,7 +39,8 @@ struct LeaseJudge {
 
     var standings: [Standing] {
         zip(habits.registrations, successors).map { registration, successor in
-            successor.map { .back(trace.leases[$0.lease]?.grantedAt ?? 0) } ?? absence(of: registration)
+            guard let successor else { return absence(of: registration) }
+            return .back(max(trace.leases[successor.lease]?.grantedAt ?? 0, successor.lock?.takenAt ?? 0))
         }
     }
 
@@ -55,7 +56,9 @@ struct LeaseJudge {
             if situation.isNewLife { return wrong("it did not put \(name) with a lease in \(situation.elapsed)") }
             let hasNew = own.contains { $0.grantedAt >= situation.since && $0.keys.isEmpty }
             let sequel = hasNew ? "it granted a new one without the key" : "it was not put again"
-            return wrong("\(name) went with its lease, and \(sequel) in \(situation.elapsed)")
+            return wrong(
+                "\(name) went with its lease, and \(sequel) in \(situation.elapsed)",
+                hasNew ? Advice.putAgain : Advice.register)
         }
         if lease.renewedAt == nil, lease.grantedAt >= situation.since {
             // Libraries renew after a third or a half of the time.

@@ -44,13 +44,17 @@ struct RecoveryJudge: Codable {
         return findings.first.map { .doubtful(backAt, $0) } ?? .recovered(backAt)
     }
 
-    /// A client with a single endpoint needs that advice before any other.
+    /// A client that has a single endpoint, or that rejects the restored cluster, needs that advice before any other.
     private func advising(_ finding: Finding, _ trace: CallTrace) -> Finding {
-        guard let bad = situation.bad?.member, finding.advice != Advice.requireLeader,
-            trace.calls.allSatisfy({ $0.member == bad }), trace.watches.allSatisfy({ $0.member == bad })
-        else { return finding }
         var finding = finding
-        finding.advice = "It has called only \(situation.name(bad)). " + Advice.keepAlive
+        if let bad = situation.bad?.member, finding.advice != Advice.requireLeader,
+            trace.calls.allSatisfy({ $0.member == bad }), trace.watches.allSatisfy({ $0.member == bad })
+        {
+            finding.advice = "It has called only \(situation.name(bad)). " + Advice.keepAlive
+        } else if situation.isRestored, finding.advice != Advice.restore {
+            let answered = trace.calls(endedSince: max(situation.overAt, situation.now - 10_000)).filter(\.hasSucceeded)
+            if !answered.isEmpty, !answered.contains(where: \.isWork) { finding.advice = Advice.lowerTerm }
+        }
         return finding
     }
 

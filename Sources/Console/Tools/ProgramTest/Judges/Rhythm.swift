@@ -6,12 +6,15 @@ struct Rhythm {
     private static let burst: Milliseconds = 200
     /// A shorter series may be a single piece of work.
     private static let leastSpan: Milliseconds = 1_200
+    private static let firmBeats = 8
 
     /// The beginning of the time that shows the rhythm.
     let start: Milliseconds
     let longestPause: Milliseconds
     /// The pieces of work since `start`.
     let beats: Int
+    /// It is as even as a timer, or has many beats. A few uneven ones may be the last work of the program's start.
+    let isFirm: Bool
 
     /// nil: these times are not regular, or they have stopped.
     /// - Parameter since: earlier times belong to the program's start. They count only for a slow, even rhythm.
@@ -27,6 +30,7 @@ struct Rhythm {
         }
         (start, beats) = (first, sample.count)
         longestPause = max(longest, first - since)
+        isFirm = beats >= Self.firmBeats || longestPause <= 2 * (pauses.min() ?? 0)
         guard !Self.isSilence(now - last, usual: longestPause) else { return nil }
     }
 

@@ -60,7 +60,7 @@ final class Driver: Sendable {
         }
         while !Task.isCancelled, TraceRecorder.now - start < limit {
             guard let end = await process.ended(within: 200) else { continue }
-            let last = process.takeOutput().last { !$0.isEmpty }.map { ": \($0.prefix(200))" } ?? ""
+            let last = OutputTail.messages(in: process.takeOutput()).last.map { ": \($0.prefix(200))" } ?? ""
             return end.status == 0 ? nil : "ended \(end.phrase)\(last)"
         }
         await process.stop(patience: 0)

@@ -4,7 +4,7 @@ import QuarterdeckSystem
 
 /// The user's check, and the keys that the test leaves for it.
 extension TestRun {
-    private static let checkLimit = 60_000
+    private static let checkLimit: Milliseconds = 60_000
     /// A program may take this long to apply a change of `--put` that it has received.
     private static let applyLimit: Milliseconds = 5_000
 
@@ -67,7 +67,7 @@ extension TestRun {
         let deadline = now + limit
         while let failure = try await runCheck(after: step) {
             guard now < deadline else { return failure }
-            try await Task.sleep(for: .milliseconds(500))
+            try await look(after: .milliseconds(500))
         }
         return nil
     }
@@ -78,12 +78,13 @@ extension TestRun {
         let process = try await TestedProcess(["/bin/sh", "-c", line], environment: environment.merging(own) { $1 }) {
             [report] in report(.output($0, isCheck: true))
         }
-        let end = await process.ended(within: Self.checkLimit)
+        let end = await process.ended(within: Int(max(0, min(Self.checkLimit, budget.endsAt - now))))
         if end == nil { await process.stop(patience: 0) }
         try Task.checkCancellation()
         guard end?.status != 0 else { return nil }
+        guard end != nil || now + 100 < budget.endsAt else { throw TestBudget.TimeIsUp() }
         let lines = process.takeOutput()
-        let last = lines.last.map { ": \($0)" } ?? ""
+        let last = OutputTail.messages(in: lines).last.map { ": \($0)" } ?? ""
         return ("the check " + (end.map { "ended \($0.phrase)" } ?? "did not end in 60 s") + last, lines)
     }
 

@@ -11,6 +11,7 @@ extension TestRun {
         var learner = HabitLearner(leastTime: plan.learnMilliseconds)
         while true {
             try await Task.sleep(for: Self.lookPeriod)
+            guard now < budget.endsAt else { throw TestBudget.TimeIsUp() }
             recorder.noteEnds()
             if let end = program?.end {
                 let time = Format.span(milliseconds: now - start)

@@ -214,23 +214,31 @@ extension TestRun {
 
     /// Loses one answer for each family of keys, so that a heartbeat cannot take the place of the real work.
     private func loseAnswers() async throws -> StepResult {
-        var untried = Set(habits.writes.map(\.kind.family))
+        // The answer to a call for a lock cannot be lost: the proxy does that only to puts, deletes and transactions.
+        let plain = recorder.read { Set($0.calls.filter { $0.isWrite && !$0.blocks }.compactMap(\.subject)) }
+        let families = Set(plain.map(habits.families.family)).intersection(habits.writes.map(\.kind.family))
+        guard !families.isEmpty else { return StepResult(.lostAnswer, .notTried, "it writes only by taking locks") }
+        var untried = families
         var results: [StepResult] = []
+        var decidingInput: JudgeInput?
+        defer { current.input = decidingInput ?? current.input }
         for _ in 0..<Self.lostAnswerLimit where !untried.isEmpty && !current.isLost {
             guard let (family, result) = try await loseAnswer(in: untried) else { break }
             // Another write may have overtaken the chosen one.
             if untried.remove(family) != nil || result.outcome != .passed { results.append(result) }
+            if result.outcome == .toLookAt, !current.isLost { decidingInput = decidingInput ?? current.input }
         }
         if let result = results.first(where: { $0.outcome == .failed }) ?? endOfProgram(in: .lostAnswer) {
+            decidingInput = nil
             return result
         }
         let doubts = results.filter { $0.outcome == .toLookAt }
         guard var result = doubts.first(where: { !$0.isForCheck }) ?? doubts.first ?? results.first else {
             return StepResult(.lostAnswer, .notTried, "it made no write in time")
         }
-        result.seen = (doubts.isEmpty ? results : doubts).map(\.seen).joined(separator: "; ")
+        result.seen = (doubts.isEmpty ? results : doubts).map(\.seen).uniqued(by: \.self).joined(separator: "; ")
         if !untried.isEmpty, !current.isLost {
-            result.seen += "; not tried on \(untried.count) of its \(habits.writes.count) families of keys"
+            result.seen += "; not tried on \(untried.count) of its \(families.count) families of keys"
         }
         return result
     }
@@ -242,7 +250,7 @@ extension TestRun {
             trace.calls(endedSince: since).first { $0.isLost && !$0.writes.isEmpty }
         }
         recorder.loseAnswer { [families = habits.families] in
-            $0.subject.map(families.family).map(wanted.contains) == true
+            !$0.blocks && $0.subject.map(families.family).map(wanted.contains) == true
         }
         try await wait(patience) { lost($0) != nil }
         recorder.loseAnswer(to: nil)
@@ -303,7 +311,7 @@ extension TestRun {
             return StepResult(.restore, .notTried, Self.noKeyLeft)
         }
         try await cluster.write(evidence.deleted + evidence.changed, deleting: evidence.created)
-        try await prepare()
+        try await ensureProgram()
         (current.before, current.faultAt) = (measure(from: calmSince), now)
         try await cluster.killAll()
         let since = now
@@ -328,8 +336,7 @@ extension TestRun {
             if !finding.isEnd { finding.advice = Advice.connect }
             return result(of: .start, finding)
         }
-        let rate = measure(from: calmSince).rate(against: current.before)
-        return StepResult(
-            .start, .passed, "with the cluster up, at work \(Self.after(calmSince - since))" + rate)
+        let success = "with the cluster up, at work \(Self.after(calmSince - since))"
+        return try await result(of: .start, success, backAt: calmSince)
     }
 }

@@ -12,20 +12,26 @@ extension TestRun {
     private static let changeTime: Milliseconds = 2_000
     /// The program gets at least this much time on a cluster that answers.
     private static let fairTime: Milliseconds = 8_000
+    /// The further time that a program gets to reach its usual rate.
+    private static let settleTime: Milliseconds = 6_000
 
     /// The time in which the program repeats each of its habits: a call, and the renewal of a lease.
     var habitTime: Milliseconds { min(max(2 * habits.longestPause, habits.longestTTLSeconds * 500), 30_000) }
 
     /// A program learns of a lost lease only at its next renewal, and a slow program repeats its calls late.
-    var patience: Milliseconds { current.shortPatience ?? plan.patienceMilliseconds + max(0, habitTime - 5_000) }
+    var patience: Milliseconds { plan.patienceMilliseconds + max(0, habitTime - 5_000) }
+
+    /// The part of the patience that only its rare calls need.
+    private var rareCallsTime: Milliseconds { max(0, habitTime - max(5_000, habits.longestTTLSeconds * 500)) }
 
     /// For a fault that began then, and that the program could overcome from now on.
     func situation(since: Milliseconds) -> Situation {
         Situation(since: since, overAt: now, deadline: now + patience, now: now, names: cluster.names)
     }
 
-    /// Lets some time pass.
+    /// Lets some time pass. Every long wait calls this, so it also keeps the time limit.
     func look(after period: Duration = lookPeriod) async throws {
+        guard now < budget.endsAt else { throw TestBudget.TimeIsUp() }
         try await Task.sleep(for: period)
         recorder.noteEnds()
         try await supervise()
@@ -64,6 +70,13 @@ extension TestRun {
                 }
             }
             (situation.changes, situation.now) = (cluster.changes, now)
+            if let drive = habits.drive, !situation.isCalm, current.ends.isEmpty {
+                // A rare call in the background is no reason for the user's requests to fail for longer.
+                var early = situation
+                early.deadline = min(situation.deadline, max(start.deadline - rareCallsTime, stalledAt + Self.fairTime))
+                let standing = recorder.read(DriveJudge(before: drive, situation: early).standing)
+                if standing.finding?.isWeak == false { situation = early }
+            }
             let judge = RecoveryJudge(habits: habits, situation: situation)
             let verdict = recorder.read { trace in
                 let verdict = judge.verdict(in: trace)
@@ -107,15 +120,14 @@ extension TestRun {
 
     /// Waits until a new life of the program has the habits of the first. nil: it has.
     func awaitNewLife(since: Milliseconds) async throws -> Finding? {
-        let patience = max(patience, plan.patienceMilliseconds)
         guard try await wait(startup + patience, until: { $0.firstCallAt != nil }) else {
             if let end = program?.end { return Finding(isFailure: true, seen: "it ended \(end.phrase)", isEnd: true) }
             return .failure("it made no call in \(Format.span(seconds: (now - since) / 1_000))", Advice.carryOn)
         }
         var situation = situation(since: since)
         (situation.isNewLife, situation.isCalm) = (true, true)
-        // The work of its start must be over, as it was for the first step.
-        (situation.holdsUntil, situation.deadline) = (now + warmUp, now + warmUp + patience)
+        // The work of its start must be over. The first start may have set up much more than a later one does.
+        (situation.holdsUntil, situation.deadline) = (now + min(warmUp, Self.settleTime), now + warmUp + patience)
         guard case .notRecovered(let finding) = try await awaitVerdict(situation) else { return nil }
         return finding
     }
@@ -133,17 +145,32 @@ extension TestRun {
         }
         switch verdict {
         case .recovered(let time):
-            let losses = measure(from: situation.since).losses
-            let rate = measure(from: max(time, now - max(RecoveryJudge.steadyTime, 2 * habits.longestPause))).rate(
-                against: current.before)
-            return StepResult(
-                step, .passed, success(Self.after(time - situation.overAt)) + rate + losses)
+            var result = try await result(of: step, success(Self.after(time - situation.overAt)), backAt: time)
+            result.seen += measure(from: situation.since).losses(namingNone: !step.refusesConnections)
+            return result
         case .doubtful(_, let finding): return StepResult(step, finding)
         case .notRecovered(var finding):
             current.isLost = true
-            if !finding.isEnd { finding.seen += measure(from: situation.since).losses }
+            if !finding.isEnd { finding.seen += measure(from: situation.since).losses(namingNone: false) }
             return result(of: step, finding)
         }
+    }
+
+    /// For a program that has had its habits since this time. A tick needs its usual rate, or a cause for a lower one.
+    func result(of step: TestStep, _ success: String, backAt: Milliseconds) async throws -> StepResult {
+        let window = max(RecoveryJudge.steadyTime, 2 * habits.longestPause)
+        func pace(since: Milliseconds) -> Measurement.Pace {
+            measure(from: max(backAt, since)).pace(against: current.before, usualRate: habits.rate)
+        }
+        let start = now
+        var latest = pace(since: start - window)
+        while latest.isLow, now < start + Self.settleTime, !hasEnded {
+            try await look()
+            latest = pace(since: now - window)
+        }
+        guard latest.isLow, !latest.hasCause else { return StepResult(step, .passed, success + latest.text) }
+        let advice = "A part of its work may have stopped, or the machine is busy. Play this step again."
+        return StepResult(step, .doubt(success + latest.text, advice))
     }
 
     static func after(_ time: Milliseconds) -> String {
@@ -155,10 +182,6 @@ extension TestRun {
         var finding = finding
         if finding.isEnd {
             (finding.isFailure, finding.advice) = (!step.allowsEnd, finding.advice ?? step.advice)
-        } else if let patience = current.shortPatience {
-            let time = Format.span(seconds: patience / 1_000)
-            let advice = "The cut keeps the run within four minutes. Play this step alone: --only \(step.rawValue)"
-            finding = .suspicion("with its time cut to \(time): \(finding.seen)", advice)
         }
         return StepResult(step, finding)
     }

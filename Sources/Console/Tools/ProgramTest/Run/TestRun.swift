@@ -50,14 +50,15 @@ package final class TestRun {
     var earlierOutput: [String] = []
     /// The reason why the program was stopped, for the next step's result.
     private var stopReason: String?
+    /// The steps that the program has gone through since the test started it.
+    private var stepsOfLife: [TestStep] = []
+    private(set) var budget: TestBudget
     private var result: TestReport
 
     /// The facts about the step that is being played.
     struct StepState {
         var before = Measurement()
         var faultAt: Milliseconds = 0
-        /// The time to recover, if the run's budget leaves less than the plan gives.
-        var shortPatience: Milliseconds?
         /// The program's ends after which the test, as its supervisor, has started it again.
         var ends: [(phrase: String, restartedAt: Milliseconds)] = []
         var endedAt: Milliseconds?
@@ -78,6 +79,7 @@ package final class TestRun {
         self.recorder = recorder
         self.report = report
         result = TestReport(seed: plan.seed)
+        budget = TestBudget(limit: plan.timeLimitMilliseconds, start: TraceRecorder.now)
         var environment = cluster.access.environment(over: plan.environment)
         // Beside a program, the drive is one of its users.
         if !plan.command.isEmpty { environment[TraceRecorder.exemptionVariable] = "1" }
@@ -90,7 +92,9 @@ package final class TestRun {
     package func run() async -> TestReport {
         let start = now
         do {
-            try await alongside({ [driver] in await driver?.run() }) { try await playAll(since: start) }
+            try await alongside({ [driver] in await driver?.run() }) { try await playAll() }
+        } catch is TestBudget.TimeIsUp {
+            result.obstacle = budget.obstacle
         } catch {
             result.obstacle = Task.isCancelled ? TestReport.stopped : "\(error)"
             if error is NodeHostError, !Task.isCancelled {
@@ -103,7 +107,7 @@ package final class TestRun {
         return result
     }
 
-    private func playAll(since start: Milliseconds) async throws {
+    private func playAll() async throws {
         try await learn()
         result.uses = habits.text
         let rows = recorder.read(\.programs)
@@ -112,18 +116,14 @@ package final class TestRun {
         result.program = name ?? ""
         let remarks = try await checkBeforeFaults()
         report(.learned(program: name, habits: habits.text, remarks: remarks))
-        for (index, step) in plan.steps.enumerated() {
+        for step in plan.steps {
             if let reason = obstacle(to: step) {
-                conclude(StepResult(step, .notTried, reason))
-                continue
+                conclude(plan.expectations.applied(to: StepResult(step, .notTried, reason)))
+            } else {
+                conclude(try await playInTime(step))
             }
-            // Only a run that has failed already is cut short, so that a slow machine cannot change the status.
-            let rest = plan.steps[index...].filter { obstacle(to: $0) == nil }
-            let budget = TestBudget(plan: plan, outage: outageLength)
-            current = StepState()
-            if result.status == 1 { current.shortPatience = budget.patience(for: rest, elapsed: now - start) }
-            conclude(try await play(step))
         }
+        guard budget.missed.isEmpty else { throw TestBudget.TimeIsUp() }
         if result.steps.allSatisfy({ $0.outcome == .notTried }) { throw Obstacle("no step applies to this program") }
     }
 
@@ -135,22 +135,37 @@ package final class TestRun {
     }
 
     private func conclude(_ step: StepResult) {
-        let step = plan.expectations.applied(to: step)
         result.take(step)
         report(.ended(step))
     }
 
+    /// A lack of time is not the program's fault, so `--require` does not make it a failure.
+    private func playInTime(_ step: TestStep) async throws -> StepResult {
+        let start = now
+        guard budget.allows(step == .outage ? outageLength : 0, at: start) else { return budget.miss(step) }
+        do {
+            return plan.expectations.applied(to: try await play(step))
+        } catch is TestBudget.TimeIsUp {
+            var result = budget.miss(step, after: now - start)
+            result.seconds = Double(now - start) / 1_000
+            return result
+        }
+    }
+
     private func play(_ step: TestStep) async throws -> StepResult {
         let start = now
-        try await prepare()
+        current = StepState(before: current.before)
+        try await stopProgramUnlessCalm()
+        if !step.startsProgram { try await ensureProgram() }
         let restart = stopReason.take()
+        let earlierSteps = step.startsProgram ? [] : stepsOfLife
         _ = takeOutput()
         cluster.forgetChanges()
         // Each step has its own numbers, so that `--only` repeats it.
         var generator = SeededGenerator(seed: plan.seed).split(step.rawValue)
         try await Task.sleep(for: .milliseconds(Int.random(in: 0..<200, using: &generator)))
         report(.began(step))
-        current = StepState(before: measure(from: calmSince), faultAt: now, shortPatience: current.shortPatience)
+        current = StepState(before: isStarted ? measure(from: calmSince) : current.before, faultAt: now)
         var result = try await perform(step, &generator)
         if let inputFolder { try current.input?.write(to: "\(inputFolder)/\(step.rawValue).json") }
         let overAt = calmSince > current.faultAt ? calmSince : now
@@ -175,7 +190,8 @@ package final class TestRun {
             stopReason = "after the step \(step.rawValue)"
         }
         result.restart = plan.command.isEmpty ? nil : restart ?? current.restart
-        result.seconds = Double(now - start) / 1_000
+        (result.seconds, result.earlierSteps) = (Double(now - start) / 1_000, earlierSteps)
+        stepsOfLife.append(step)
         return result
     }
 
@@ -210,6 +226,7 @@ package final class TestRun {
 
     func startProgram() async throws {
         recorder.reset()
+        stepsOfLife = []
         try await launch()
     }
 
@@ -246,25 +263,28 @@ package final class TestRun {
 
     func takeOutput() -> [String] { exchange(&earlierOutput, with: []) + (program?.takeOutput() ?? []) }
 
-    /// Returns when the program has all its habits. It is started again if it must be.
-    func prepare() async throws {
-        if isStarted, let finding = try await awaitCalm() {
-            let output = takeOutput()
-            try await stopProgram()
-            stopReason = "because \(finding.seen)"
-            if var last = result.steps.last(where: { $0.outcome != .notTried }), last.outcome == .passed {
-                (last.outcome, last.output) = (.toLookAt, output)
-                (last.seen, last.advice) = ("it seemed to be back, but then \(finding.seen)", finding.advice)
-                conclude(last)
-            }
-        }
+    /// A program that has lost a habit since the last step puts that step's tick in doubt.
+    private func stopProgramUnlessCalm() async throws {
+        guard isStarted, let finding = try await awaitCalm() else { return }
+        let output = takeOutput()
+        try await stopProgram()
+        stopReason = "because \(finding.seen)"
+        guard var last = result.steps.last(where: { $0.outcome != .notTried }), last.outcome == .passed else { return }
+        (last.outcome, last.output) = (.toLookAt, output)
+        (last.seen, last.advice) = ("it seemed to be back, but then \(finding.seen)", finding.advice)
+        conclude(last)
+    }
+
+    /// Starts a program that is stopped, and returns when it has its habits.
+    func ensureProgram() async throws {
         guard !isStarted else { return }
         try await startProgram()
-        if let finding = try await awaitNewLife(since: now) {
-            guard finding.isWeak else { throw Obstacle("after a restart on a healthy cluster, \(finding.seen)") }
-            // Those calls were a part of its first start, and no habit.
-            calmSince = now - plan.patienceMilliseconds / 2
-            habits = recorder.read { Habits($0, since: calmSince, at: now) }
-        }
+        guard let finding = try await awaitNewLife(since: now) else { return }
+        guard finding.isWeak else { throw Obstacle("after a restart on a healthy cluster, \(finding.seen)") }
+        // Those calls were a part of its first start, and no habit.
+        calmSince = now - plan.patienceMilliseconds / 2
+        let drive = habits.drive
+        habits = recorder.read { Habits($0, since: calmSince, at: now, needsFirmRhythm: true) }
+        habits.drive = drive
     }
 }

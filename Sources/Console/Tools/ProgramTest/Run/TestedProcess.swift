@@ -6,9 +6,7 @@ import Synchronization
 
 /// One life of the tested program or of a check, with all processes that it starts. None outlives this process.
 final class TestedProcess: Sendable {
-    private static let keptLines = 40
-
-    private final class Output: Sendable { let lines = Mutex<[String]>([]) }
+    private final class Output: Sendable { let tail = Mutex(OutputTail()) }
 
     /// The process that keeps the tree.
     private let keeper: ChildProcess
@@ -24,7 +22,7 @@ final class TestedProcess: Sendable {
             bound + command, environment: environment, takesInput: false,
             line: { raw in
                 let text = ForeignText.masked(line: raw, known: secrets)
-                output.lines.withLock { $0 = $0.suffix(Self.keptLines - 1) + [String(text.prefix(500))] }
+                output.tail.withLock { $0.add(String(text.prefix(500))) }
                 line(text)
             }, ended: { _, _ in })
     }
@@ -32,7 +30,7 @@ final class TestedProcess: Sendable {
     var end: ChildProcess.End? { keeper.end }
 
     /// The last lines since the call before.
-    func takeOutput() -> [String] { output.lines.withLock { exchange(&$0, with: []) } }
+    func takeOutput() -> [String] { output.tail.withLock { exchange(&$0, with: OutputTail()).lines } }
 
     func ended(within milliseconds: Int) async -> ChildProcess.End? {
         await keeper.ended(withinMilliseconds: milliseconds, isCancellable: true)

@@ -58,8 +58,8 @@ struct TracedCall: Codable {
 
     /// Its answer may take as long as other programs want.
     var blocks: Bool { method == .lock || method == .campaign }
-    /// Logins, probes and questions about members show nothing of the program's own work.
-    var usesKeys: Bool { [.range, .put, .deleteRange, .txn, .proclaim].contains(method) }
+    /// A question about members, or for the health of each, shows nothing of the program's own work.
+    var isWork: Bool { subject != nil || method == .leaseGrant || method == .authenticate }
     var hasSucceeded: Bool { failure == nil && !isLost }
     /// A transaction whose condition is false only reads.
     var isWrite: Bool { failure == nil ? !writes.isEmpty : !intended.isEmpty }
