@@ -3,7 +3,7 @@
 import QuarterdeckClient
 
 let client = try EtcdClient(endpoints: [CommandLine.arguments[1]])
-for try await settings in client.follow(prefix: "config/") {
+for try await settings in client.follow(prefix: "config/", waitsForCluster: true) {
     if !settings.isConnected { print("the settings may be out of date") }
     // `settings.entries` has them all, whatever has changed.
     for change in settings.changes { print(change.kind == .put ? "\(change.kv.keyText) is \(change.kv.valueText)" : "\(change.kv.keyText) is gone") }

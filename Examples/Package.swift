@@ -20,7 +20,7 @@ let package = Package(
                 .product(name: "Client", package: "quarterdeck"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
-            path: ".", exclude: ["README.md"] + names.filter { $0 != name }.map { "\($0).swift" },
+            path: ".", exclude: ["README.md", "trial"] + names.filter { $0 != name }.map { "\($0).swift" },
             sources: ["\(name).swift"], swiftSettings: [.define("SERVICE_SUPPORT")])
     }
 )

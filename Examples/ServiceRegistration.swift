@@ -7,7 +7,7 @@ let client = try EtcdClient(endpoints: [CommandLine.arguments[1]])
 let name = CommandLine.arguments[2], address = CommandLine.arguments[3]
 
 try await client.register("services/web/" + name, address, ttlSeconds: 5) {
-    for try await services in client.follow(prefix: "services/web/") {
+    for try await services in client.follow(prefix: "services/web/", waitsForCluster: true) {
         for change in services.changes { print(change.kind == .put ? "\(change.kv.keyText) is at \(change.kv.valueText)" : "\(change.kv.keyText) is gone") }
     }
 }

@@ -31,12 +31,11 @@ extension Shop {
         }
     }
 
+    /// A plain watch would miss the orders of a compacted history. The first element has those from before its start.
     private func sendMails() async throws {
-        var query = WatchQuery(.prefix(Key("/shop/orders/")))
-        query.skipsDeletes = true
         var sent = 0
-        for try await batch in client.watch(query) {
-            for _ in batch.events {
+        for try await orders in client.follow(prefix: "/shop/orders/").dropFirst() {
+            for change in orders.changes where change.isCreation {
                 sent += 1
                 if sent.isMultiple(of: 1_000) { log("has confirmed \(sent) orders") }
             }

@@ -47,6 +47,7 @@ extension Integration {
                 #expect(try await output(example("Queue", cluster)) == "one\ntwo\nthree\n")
                 #expect(try await client.range(RangeQuery(.prefix(Key("queue/")), countOnly: true)).count == 0)
 
+                _ = try await client.delete(DeleteCommand(.prefix(Key("receipts/"))))
                 for number in 0..<1_200 { try await client.put("many/\(1_000 + number)", "x") }
                 let keys = try await output(example("AllKeys", cluster)).split(separator: "\n")
                 #expect(keys.count == 1_201 && keys.first == "many/1000" && keys.last == "visits")
