@@ -71,7 +71,7 @@ extension TestRun {
             }
             (situation.changes, situation.now) = (cluster.changes, now)
             if let drive = habits.drive, !situation.isCalm, current.ends.isEmpty {
-                // A rare call in the background is no reason for the user's requests to fail for longer.
+                // The user's requests get no further time because of a rare call in the background.
                 var early = situation
                 early.deadline = min(situation.deadline, max(start.deadline - rareCallsTime, stalledAt + Self.fairTime))
                 let standing = recorder.read(DriveJudge(before: drive, situation: early).standing)
