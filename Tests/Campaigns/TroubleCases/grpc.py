@@ -7,6 +7,7 @@ This client does not decode response headers. A call has succeeded if a response
 import socket
 import ssl
 import struct
+from collections import Counter
 
 DATA, HEADERS, RESET, SETTINGS, PING, WINDOW_UPDATE = 0, 1, 3, 4, 6, 8
 END_STREAM, ACK, END_HEADERS = 1, 1, 4
@@ -15,8 +16,6 @@ INITIAL_WINDOW_SETTING = 4
 DEFAULT_WINDOW_BYTES = 65535
 RECEIVE_WINDOW_BYTES = 1 << 30
 FRAME_BYTES = 16384
-# A request must fit the default window of its stream, because only the connection's window is tracked.
-MAX_REQUEST_BYTES = 60000
 
 
 class Refused(OSError):
@@ -44,6 +43,9 @@ class Connection:
         self.authority = f"{host}:{port}"
         self.next_stream = 1
         self.send_window_bytes = DEFAULT_WINDOW_BYTES
+        self.initial_window_bytes = DEFAULT_WINDOW_BYTES
+        # The window updates of each stream, less the bytes sent on it.
+        self.credit_bytes: Counter[int] = Counter()
         self.open_streams: set[int] = set()
         self.bodies: dict[int, bytearray] = {}
         settings = frame(SETTINGS, 0, 0, struct.pack(">HI", INITIAL_WINDOW_SETTING, RECEIVE_WINDOW_BYTES))
@@ -69,7 +71,6 @@ class Connection:
         return messages
 
     def send(self, method: str, request: bytes, token: str = "") -> int:
-        assert len(request) <= MAX_REQUEST_BYTES, len(request)
         stream = self.next_stream
         self.next_stream += 2
         self.open_streams.add(stream)
@@ -84,16 +85,18 @@ class Connection:
             **({"token": token} if token else {}),
         }
         output = frame(HEADERS, END_HEADERS, stream, b"".join(literal_header(*item) for item in headers.items()))
-        body = struct.pack(">BI", 0, len(request)) + request
-        while body:
-            if self.send_window_bytes == 0:
+        body = memoryview(struct.pack(">BI", 0, len(request)) + request)
+        while body and stream in self.open_streams:
+            window_bytes = min(self.send_window_bytes, self.initial_window_bytes + self.credit_bytes[stream])
+            if window_bytes <= 0:
                 self.socket.sendall(output)
                 output = b""
                 self.receive_frame()
                 continue
-            chunk = body[:min(FRAME_BYTES, self.send_window_bytes)]
+            chunk = bytes(body[:min(FRAME_BYTES, window_bytes)])
             body = body[len(chunk):]
             self.send_window_bytes -= len(chunk)
+            self.credit_bytes[stream] -= len(chunk)
             output += frame(DATA, 0 if body else END_STREAM, stream, chunk)
         self.socket.sendall(output)
         return stream
@@ -106,10 +109,17 @@ class Connection:
             self.bodies[stream] += payload
         elif kind == WINDOW_UPDATE and stream == 0:
             self.send_window_bytes += int.from_bytes(payload, "big")
-        elif kind in (SETTINGS, PING) and not flags & ACK:
-            self.socket.sendall(frame(kind, ACK, 0, payload if kind == PING else b""))
+        elif kind == WINDOW_UPDATE:
+            self.credit_bytes[stream] += int.from_bytes(payload, "big")
+        elif kind == SETTINGS and not flags & ACK:
+            settings = dict(struct.iter_unpack(">HI", payload))
+            self.initial_window_bytes = settings.get(INITIAL_WINDOW_SETTING, self.initial_window_bytes)
+            self.socket.sendall(frame(kind, ACK, 0))
+        elif kind == PING and not flags & ACK:
+            self.socket.sendall(frame(kind, ACK, 0, payload))
         if kind == RESET or (kind in (DATA, HEADERS) and flags & END_STREAM):
             self.open_streams.discard(stream)
+            del self.credit_bytes[stream]
 
     def read(self, count: int) -> bytes:
         data = self.reader.read(count)

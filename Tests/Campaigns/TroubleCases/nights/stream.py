@@ -1,7 +1,6 @@
 """A gRPC connection for loads. It sends requests of any size, keeps streams open, and discards the responses."""
 
 import struct
-from collections import Counter
 
 from .. import certificates, grpc, network
 from ..grpc import frame
@@ -14,9 +13,6 @@ class LoadConnection(grpc.Connection):
         # Only a secured night has certificates.
         context = certificates.client_context(False) if certificates.AUTHORITY.exists() else None
         super().__init__(host, network.CLIENT_PORT, context, TIMEOUT_SECONDS)
-        self.initial_window_bytes = grpc.DEFAULT_WINDOW_BYTES
-        # The window updates of each stream, less the bytes sent on it.
-        self.credit_bytes: Counter[int] = Counter()
         self.received_bytes = 0
 
     def submit(self, method: str, messages: list[bytes], keep_open: bool = False) -> None:
