@@ -1,0 +1,61 @@
+"""Runs `snapshot rescue`, and reads its claims."""
+
+import base64
+import json
+import re
+import subprocess
+from dataclasses import dataclass
+from pathlib import Path
+
+from CertificateSets.programs import ENVIRONMENT
+
+from .server import LIMITED
+
+HANG_SECONDS = 300
+
+
+@dataclass
+class Run:
+    # None if the program has hung.
+    status: int | None
+    output: str = ""
+    errors: str = ""
+
+    @property
+    def has_crashed(self) -> bool:
+        return self.status is None or not 0 <= self.status < 128
+
+
+@dataclass
+class Claims:
+    is_complete: bool
+    revision: int
+    has_lost_accounts: bool
+    has_lost_revisions: bool
+    doubtful_keys: set[bytes]
+
+    @classmethod
+    def from_json(cls, text: str) -> "Claims":
+        report = json.loads(text)
+        doubtful = {base64.b64decode(key) for key in report["doubtfulKeys"]}
+        losses = (report["authentication"] == "lost", bool(report["lostRevisions"]))
+        return cls(report["complete"], report["revision"], *losses, doubtful)
+
+    def agree_with(self, text: str) -> bool:
+        if self.is_complete:
+            return complete_revision(text) == self.revision
+        return complete_revision(text) is None and "partial" in text.lower()
+
+
+def complete_revision(text: str) -> int | None:
+    found = re.search(r"\bcomplete up to revision (\d[\d,]*)", text, re.IGNORECASE)
+    return int(found[1].replace(",", "")) if found else None
+
+
+def rescue(quarterdeck: str, directory: Path, file: Path, *flags: str) -> Run:
+    command = [*LIMITED, quarterdeck, "snapshot", "rescue", directory, file, *flags]
+    try:
+        run = subprocess.run(command, capture_output=True, errors="replace", env=ENVIRONMENT, timeout=HANG_SECONDS)
+    except subprocess.TimeoutExpired:
+        return Run(None)
+    return Run(run.returncode, run.stdout, run.stderr)
