@@ -68,8 +68,7 @@ struct TestCommand: ParsableCommand {
     var learn: GoDuration?
     @Option(
         help: ArgumentHelp(
-            "End the run within this time. Steps that do not fit are not tried. "
-                + "(default: 4m; none with --patience or --outage)", valueName: "time"))
+            "End the run within this time. Steps that do not fit are not tried. (default: none)", valueName: "time"))
     var timeLimit: GoDuration?
     @Option(help: ArgumentHelp("Repeat the choices of an earlier run. (default: a random one)", valueName: "n"))
     var seed: UInt64?
@@ -165,9 +164,7 @@ struct TestCommand: ParsableCommand {
         plan.outageMilliseconds = outage.map { $0.nanoseconds / 1_000_000 }
         if let patience { plan.patienceMilliseconds = patience.nanoseconds / 1_000_000 }
         if let learn { plan.learnMilliseconds = learn.nanoseconds / 1_000_000 }
-        // A user who sets the length of the steps expects a longer run.
-        if patience != nil || outage != nil { plan.timeLimitMilliseconds = nil }
-        if let timeLimit { plan.timeLimitMilliseconds = timeLimit.nanoseconds / 1_000_000 }
+        plan.timeLimitMilliseconds = timeLimit.map { $0.nanoseconds / 1_000_000 }
         return plan
     }
 

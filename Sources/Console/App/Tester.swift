@@ -136,7 +136,7 @@ struct TestPrinter: Sendable {
     func conclude(_ report: TestReport, again: String?) {
         guard !report.steps.isEmpty else { return }
         let replay = report.recording.map { "Watch it: \(OwnExecutable.calledAs) replay \(ShellText.word($0))" }
-        say(["", report.summary] + [again.map { "Again: " + $0 }, replay].compactMap(\.self))
+        say(["", report.summary] + [again.map { "Again: " + $0 }, replay, report.delay].compactMap(\.self))
     }
 
     private func say(_ lines: [String]) { if !isQuiet { Say.out(lines.joined(separator: "\n")) } }

@@ -17,7 +17,7 @@ import Testing
     }
 
     @Test func aStepWithoutTimeIsNotTriedAndNamesTheFlag() {
-        var budget = TestBudget(limit: TestPlan(command: [], environment: [:], seed: 1).timeLimitMilliseconds, start: 0)
+        var budget = TestBudget(limit: 240_000, start: 0)
         #expect(budget.allows(30_000, at: 190_000) && !budget.allows(60_000, at: 190_000))
         #expect(budget.endsAt < 240_000 && TestBudget(limit: nil, start: 0).allows(3_600_000, at: 3_600_000))
         let results = [budget.miss(.outage), budget.miss(.start, after: 12_000)]
@@ -25,6 +25,23 @@ import Testing
         #expect(
             budget.obstacle == "the time limit of 4 min was too short for outage and start. "
                 + "Raise it with --time-limit 8m, or play the rest with --only outage,start")
+    }
+
+    @Test func aLongRunKeepsItsStatusAndNamesItsCauses() {
+        #expect(TestPlan(command: [], environment: [:], seed: 1).timeLimitMilliseconds == nil)
+        var habits = Habits()
+        habits.registrations = [.init(process: 1, lease: LeaseID(1), ttlSeconds: 60, key: Key("/a"), topic: Key("/"))]
+        var report = TestReport(seed: 1)
+        report.take(StepResult(.outage, .passed, ""))
+        (report.steps[0].seconds, report.seconds) = (95, 240)
+        report.explainTime(habits, startup: 12_000)
+        #expect(report.delay == nil)
+        report.seconds = 241
+        report.explainTime(habits, startup: 12_000)
+        let expected =
+            "It took over four minutes, because of a lease of 1 min and a start of 12 s. "
+            + "Most time went to outage (95 s). --skip or --only makes a run shorter."
+        #expect(report.status == 0 && report.delay == expected)
     }
 
     @Test func aFailureIsRepeatedWithTheEarlierStepsOfItsLife() {

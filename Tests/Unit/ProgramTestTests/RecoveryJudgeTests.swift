@@ -34,6 +34,14 @@ import Testing
         #expect(verdict == .recovered(23_000))
     }
 
+    @Test(arguments: [4_100, 24_000]) mutating func aWatchThatLeavesAHungMemberTooLateHasStayed(end: Milliseconds) {
+        trace.watch(config, by: 1, at: 0)
+        learn()
+        situation.bad = .init(member: MemberID(1), trouble: .hung)
+        (trace.watches[0].endedAt, trace.watches[0].endReason) = (end, "the connection ended")
+        #expect(seen?.contains(end > 20_000 ? "stayed on n1" : "nothing read or watched it again") == true)
+    }
+
     @Test mutating func theRolesOfAnElectionMayBeExchanged() {
         trace.register("/election/a1", lease: 0xa1, by: 1, at: 1_000)
         trace.register("/election/b2", lease: 0xb2, by: 2, at: 1_100)

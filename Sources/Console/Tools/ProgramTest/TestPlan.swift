@@ -33,7 +33,6 @@ package struct TestPlan: Sendable {
 
     /// Go's client sends no ping sooner than after 10 s.
     static let usualPatience: Int64 = 20_000
-    private static let usualTimeLimit: Int64 = 240_000
 
     /// With the path of the program. Empty: `drive` is the only program.
     package var command: [String]
@@ -60,7 +59,7 @@ package struct TestPlan: Sendable {
     /// The least time for which the test learns the program's habits.
     package var learnMilliseconds: Int64 = 3_000
     /// For the whole run. nil: it has none.
-    package var timeLimitMilliseconds: Int64? = usualTimeLimit
+    package var timeLimitMilliseconds: Int64?
 
     package init(command: [String], environment: [String: String], seed: UInt64) {
         self.command = command

@@ -20,6 +20,8 @@ package struct TestReport: Codable, Sendable {
     /// The last lines of the program, with an obstacle.
     package var output: [String] = []
     package var seconds = 0.0
+    /// The causes of a run of over four minutes, and the way to a shorter one. nil: it was shorter.
+    package var delay: String?
     /// The path of the recording.
     package var recording: String?
 
@@ -48,6 +50,27 @@ package struct TestReport: Codable, Sendable {
         let outcome: StepResult.Outcome = count(.failed) > 0 ? .failed : .toLookAt
         let wanted = steps.filter { $0.outcome == outcome && !$0.isKnownFailure }
         return TestStep.allCases.filter(Set(wanted.flatMap { $0.earlierSteps + [$0.step] }).contains)
+    }
+
+    /// Sets `delay`.
+    /// - Parameter startup: the time from the program's start until it had all its habits.
+    mutating func explainTime(_ habits: Habits, startup: Milliseconds) {
+        guard seconds > 240 else { return }
+        let failures = steps.count { $0.outcome == .failed }
+        let causes = [
+            failures > 0 ? Format.plural(Int64(failures), "failed step") : nil,
+            habits.longestTTLSeconds > 10 ? "a lease of \(Format.span(seconds: habits.longestTTLSeconds))" : nil,
+            habits.longestPause > 5_000
+                ? "calls that are \(Format.span(seconds: habits.longestPause / 1_000)) apart" : nil,
+            startup > 10_000 ? "a start of \(Format.span(seconds: startup / 1_000))" : nil,
+        ].compactMap(\.self)
+        let longest = steps.sorted { $0.seconds > $1.seconds }.prefix(3).filter { $0.seconds > 0 }.map {
+            "\($0.step.rawValue) (\(Int($0.seconds.rounded())) s)"
+        }
+        guard !longest.isEmpty else { return }
+        delay =
+            "It took over four minutes" + (causes.isEmpty ? "" : ", because of \(Format.list(causes))")
+            + ". Most time went to \(Format.list(longest)). --skip or --only makes a run shorter."
     }
 
     /// The end of `output`, without stack traces.

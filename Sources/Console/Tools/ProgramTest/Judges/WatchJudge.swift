@@ -74,7 +74,9 @@ struct WatchJudge {
     private func absence(of range: KeyRange, _ all: [TracedWatch]) -> Finding {
         let subject = "the watch on \(range.text)"
         let last = all.last { $0.endedAt == nil } ?? all.last
-        if let last, let bad = situation.bad, last.member == bad.member, last.endedAt == nil {
+        // A client that has only just left the bad member was too late, and has had no time to watch again.
+        let hasStayed = last?.endedAt.map { situation.now - $0 < RecoveryJudge.steadyTime } ?? true
+        if let last, let bad = situation.bad, last.member == bad.member, hasStayed {
             let missed = missed(in: range, after: all.map(\.reached).max() ?? .zero, upTo: Revision(.max))
             let effect = missed.map { ", and missed \($0) in" } ?? ", which gets no changes, for"
             let seen = "\(subject) stayed on \(situation.name(bad.member))\(effect) \(situation.elapsed)"

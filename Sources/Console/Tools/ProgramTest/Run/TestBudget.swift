@@ -1,6 +1,6 @@
 import QuarterdeckModel
 
-/// The time limit of a run. It shortens no wait, so it changes no verdict: a step has all its time, or is not tried.
+/// The limit of `--time-limit`. It shortens no wait: a step has all its time, or is not tried.
 struct TestBudget {
     /// Ends the step that is being played.
     struct TimeIsUp: Error {}

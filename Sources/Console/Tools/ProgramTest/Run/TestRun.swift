@@ -104,6 +104,7 @@ package final class TestRun {
         }
         await program?.stop(patience: Self.stopLimit)
         result.seconds = Double(now - start) / 1_000
+        result.explainTime(habits, startup: startup + warmUp)
         return result
     }
 
