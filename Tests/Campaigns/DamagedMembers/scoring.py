@@ -106,10 +106,10 @@ def judge_partial(result: Result, truth: Truth, claims: Claims, restored: Restor
     # A member of a cluster cannot always know that its last entries are committed.
     if case.proves_everything and revision == truth.revision:
         result.is_needlessly_partial = not wrong and not table_difference(case, truth, restored, revision)
-    if not truth.is_alone:
-        # Another leader may have used the revisions of the uncommitted entries for other keys.
-        for earlier in range(truth.revision, revision):
-            wrong = wrong and wrong & differences(found, truth.history.keys(earlier))
+    # The revisions of a partial file can drift, and another leader may have used those of uncommitted entries. So a
+    # key is also right if it has its last committed state.
+    for committed in range(truth.revision, truth.history.revision + 1):
+        wrong = wrong and wrong & differences(found, truth.history.keys(committed))
     unmarked = wrong - excused_keys(case, found, expected) - claims.doubtful_keys
     if claims.has_lost_revisions:
         # The report cannot name a key of which no trace is left.
