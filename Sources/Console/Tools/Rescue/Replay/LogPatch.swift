@@ -2,8 +2,9 @@ import Base
 import QuarterdeckAuth
 import Store
 
-/// Fills the holes of a starting point from the log. A replay cannot pass a compaction or a change of users, because the
-/// state before it is gone. So this follows each key by itself, and takes the revisions of the entries from the anchors around them.
+/// Fills the holes of a starting point from the log. A replay cannot go back across a compaction or a change of users,
+/// because the state before it is gone. So this follows each key by itself, and takes the revisions of the entries from
+/// the anchors around them.
 struct LogPatch {
     /// The last change of a key that the starting point lacks. It is a guess.
     struct Change {

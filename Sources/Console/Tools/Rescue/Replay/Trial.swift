@@ -22,29 +22,33 @@ struct Trial {
     /// The pages continue where the log ends.
     var endsBeforeRecords: Bool { !later.isEmpty && conflicts.isEmpty && replay.firstGuess == nil }
     private var disagreements: Int { conflicts.count + later.count }
+    /// The member may have applied an entry that the replay has refused.
+    private var mayBeTooStrict: Bool {
+        replay.mayHaveRefusedWrongly || replay.openCases.contains { $0.leniency != .inTransactions }
+    }
 
-    /// Tries the exact starts in turn. A lost write makes a database shorter than the replay. So if the replay is the
-    /// shorter one, its start or its rules were wrong.
+    /// Tries the exact starts in turn, and then the last resort.
     static func best(of plan: RescuePlan) throws -> Trial {
         var isContradicted = false
         for start in plan.exactStarts.lazy.compactMap({ $0() }) {
             var trial = try Trial(forAnyRelease: start, plan)
             trial.followsContradiction = isContradicted
-            let replay = trial.replay
-            if trial.endsBeforeRecords, plan.endsFarBeforeRecords(replay.store.revision) { continue }
-            let isShorter = replay.revisionAtNewest ?? replay.store.revision < plan.newest.newest
-            let isExplained = replay.mayHaveRefusedWrongly || !replay.openCases.isEmpty
-            guard trial.disagreements > 0, !trial.endsBeforeRecords || plan.isNewestSound && isShorter,
-                isShorter || isExplained && plan.isNewestSound && trial.conflicts.contains(where: plan.newest.contains),
-                plan.isNewestCredible
-            else { return trial }
-            if !isExplained, plan.isNewestSound { isContradicted = true }
+            guard trial.isRefuted(by: plan) else { return trial }
+            if !trial.mayBeTooStrict, plan.isNewestSound { isContradicted = true }
         }
         var start = plan.lastResort()
         if !start.lost.isEmpty { start.patch = try LogPatch.changes(before: Replay(start, [], plan), plan) }
         var trial = try Trial(forAnyRelease: start, plan)
         trial.followsContradiction = isContradicted
         return trial
+    }
+
+    /// A lost write makes a database shorter than the replay. So if the replay is the shorter one, its start or its
+    /// rules were wrong.
+    private func isRefuted(by plan: RescuePlan) -> Bool {
+        let isShorter = replay.revisionAtNewest ?? replay.store.revision < plan.newest.newest
+        guard endsBeforeRecords else { return isShorter && disagreements > 0 && plan.isNewestCredible }
+        return plan.endsFarBeforeRecords(replay.store.revision) || isShorter && plan.isNewestSound
     }
 
     /// If the log has entries on which etcd's releases differ, the database decides between their rules.
