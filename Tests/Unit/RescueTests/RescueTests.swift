@@ -145,9 +145,16 @@ let engines = [MemberDirectory.Engine.etcd, .quarterdeck]
         let old = RangeRequest(key: [1], revision: Revision(work.revision - 60))
         work.add(.txn, TxnRequest(success: [.range(old), .put(PutRequest(key: [1], value: [2]))]).encode)
         work.add(.compaction, CompactionRequest(revision: Revision(work.revision - 30)).encode)
-        for number in 0..<30 as Range<UInt8> { work.add(.put, PutRequest(key: [2, number], value: [number]).encode) }
-        let result = try StoppedMember(engine, work.commands, logStart: 200).rescue()
-        #expect(result.report.notice.problems == [] && result.keys[[1]]?.revision == work.revision + 1)
+        func value(_ number: UInt8) -> [UInt8] { Array("late \(number) ".utf8) + repeatElement(0x2e, count: 1_500) }
+        for number in 0..<30 as Range<UInt8> {
+            work.add(.put, PutRequest(key: [2, number], value: value(number)).encode)
+        }
+        let member = try StoppedMember(engine, work.commands, logStart: 200)
+        for _ in ["sound", "without its last leaf"] {
+            let result = try member.rescue()
+            #expect(result.report.notice.problems == [] && result.keys[[1]]?.revision == work.revision + 1)
+            for number in 7...9 as ClosedRange<UInt8> { try member.wipePages(with: value(number)) }
+        }
     }
 
     @Test(arguments: engines) func aHoleBeforeAnAlarmDoesNotCostTheLaterKeys(_ engine: MemberDirectory.Engine) throws {

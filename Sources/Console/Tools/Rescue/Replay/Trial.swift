@@ -46,6 +46,8 @@ struct Trial {
     /// A lost write makes a database shorter than the replay. So if the replay is the shorter one, its start or its
     /// rules were wrong.
     private func isRefuted(by plan: RescuePlan) -> Bool {
+        // A damaged tree may be too short to show it.
+        if replay.mayHaveRefusedWrongly, !conflicts.isEmpty, !plan.isNewestSound { return true }
         let isShorter = replay.revisionAtNewest ?? replay.store.revision < plan.newest.newest
         guard endsBeforeRecords else { return isShorter && disagreements > 0 && plan.isNewestCredible }
         return plan.endsFarBeforeRecords(replay.store.revision) || isShorter && plan.isNewestSound
