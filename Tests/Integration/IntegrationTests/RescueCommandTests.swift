@@ -154,9 +154,10 @@ extension Integration {
                 try await member.kill()
                 try member.edit(member.database) { $0.resetBytes(in: 0..<$0.count) }
 
+                // The old token names an index that the new cluster would wait for.
+                client.logIn(as: "root", password: "secret")
                 let result = try await member.rescueAndStart()
                 #expect(result.status == 0 && result.text.contains("authentication enabled"), "\(result.text)")
-                client.logIn(as: "root", password: "secret")
                 #expect(try await member.keys() == keys)
                 #expect(Set(try await client.leases()) == leases)
             }
@@ -236,9 +237,10 @@ extension Integration {
                     }
                 }
 
+                // The old token names an index that the new cluster would wait for.
+                client.logIn(as: "root", password: "secret")
                 let result = try await member.rescueAndStart()
                 #expect(result.status == 0, "\(result.text)")
-                client.logIn(as: "root", password: "secret")
                 #expect(try await member.keys() == keys)
             }
         }
