@@ -201,6 +201,62 @@ let engines = [MemberDirectory.Engine.etcd, .quarterdeck]
         #expect(report.authentication == .lost && report.keys > workload.keys.count / 2)
     }
 
+    @Test func aServerThatContinuedNearlyEmptyDoesNotCostTheOldKeys() throws {
+        func history(keys: Int) -> Workload {
+            func key(_ number: Int) -> [UInt8] { Array("key \(number)".utf8) }
+            var work = Workload(seed: 1, count: 0)
+            for number in 0..<600 {
+                work.add(.put, PutRequest(key: key(number % keys), value: Array(repeating: 1, count: 300)).encode)
+            }
+            work.add(.compaction, CompactionRequest(revision: Revision(601)).encode)
+            for number in 600..<630 {
+                let exists = Compare(key: key(number - 300), target: .version, operand: .version(1))
+                let put = RequestOp.put(PutRequest(key: key(number), value: key(number)))
+                work.add(
+                    .txn, TxnRequest(compare: number > 610 && number % 2 == 0 ? [exists] : [], success: [put]).encode)
+            }
+            return work
+        }
+        let member = try StoppedMember(.etcd, history(keys: 600).commands, logStart: 601, unapplied: 0)
+        let fork = try StoppedMember(.etcd, history(keys: 1).commands, unapplied: 0)
+        let pages = try fork.read(fork.database)
+        try member.edit(member.database) { $0.replaceSubrange(..<pages.count, with: pages) }
+        let result = try member.rescue()
+        #expect(result.keys.count > 500 && !result.report.notice.isComplete)
+    }
+
+    @Test(arguments: engines) func aGrantThatFailedDoesNotChangeItsLease(_ engine: MemberDirectory.Engine) throws {
+        var work = Workload(seed: 1, count: 0)
+        for seconds in [7_000, 9_000] as [Int64] {
+            work.add(.leaseGrant) { body in [(1, seconds), (2, 77)].forEach { body.writeField($0, $1) } }
+            for number in 0..<20 {
+                work.add(.put, PutRequest(key: [1], value: Array("\(seconds) \(number)".utf8)).encode)
+            }
+        }
+        let member = try StoppedMember(engine, work.commands, logStart: 5, unapplied: 5)
+        #expect(try member.rescue().report.notice.isComplete)
+        var record = ByteWriter()
+        LeaseRecord(id: LeaseID(77), grantedTTLSeconds: 7_000).encode(into: &record)
+        #expect(Data(try member.read(member.root + "/rescued.db")).range(of: Data(record.bytes)) != nil)
+    }
+
+    @Test func aRevocationCountsThoughItsUserIsLost() throws {
+        var work = Workload(seed: 1, count: 0)
+        work.add(.leaseGrant) { body in [(1, 600), (2, 77)].forEach { body.writeField($0, Int64($1)) } }
+        for (key, lease) in [(1, 77), (2, 0)] as [(UInt8, Int64)] {
+            work.add(.put, PutRequest(key: [key], value: [1], lease: LeaseID(lease)).encode)
+        }
+        work.add(.userAdd) { $0.write(UserAddition(name: .root, passwordHash: Array("the hash".utf8)).encoded()) }
+        work.add(.userGrantRole) { $0.write(NameFields(UserName.root.bytes, UserName.root.bytes).encoded()) }
+        work.add(.authEnable) { _ in }
+        work.add(.leaseRevoke) { $0.writeField(1, Int64(77)) }
+        var commands = work.commands
+        commands[6].origin = .user(Caller(user: .root, revision: 100))
+        let member = try StoppedMember(.quarterdeck, commands, logStart: 6, unapplied: 1)
+        try member.damage("the hash", in: member.database)
+        #expect(Array(try member.rescue().keys.keys) == [[2]])
+    }
+
     @Test func lostUsersAreReported() throws {
         var guarded = Workload(seed: 1, count: 0)
         guarded.add(.userAdd) { $0.write(UserAddition(name: .root, passwordHash: Array("the hash".utf8)).encoded()) }

@@ -148,6 +148,10 @@ package struct RescueReport: Sendable {
         if replay.firstGuess != nil {
             // The guess has missed these changes.
             for id in trial.conflicts + trial.later { notice.doubts.keys.insert(try tables.key(of: id)) }
+            // After a fork, a record that confirms a guess may be of the wrong branch.
+            if let fork = trial.conflicts.first(where: plan.scan.isAtFork) {
+                try doubtChanges(from: tables[fork].position.revision, in: tables)
+            }
         }
         guard let first = trial.conflicts.first.map({ tables[$0].position.revision }), replay.firstGuess == nil else {
             return

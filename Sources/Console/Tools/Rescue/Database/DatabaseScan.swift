@@ -62,6 +62,14 @@ struct DatabaseScan {
         [id - 1, id + 1].contains { records.indices.contains(Int($0)) && self[$0].position == self[id].position }
     }
 
+    /// Whether a record of another key has the same position.
+    func isAtFork(_ id: Record.ID) -> Bool {
+        [id - 1, id + 1].contains {
+            records.indices.contains(Int($0)) && self[$0].position == self[id].position
+                && self[$0].fingerprint.key != self[id].fingerprint.key
+        }
+    }
+
     /// For each record, whether a compaction has provably removed it: a leaf has its neighbours, and nothing between.
     func removedRecords() -> [Bool] {
         var changes = [Int32](repeating: 0, count: records.count + 1)

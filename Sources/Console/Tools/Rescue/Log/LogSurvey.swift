@@ -90,6 +90,10 @@ struct LogSurvey {
         return exists
     }
 
+    func leasesRevoked(through index: LogIndex) -> Set<LeaseID> {
+        Set(leaseEvents.lazy.filter { !$0.isGrant && $0.index <= index }.map(\.lease))
+    }
+
     /// The leases that are granted or revoked in the entries between these two, in either order.
     func leasesChanged(between one: LogIndex, _ other: LogIndex) -> Set<LeaseID> {
         Set(leaseEvents.lazy.filter { $0.index > min(one, other) && $0.index <= max(one, other) }.map(\.lease))

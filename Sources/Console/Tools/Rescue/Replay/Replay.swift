@@ -133,6 +133,13 @@ final class Replay {
             write = logged
             hasSeenUser = command.caller?.user.isEmpty == false
             if isGuess { command = try guess(write, command, in: request.position.term) }
+        } else if case .grant(let lease) = request.effect, let seconds = start.grantedSeconds[lease],
+            index <= start.commit.applied.index
+        {
+            command.body = Self.grant(lease, seconds: seconds)
+        }
+        if isGuess, !knowsUsers, [.txn, .leaseGrant, .leaseRevoke, .compaction].contains(command.kind) {
+            command.origin = .member
         }
         try apply(command, write, at: request.position)
         if command.kind == .alarm {
@@ -200,17 +207,23 @@ final class Replay {
             (write.compare[place].result, write.compare[place].operand) = (.less, .modRevision(seen + 1))
         }
         for lease in write.puts.map(\.lease) where lease != .none && !lostEntries.isEmpty {
-            var grant = ByteWriter()
-            grant.writeField(1, StartingPoint.unknownLeaseSeconds)
-            grant.writeField(2, lease.rawValue)
-            try apply(
-                Command(kind: .leaseGrant, proposer: .none, number: 0, origin: .member, body: grant.bytes), in: term)
+            let grant = Self.grant(lease, seconds: StartingPoint.unknownLeaseSeconds)
+            try apply(Command(kind: .leaseGrant, proposer: .none, number: 0, origin: .member, body: grant), in: term)
         }
         var body = ByteWriter()
         write.encode(into: &body)
-        let knowsUsers = lostEntries.isEmpty && start.commit.damagedTables.isDisjoint(with: Commit.authTables.keys)
-        let origin = knowsUsers ? command.origin : .member
-        return Command(kind: .txn, proposer: .none, number: 0, origin: origin, body: body.bytes)
+        return Command(kind: .txn, proposer: .none, number: 0, origin: command.origin, body: body.bytes)
+    }
+
+    private var knowsUsers: Bool {
+        lostEntries.isEmpty && start.commit.damagedTables.isDisjoint(with: Commit.authTables.keys)
+    }
+
+    private static func grant(_ lease: LeaseID, seconds: Int64) -> [UInt8] {
+        var body = ByteWriter()
+        body.writeField(1, seconds)
+        body.writeField(2, lease.rawValue)
+        return body.bytes
     }
 }
 

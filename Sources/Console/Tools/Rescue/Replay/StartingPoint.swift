@@ -10,6 +10,9 @@ struct StartingPoint {
     private(set) var index: LogIndex
     private(set) var ids: [Record.ID]
     private(set) var leases: [Commit.Row]
+    /// The commit's leases that the replay grants again. The log's grant may be a later one that failed, because the
+    /// lease existed, so these times count.
+    private(set) var grantedSeconds: [LeaseID: Int64] = [:]
     /// Records of these revisions may be missing.
     private(set) var lost: [ClosedRange<Revision>] = []
     /// The tree has holes, or loose pages have added to it.
@@ -80,6 +83,16 @@ struct StartingPoint {
         index = anchor.index
         ids.removeSubrange(ids.partitioningIndex { scan[$0].position.revision > anchor.revision }...)
         let changed = survey.leasesChanged(between: anchor.index, commit.applied.index)
+        let revoked = survey.leasesRevoked(through: commit.applied.index)
+        for row in leases {
+            guard
+                let record = row.value.withUnsafeBytes({ raw in
+                    var reader = ByteReader(raw)
+                    return try? LeaseRecord.decode(&reader)
+                }), changed.contains(record.id), !revoked.contains(record.id)
+            else { continue }
+            grantedSeconds[record.id] = record.grantedTTLSeconds
+        }
         set(survey.leases(after: anchor.index, used: scan.leases).filter { changed.contains($0.key) })
     }
 

@@ -33,14 +33,28 @@ struct Trial {
         for start in plan.exactStarts.lazy.compactMap({ $0() }) {
             var trial = try Trial(forAnyRelease: start, plan)
             trial.followsContradiction = isContradicted
-            guard trial.isRefuted(by: plan) else { return trial }
+            guard trial.isRefuted(by: plan) else { return try trial.orLoosePages(plan) }
             if !trial.mayBeTooStrict, plan.isNewestSound { isContradicted = true }
         }
-        var start = plan.lastResort()
-        if !start.lost.isEmpty { start.patch = try LogPatch.changes(before: Replay(start, [], plan), plan) }
-        var trial = try Trial(forAnyRelease: start, plan)
+        var trial = try Trial(patching: plan.lastResort(), plan)
         trial.followsContradiction = isContradicted
-        return trial
+        return try trial.orLoosePages(plan)
+    }
+
+    /// A server that starts on a torn commit can continue from a nearly empty tree, which then looks sound. It leaves
+    /// two versions of some revisions, and most keys are only in loose pages.
+    private func orLoosePages(_ plan: RescuePlan) throws -> Trial {
+        guard !conflicts.isEmpty, replay.start.index > .zero else { return self }
+        let start = StartingPoint(patching: plan.newest, isCredible: false, plan.scan, plan.survey)
+        guard start.ids.count > 2 * replay.start.ids.count else { return self }
+        let loose = try Trial(patching: start, plan)
+        return loose.replay.store.keyCount > 2 * replay.store.keyCount ? loose : self
+    }
+
+    private init(patching start: StartingPoint, _ plan: RescuePlan) throws {
+        var start = start
+        if !start.lost.isEmpty { start.patch = try LogPatch.changes(before: Replay(start, [], plan), plan) }
+        try self.init(forAnyRelease: start, plan)
     }
 
     /// A lost write makes a database shorter than the replay. So if the replay is the shorter one, its start or its
