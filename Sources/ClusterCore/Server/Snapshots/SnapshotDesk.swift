@@ -19,7 +19,7 @@ public final class SnapshotDesk: @unchecked Sendable {
         let backend: any Backend
         /// The call is refused if there is no room for a copy by then.
         let deadline: NIODeadline
-        /// A copy that nobody has read for this long gives way to the call.
+        /// A copy that no client has read for this long gives way to the call.
         let patience: TimeAmount
         let isCancelled: @Sendable () -> Bool
         let completion: @Sendable (Result<SnapshotCopy, ServiceError>) -> Void
@@ -63,7 +63,7 @@ public final class SnapshotDesk: @unchecked Sendable {
         }
     }
 
-    /// The node ends, and the copy that is being written is given up. Returns when nobody reads the backend here.
+    /// The node ends, and the copy that is being written is given up. Returns when the thread has ended.
     func stop() {
         condition.withLock {
             hasEnded = true
@@ -111,7 +111,7 @@ public final class SnapshotDesk: @unchecked Sendable {
 
     // MARK: Room
 
-    /// Waits once for room, drops a copy that nobody reads, or refuses calls.
+    /// Waits once for room, drops a copy that no client reads, or refuses calls.
     /// - Returns: true if a copy can be made now.
     private func makeRoom(for order: Order) -> Bool {
         let used = Int(max(0, order.backend.size.usedBytes))
@@ -122,7 +122,8 @@ public final class SnapshotDesk: @unchecked Sendable {
         guard let idlest = held.min(by: { $0.readAt < $1.readAt }) else {
             guard free < needed else { return true }
             let facts = "the data directory's disk has \(free >> 20) MiB left, \(needed >> 20) are needed"
-            refuse(with: ServiceError(.resourceExhausted, "etcdserver: no space for a snapshot: \(facts)")) { _ in true }
+            let error = ServiceError(.resourceExhausted, "etcdserver: no space for a snapshot: \(facts)")
+            refuse(with: error) { _ in true }
             return false
         }
         // The copies leave at least as much space as they take.
@@ -176,7 +177,8 @@ public final class SnapshotDesk: @unchecked Sendable {
             let spool = SnapshotSpool(file, size: size)
             condition.withLock { spools.append(spool) }
             // Freeing a large file takes long, and the last call ends on a client loop.
-            return .success(SnapshotCopy(spool) { LongReads.run { self.close(spool, because: "its calls have ended") } })
+            let copy = SnapshotCopy(spool) { LongReads.run { self.close(spool, because: "its calls have ended") } }
+            return .success(copy)
         } catch is SnapshotExport.Cancelled {
             return .failure(.stopped)
         } catch {
