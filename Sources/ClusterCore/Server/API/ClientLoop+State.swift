@@ -68,6 +68,7 @@ extension ClientLoop {
         var touched: [GRPCConnection] = []
         /// The JSON gateway's connections to this server that carry no call now.
         var spareLinks: [GatewayLink] = []
+        let gatewayPace = GatewayPace()
         var maintenance: Maintenance
         var timer: Scheduled<Void>?
     }

@@ -29,6 +29,7 @@ final class GatewayLink: GRPCClientDelegate {
     private var toClient = ByteBuffer()
     private var isPumping = false
     private var isScheduled = false
+    private var isWaitingForTurn = false
     private var isServerClosed = false
     private(set) var hasEnded = false
 
@@ -146,7 +147,7 @@ final class GatewayLink: GRPCClientDelegate {
                     server.take(toServer)
                 }
                 server.flush()
-                if toClient.readableBytes > 0, caller?.isReading ?? true {
+                if toClient.readableBytes > 0, caller?.isReading ?? true, takeTurn() {
                     let bytes = toClient
                     toClient = ByteBuffer()
                     moved = true
@@ -161,6 +162,19 @@ final class GatewayLink: GRPCClientDelegate {
         // What was asked may have been answered for others, too.
         loop.flushTouched()
         if failure != nil || client.isFinished || isServerClosed && toClient.readableBytes == 0 { close(failure ?? "transport is closing") }
+    }
+
+    /// false: the bytes for the caller wait, and a later turn pumps them.
+    private func takeTurn() -> Bool {
+        guard !isWaitingForTurn else { return false }
+        let pace = loop.connections.gatewayPace
+        if pace.admits(toClient.readableBytes) { return true }
+        isWaitingForTurn = true
+        pace.wait(on: loop.eventLoop) { [self] in
+            isWaitingForTurn = false
+            pump()
+        }
+        return false
     }
 
     private func receive(_ buffer: ByteBuffer) throws(ProtocolFault) {
