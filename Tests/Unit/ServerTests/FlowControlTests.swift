@@ -131,6 +131,48 @@ import Testing
         }
     }
 
+    @Test(arguments: [MethodID.leaseLeases, .leaseTimeToLive])
+    func listsWaitForRoomAndLeaveSomeToOthers(method: MethodID) async throws {
+        try await TestBed.run(bounds: small) { bed in
+            // Each list counts with more than 1 MB, and is longer than the window of its stream.
+            try await bed.member.setScript { event, member in
+                switch event {
+                case .request(let token, .leases, _, _):
+                    member.answer(token, .leases((1...200_000).map { LeaseID($0) }))
+                case .request(let token, .leaseTimeToLive(let lease, true), _, _):
+                    let keys = (0..<25_000).map { Array("key \($0) of the lease \(lease.rawValue)".utf8) }
+                    member.answer(token, .leaseState(lease, remainingSeconds: 5, grantedSeconds: 9, keys: keys))
+                default: return false
+                }
+                return true
+            }
+            let request = method == .leaseLeases ? [] : numberRequest(7, 1)
+            let (greedy, other) = (try await bed.client(), try await bed.client())
+            let whole = await other.call(method, request).messages
+            let budget = bed.listener.loops[0].budget
+            let taken = budget.limit(.slowClients) - (8 << 20)
+            budget.add(taken, to: .slowClients)
+            defer { budget.add(-taken, to: .slowClients) }
+
+            let calls = (0..<12).map { _ in greedy.start(method) }
+            for call in calls {
+                call.pause()
+                call.send(request)
+                call.halfClose()
+            }
+            // The member answers in order, so it has made all lists before this answer.
+            #expect(await greedy.call(.memberList).status.code == .ok)
+            let isServed = await other.call(method, request).messages == whole
+            #expect(isServed)
+            for call in calls { call.resume() }
+            for call in calls {
+                let end = await call.end()
+                let isWhole = end.messages == whole
+                #expect(end.status.code == .ok && isWhole)
+            }
+        }
+    }
+
     @Test func theGatewaySendsALargeAnswerInChunks() async throws {
         try await TestBed.run(bounds: small) { bed in
             let client = try await bed.client()

@@ -103,9 +103,11 @@ extension ClientLoop {
     // MARK: Lists of the member
 
     /// Answers with `head` and a list that the member has made. Many clients may have asked for the same one.
-    /// - Parameter bytesEach: about the memory of a row.
+    /// - Parameters:
+    ///   - request: asks for the list again. A long one that has no room is dropped, and its call waits.
+    ///   - bytesEach: about the memory of a row.
     func respond<Row: Sendable>(
-        _ place: Int, list: [Row], bytesEach: Int, head: (inout ByteWriter) -> Void,
+        _ place: Int, to request: Request, list: [Row], bytesEach: Int, head: (inout ByteWriter) -> Void,
         row: @escaping @Sendable (Row, inout ByteWriter) -> Void
     ) {
         var writer = ByteWriter(capacity: 128)
@@ -121,7 +123,7 @@ extension ClientLoop {
         let address = list.withUnsafeBufferPointer { Int(bitPattern: $0.baseAddress) }
         var reservation = address == flow.listAddress ? flow.list : nil
         if reservation == nil {
-            guard !budget.isFull(.slowClients) else { return fail(place, .requestTooManyRequests) }
+            guard connection.takesList else { return connection.putOff(token(place), list: request) }
             reservation = MemoryBudget.Reservation(list.count * bytesEach, of: .slowClients, in: budget)
             (flow.listAddress, flow.list) = (address, reservation)
         }

@@ -105,6 +105,7 @@ extension ClientLoop {
             // Calls may end while they wait behind answers that are not read.
             connection.answers.pending.removeAll { find($0.token.slot) == nil }
             connection.answers.putOff.removeAll { find($0.slot) == nil }
+            connection.answers.putOffLists.removeAll { find($0.token.slot) == nil }
             touch(connection)
             if !connection.answers.active.isEmpty { needsSnapshot = true }
             if connection.answers.isEmpty, connection.windows.isEmpty, !connection.session.isNarrow {

@@ -247,14 +247,14 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         case .leaseRenewed(_, let ttl):
             if case .renewal(let call, let index) = calls[place].work { return renewed(place, call, index, .success(ttl)) }
         case .leaseState(let lease, let remaining, let granted, let keys):
-            return respond(place, list: keys, bytesEach: 64) {
+            return respond(place, to: .leaseTimeToLive(lease, wantsKeys: true), list: keys, bytesEach: 64) {
                 ResponseMessage.leaseTimeToLive(
                     header(), lease: lease, remaining: remaining, granted: granted, into: &$0)
             } row: {
                 ResponseMessage.leaseKey($0, into: &$1)
             }
         case .leases(let leases):
-            return respond(place, list: leases, bytesEach: 8) {
+            return respond(place, to: .leases, list: leases, bytesEach: 8) {
                 ResponseMessage.headerOnly(header(), into: &$0)
             } row: {
                 ResponseMessage.lease($0, into: &$1)

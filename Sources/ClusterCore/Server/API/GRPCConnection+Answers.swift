@@ -14,11 +14,13 @@ struct AnswerQueue {
     var pending = Deque<LongAnswer>()
     /// Reads that wait without a snapshot. They are asked again.
     var putOff = Deque<RequestToken>()
+    /// Calls that wait for the memory of a list. They are asked again together, so that they can share one.
+    var putOffLists: [(token: RequestToken, request: Request)] = []
     /// The bytes that `active` has made and not passed on, and those that snapshots are reading.
     var keptBytes = 0
 
     var hasPlace: Bool { active.count < AnswerQueue.maxActive && pending.isEmpty }
-    var isEmpty: Bool { active.isEmpty && pending.isEmpty && putOff.isEmpty }
+    var isEmpty: Bool { active.isEmpty && pending.isEmpty && putOff.isEmpty && putOffLists.isEmpty }
 }
 
 // Long answers are made as far as the connection's share of the memory goes, and as its client reads.
@@ -35,6 +37,13 @@ extension GRPCConnection {
         countedBytes < 2 * loop.answerShare && -loop.budget.room(.answers) < loop.budget.largestAnswerBytes
     }
 
+    /// Whether it may hold another list of the member. Half of the memory is for connections that do not have one.
+    var takesList: Bool {
+        let room = loop.budget.room(.slowClients)
+        if room > loop.budget.limit(.slowClients) / 2 { return true }
+        return room > 0 && answers.active.allSatisfy { $0.list == nil } && answers.pending.allSatisfy { $0.list == nil }
+    }
+
     func add(_ answer: LongAnswer) {
         if answers.hasPlace { answers.active.append(answer) } else { answers.pending.append(answer) }
         loop.watchFlow(of: self)
@@ -43,6 +52,11 @@ extension GRPCConnection {
 
     func putOff(_ token: RequestToken) {
         answers.putOff.append(token)
+        loop.watchFlow(of: self)
+    }
+
+    func putOff(_ token: RequestToken, list request: Request) {
+        answers.putOffLists.append((token, request))
         loop.watchFlow(of: self)
     }
 
@@ -60,7 +74,7 @@ extension GRPCConnection {
                 at += 1
             } else {
                 answers.keptBytes -= answers.active.remove(at: at).countedBytes
-                (answer.work, answer.ahead) = (nil, nil)
+                (answer.work, answer.ahead, answer.list) = (nil, nil, nil)
                 countAnswers()
                 if let next = answers.pending.popFirst() { answers.active.append(next) }
             }
@@ -70,6 +84,11 @@ extension GRPCConnection {
             if loop.find(token.slot) != nil { asked.append(token) }
         }
         loop.askAgain(asked)
+        if !answers.putOffLists.isEmpty, takesList {
+            for (token, request) in exchange(&answers.putOffLists, with: []) {
+                if let place = loop.find(token.slot) { loop.ask(place, request) }
+            }
+        }
         return hasSent
     }
 
