@@ -149,6 +149,23 @@ extension Integration.RunTests {
         try await folder.expectNothingLeft()
     }
 
+    @Test func aSlowServiceHasItsTurnBeforeTheNextIsStopped() async throws {
+        let loop = "echo ready; while :; do sleep 0.05; done; : MARK"
+        let folder = try ServiceFolder(
+            """
+            first: trap 'until [ -e stopped ]; do sleep 0.01; done; exit 0' INT; \(loop)
+            second: trap ': > stopped; exit 0' INT; \(loop)
+            """)
+        let run = try folder.start()
+        try await eventually("both services") { ["first", "second"].allSatisfy { run.output.contains("\($0) | ready") } }
+        let began = ContinuousClock.now
+        run.signal(SIGINT)
+        _ = try await run.exit()
+        // A busy machine can only make it longer.
+        #expect(began.duration(to: .now) >= .milliseconds(500))
+        #expect(!run.output.contains("killed"), "\(run.output)")
+    }
+
     /// Its own Procfile, on other ports.
     @Test(.enabled(if: EtcdTools.isWanted, EtcdTools.advice)) func theProcfileOfEtcdComesUp() async throws {
         let ports = try TestPorts.free(6)
@@ -172,8 +189,8 @@ extension Integration.RunTests {
         try await folder.order("restart", "etcd2")
         #expect(try await folder.order("status").split(separator: "\n").filter { $0.hasPrefix("*etcd") }.count == 3)
         run.signal(SIGINT)
-        // Together they would wait for each other's leadership: seven seconds.
-        _ = try await run.exit(seconds: 5)
+        // The last member may try for seven seconds to hand its leadership to one that has just ended.
+        _ = try await run.exit(seconds: 60)
         #expect(run.output.contains("etcd3 | ended") && run.output.contains("etcd3 | {\"level\":\"info\""))
     }
 
