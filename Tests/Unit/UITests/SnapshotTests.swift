@@ -40,6 +40,7 @@ import Testing
         state.rescue = rescue
         session.tell(.cluster(state))
         #expect(session.screen.contains("Complete up to revision 48,213") && !session.screen.contains("? registry"))
+        #expect(session.grid.lines.last?.hasSuffix("data directory") == true)
         rescue.problems = ["Pages of the database are lost."]
         rescue.lost = [RescueNotice.Loss(from: 7, to: 1_200)]
         rescue.doubts.keys = [Array("registry".utf8)]

@@ -51,7 +51,8 @@ extension Model {
         canvas.fill(rect, " ", Style(foreground: .slot(.headerText), background: .slot(background)))
         func ink(_ slot: Slot, _ attributes: Attributes = []) -> Style { Style(foreground: .slot(slot), background: .slot(background), attributes: attributes) }
         let isWide = rect.columns >= 110, isNarrow = rect.columns < ScreenLayout.full.columns
-        let kind = replay != nil ? "recording" : cluster.file != nil ? "snapshot" : cluster.kind == .playground ? "playground" : "attached"
+        let liveKind = cluster.kind == .playground ? "playground" : "attached"
+        let kind = replay != nil ? "recording" : cluster.file != nil ? fileKind : liveKind
         let modeStyle = ink(mode == .readWrite ? .ok : .warn, .bold)
         let mark = cluster.colour?.slot ?? .accent
         // The warning of slow motion needs the room.
@@ -226,11 +227,13 @@ extension Model {
         canvas.spans(freshness, rect.endColumn - Rect.marginColumns - freshness.cellWidth, rect.row)
     }
 
+    private var fileKind: String { cluster.rescue == nil ? "snapshot" : "data directory" }
+
     private var freshnessSpans: [Span] {
         if let replay { return [Span(replay.isPlaying ? "▶ " : "‖ ", replay.isPlaying ? .ok : .warn), Span("replay", .dim)] }
         switch cluster.connection {
         // A file does not age.
-        case _ where cluster.file != nil: return [Span("snapshot", .dim)]
+        case _ where cluster.file != nil: return [Span(fileKind, .dim)]
         case .connecting: return [Span("◷ connecting", .warn)]
         case .lost: return [Span("✕ no answer", .bad)]
         case .refused: return [Span("✕ login refused", .bad)]
