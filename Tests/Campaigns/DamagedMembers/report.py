@@ -54,4 +54,6 @@ def print_summary(results: list[Result]) -> bool:
     print_row("torn last commits that give back 99 % of the keys", f"{saved} of {len(torn)}")
     print_row('"complete", with damage inside a value', sum(result.misses_value_damage for result in results))
     print_row('"partial", though nothing is missing', sum(result.is_needlessly_partial for result in results))
+    if short := [f"{result.case.seed} ({percent([result.share])})" for result in torn if result.share < ENOUGH_KEYS]:
+        print("\ntorn last commits below 99 %:", ", ".join(short))
     return saved >= TORN_TARGET * len(torn) and not any(result.faults for result in results)
