@@ -176,32 +176,61 @@ extension Integration {
             }
         }
 
-        @Test(arguments: EtcdRelease.allCases, [1, 2, 3] as [UInt64])
-        func aTornCommitSurvivesACrashLoop(_ release: EtcdRelease, seed: UInt64) async throws {
-            try await withMember(release) { member in
+        /// A tear depends on the timing of etcd's commits, so these directories are recorded. Each had the writes below.
+        /// Half of its pages were then set back by one commit, etcd started three times, and the log lost its start.
+        /// The campaign `rescue` makes new ones.
+        @Test(arguments: [
+            ("3.4-panics", 0), ("3.4-loses-pages", 1), ("3.4-repeats", 1),
+            ("3.5-panics", 0), ("3.5-runs", 0), ("3.5-repeats", 1),
+        ])
+        func aTornCommitSurvivesACrashLoop(_ name: String, status: Int) async throws {
+            try await withMember(name.hasPrefix("3.4") ? .v3_4 : .v3_5) { member in
                 try await member.work(0..<380)
-                let before = try await member.committedDatabase()
+                _ = try await member.committedDatabase()
                 let puts = (0..<30).map { Transaction.Operation.put(PutCommand("/last/\($0)", "\($0)")) }
                 try await member.client.txn(Transaction(then: puts))
                 _ = try await member.committedDatabase()
                 let keys = try await member.keys()
                 try await member.kill()
-                var generator = SeededGenerator(seed: seed)
-                try member.edit(member.database) { bytes in
-                    for start in stride(from: 8_192, to: before.count, by: 4_096) where Bool.random(using: &generator) {
-                        bytes[start..<start + 4_096] = before[start..<start + 4_096]
-                    }
-                }
-                for _ in 0..<3 {
-                    try await member.start()
-                    try await member.kill()
-                }
-                try member.loseFirstEntries()
+                let archive = Checkout.fixtures + "/crash-loops.tar.xz"
+                try #require(
+                    try await member.run(["tar", "-xJf", archive, "-C", member.scratch.path, name]).status == 0)
+                try FileManager.default.removeItem(atPath: member.directory)
+                try FileManager.default.moveItem(atPath: member.scratch.file(name), toPath: member.directory)
 
                 let result = try await member.rescueAndStart()
                 let found = try await member.keys()
                 let right = keys.count { key in found.contains { $0.key == key.key && $0.value == key.value } }
-                #expect(result.status == 1 ? right * 100 >= keys.count * 99 : found == keys, "\(result.text)")
+                #expect(result.status == status, "\(result.text)")
+                #expect(
+                    name.hasSuffix("loses-pages") ? right * 100 >= keys.count * 99 : found == keys, "\(result.text)")
+            }
+        }
+
+        /// The database looks sound afterwards, and is longer than its log.
+        @Test(arguments: EtcdRelease.allCases)
+        func entriesThatEtcdHasAppliedTwiceCountOnce(_ release: EtcdRelease) async throws {
+            try await withMember(release) { member in
+                try await member.work(0..<380)
+                _ = try await member.committedDatabase()
+                let keys = try await member.keys()
+                try await member.kill()
+                try member.edit(member.database) { bytes in
+                    // Entry 320 is behind the last snapshot of the log. Free pages have the name too.
+                    for name in bytes.ranges(of: Data("consistent_index".utf8)) {
+                        bytes[name.upperBound..<name.upperBound + 8] = Data([0, 0, 0, 0, 0, 0, 1, 64])
+                    }
+                }
+                try #require(try await member.start())
+                let repeated = try #require(try await member.keys().map(\.modRevision).max())
+                try #require(keys.allSatisfy { $0.modRevision < repeated })
+                try await eventually("a commit") { (try? SnapshotSummary.read(member.database).revision) == repeated }
+                try await member.kill()
+                try member.loseFirstEntries()
+
+                let result = try await member.rescueAndStart()
+                #expect(result.status == 1 && result.text.contains("has some writes twice"), "\(result.text)")
+                #expect(try await member.keys() == keys)
             }
         }
 
@@ -262,6 +291,8 @@ extension Integration {
                     "snapshot", "restore", member.database, "--skip-hash-check", "--data-dir", file + ".etcd",
                 ]
                 try await expect(restore, 1, "is behind the member's log")
+                let playground = ["playground", "--from", member.database, "--skip-hash-check", "--", "true"]
+                try await expect(playground, 1, "is behind the member's log")
                 try await expect(["check", directory], 2, "quarterdeck snapshot rescue")
                 try await expect(["serve", "--data-dir", directory], 1, "quarterdeck snapshot rescue")
                 try await expect(["snapshot", "rescue", directory, directory + "/x.db"], 2, "inside of the member's")

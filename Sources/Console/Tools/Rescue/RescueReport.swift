@@ -145,6 +145,11 @@ package struct RescueReport: Sendable {
             problem("The log does not lead to this database. One of them may belong to another member or time.")
             notice.doubts.insert(.first ... .limit)
         }
+        if let revision = plan.revisionBeforeRepeats {
+            problem("The database has some writes twice. A server has started on damaged data and repeated its log.")
+            for id in trial.later { notice.doubts.keys.insert(try tables.key(of: id)) }
+            try doubtChanges(from: revision.next, in: tables)
+        }
         if replay.firstGuess != nil {
             // The guess has missed these changes.
             for id in trial.conflicts + trial.later { notice.doubts.keys.insert(try tables.key(of: id)) }

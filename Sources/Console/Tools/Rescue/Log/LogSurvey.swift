@@ -19,6 +19,8 @@ struct LogSurvey {
     let end: LogIndex
     /// By index.
     private(set) var anchors: [Anchor] = []
+    /// Pairs of records with a put that only one entry has, by the second one.
+    private(set) var repeats: [(first: Record.ID, second: Record.ID)] = []
     private(set) var compactions: [(index: LogIndex, revision: Revision)] = []
     private var ruleChanges: [LogIndex] = []
     private var leaseEvents: [(index: LogIndex, lease: LeaseID, isGrant: Bool)] = []
@@ -33,6 +35,7 @@ struct LogSurvey {
         // nil: more than one entry or record has this fingerprint.
         var puts: [Fingerprint: Anchor?] = [:]
         var copiedKeys: Set<UInt32> = []
+        var unlistedKeys: Set<UInt32> = []
         var writes = 0
         for index in log.indexes(after: start) {
             meter.show("comparing with the log", start.distance(to: index), of: start.distance(to: log.last))
@@ -41,6 +44,7 @@ struct LogSurvey {
                 writes += 1
                 let all = write.puts
                 copiedKeys.formUnion(all.filter(\.ignoreValue).map { Fingerprint(key: $0.key, value: []).key })
+                unlistedKeys.formUnion(all.dropFirst(Self.maxPutsPerEntry).map { CRC32C.checksum($0.key) })
                 for put in all.prefix(Self.maxPutsPerEntry) {
                     let print = Fingerprint(key: put.key, value: put.value)
                     let anchor = Anchor(index: index, id: -1, revision: .zero, writes: writes)
@@ -58,6 +62,9 @@ struct LogSurvey {
         for (id, record) in scan.records.enumerated() where record.isPut {
             guard var anchor = puts[record.fingerprint] ?? nil else { continue }
             let isUnique = anchor.id < 0 && !copiedKeys.contains(record.fingerprint.key)
+            if anchor.id >= 0, !unlistedKeys.contains(record.fingerprint.key) {
+                repeats.append((anchor.id, Record.ID(id)))
+            }
             (anchor.id, anchor.revision) = (Record.ID(id), record.position.revision)
             puts.updateValue(isUnique ? anchor : nil, forKey: record.fingerprint)
         }

@@ -13,6 +13,16 @@ final class RescuePlan {
     /// Those that a meta page names come first. Their tables are not loaded.
     private let commits: [Commit]
     private(set) lazy var survey = LogSurvey(log, scan, meter)
+    /// A server that starts with an old applied index applies entries twice. Then the newest commit is too long, and
+    /// this is the last revision that is known to be from the first time.
+    private(set) lazy var revisionBeforeRepeats: Revision? = {
+        guard newest.applied.index <= log.last, isLogOfDatabase, let oldest = survey.anchors.first else { return nil }
+        // An older record may come from an entry before the survey.
+        let repeats = survey.repeats.filter {
+            $0.first > oldest.id && [$0.first, $0.second].allSatisfy(newest.contains)
+        }
+        return repeats.map { scan[$0.first].position.revision }.max()
+    }()
 
     /// Each takes a walk through the branches. The pages of older ones are nearly always reused.
     private static let maxCommits = 12

@@ -18,9 +18,11 @@ struct Trial {
     private(set) var isReleaseOpen = false
     /// The keys that such a release would have changed at the end.
     private(set) var keysOfOtherReleases: [[UInt8]] = []
+    /// A server has applied entries twice, so the records may go on without a cause in the log.
+    private let hasRepeats: Bool
 
     /// The pages continue where the log ends.
-    var endsBeforeRecords: Bool { !later.isEmpty && conflicts.isEmpty && replay.firstGuess == nil }
+    var endsBeforeRecords: Bool { !later.isEmpty && conflicts.isEmpty && replay.firstGuess == nil && !hasRepeats }
     private var disagreements: Int { conflicts.count + later.count }
     /// The member may have applied an entry that the replay has refused.
     private var mayBeTooStrict: Bool {
@@ -62,6 +64,7 @@ struct Trial {
     private func isRefuted(by plan: RescuePlan) -> Bool {
         // A damaged tree may be too short to show it.
         if replay.mayHaveRefusedWrongly, !conflicts.isEmpty, !plan.isNewestSound { return true }
+        if hasRepeats { return false }
         let isShorter = replay.revisionAtNewest ?? replay.store.revision < plan.newest.newest
         guard endsBeforeRecords else { return isShorter && disagreements > 0 && plan.isNewestCredible }
         return plan.endsFarBeforeRecords(replay.store.revision) || isShorter && plan.isNewestSound
@@ -86,6 +89,7 @@ struct Trial {
 
     private init(_ replay: Replay, _ plan: RescuePlan) throws {
         self.replay = replay
+        hasRepeats = plan.revisionBeforeRepeats != nil
         differingKeys = try StartAudit.differingKeys(before: replay, plan, plan.meter)
         hasStaleRecords = try !replay.start.isPatched && Self.hasStaleRecords(replay)
         try replay.run(plan.meter)
