@@ -39,6 +39,50 @@ import Testing
         }
     }
 
+    /// A call keeps its decoded transaction while it waits for the member.
+    @Test(arguments: [1, 8]) func parallelLargeTransactionsWaitForTheirWindows(connections: Int) async throws {
+        try await TestBed.run(bounds: small) { bed in
+            try await bed.member.setScript { event, member in
+                guard case .request(let token, .read, _, _) = event else { return false }
+                member.loop.scheduleTask(in: .milliseconds(50)) { member.grant(token) }
+                return true
+            }
+            let budget = bed.listener.loops[0].budget
+            let taken = budget.limit(.requests) - (8 << 20)
+            budget.add(taken, to: .requests)
+            defer { budget.add(-taken, to: .requests) }
+            var (compare, read, txn) = (PBCompare(), PBRequestOp(), PBTxnRequest())
+            (compare.key, compare.target, compare.value) = (Data("k".utf8), .value, Data(count: 500_000))
+            read.requestRange.key = compare.key
+            (txn.compare, txn.failure) = ([compare], [read])
+            var calls: [TestClient.Call] = []
+            for _ in 0..<connections {
+                calls += try await bed.client().startTogether(.txn, Array(repeating: txn.encoded(), count: 5))
+            }
+            for call in calls { #expect(await call.end().status.code == .ok) }
+        }
+    }
+
+    @Test func aRequestWithAWindowIsNotRefusedWhenOthersHaveTakenItsRoom() async throws {
+        try await TestBed.run(bounds: small) { bed in
+            let request = putRequest("k", String(repeating: "v", count: 200_000))
+            let message = [0] + withUnsafeBytes(of: UInt32(request.count).bigEndian, Array.init) + request
+            let peer = try RawPeer(port: bed.port)
+            peer.send(RawFrame.preface)
+            peer.send([.headers(1, path: MethodID.put.path), .data(1, Array(message[..<10]))])
+            try #require(peer.read { $0.frames.contains { $0.kind == .windowUpdate && $0.stream == 1 } })
+            let budget = bed.listener.loops[0].budget
+            budget.add(budget.limit(.requests), to: .requests)
+            defer { budget.add(-budget.limit(.requests), to: .requests) }
+            for start in stride(from: 10, to: message.count, by: 16_000) {
+                let end = min(start + 16_000, message.count)
+                peer.send([.data(1, Array(message[start..<end]), ends: end == message.count)])
+            }
+            // Only a call that succeeds has a message.
+            #expect(peer.read { $0.frames.contains { $0.kind == .data && $0.stream == 1 } })
+        }
+    }
+
     @Test func stalledSendersLeaveTheRoomToOthers() async throws {
         try await TestBed.run(bounds: small) { bed in
             let peers = try (0..<8).map { _ in try RawPeer(port: bed.port) }

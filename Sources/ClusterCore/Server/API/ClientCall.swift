@@ -60,10 +60,15 @@ struct ClientCall {
         /// What is done once the member has said that the caller may.
         case admission(Admission)
 
-        var holdsTransaction: Bool {
+        /// About the memory that a call keeps of a request of this size.
+        @inline(__always)
+        func heldBytes(ofRequest bytes: Int) -> Int {
             switch self {
-            case .readTxn, .weighedTxn: true
-            default: false
+            case .readTxn(let request), .weighedTxn(let request, _):
+                // A decoded transaction of many small operations is several times its size on the wire. Large values
+                // are there twice at most. Counting more would refuse requests that have waited for their window.
+                bytes <= ClientLoop.smallBytes ? 8 * bytes : min(8 * bytes, 2 * bytes + 256 * request.partCount)
+            default: bytes
             }
         }
 
@@ -197,4 +202,13 @@ final class ReadProbe {
     var granted: ((ReadGrant) -> Void)?
     init(_ body: @escaping (ServiceError?) -> Void) { self.body = body }
     func finish(_ error: ServiceError?) { body(error) }
+}
+
+extension TxnRequest {
+    /// Its compares and operations, nested ones included.
+    fileprivate var partCount: Int {
+        [success, failure].joined().reduce(compare.count) { count, operation in
+            if case .txn(let nested) = operation { count + 1 + nested.partCount } else { count + 1 }
+        }
+    }
 }

@@ -47,8 +47,7 @@ extension ClientLoop {
     /// The call holds its request until it ends.
     @inline(__always)
     func charge(_ place: Int, requestBytes: Int) {
-        // A decoded transaction of many operations is several times its size on the wire.
-        let bytes = calls[place].work.holdsTransaction ? 8 * requestBytes : requestBytes
+        let bytes = calls[place].work.heldBytes(ofRequest: requestBytes)
         calls[place].heldBytes += bytes
         memory.requests.add(bytes)
     }

@@ -16,7 +16,7 @@ extension GRPCConnection {
         loop.counters.count(head.clientAPIVersion, of: method)
         received(request.count)
         if isOver(head) { return refuse(stream, method, .service(ClientLoop.timeIsUp)) }
-        guard loop.admits(.requests, bytes: request.count, calls: table.count) else {
+        guard loop.admits(.requests, bytes: request.count, calls: table.count) || honoursGrant(stream) else {
             return refuse(stream, method, .service(.requestTooManyRequests))
         }
         do throws(CallFault) {

@@ -146,6 +146,13 @@ extension GRPCConnection {
         session.grantWindow(stream)
     }
 
+    /// A large request that has waited for its window may exceed the part for requests by half. Others may have taken
+    /// the room while it arrived. The reserve of small calls goes further.
+    func honoursGrant(_ stream: StreamID) -> Bool {
+        -loop.budget.room(.requests) < loop.budget.limit(.requests) / 2
+            && windows.grants.contains { $0.stream == stream && $0.reservation != nil }
+    }
+
     /// Call it at each look. A request that waits for its client leaves the room that all large requests share.
     func reviewWindows() {
         _ = countUngranted()
