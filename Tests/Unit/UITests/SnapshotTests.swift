@@ -55,6 +55,7 @@ import Testing
         var session = Self.open()
         session.wait(60_000)
         #expect(session.grid.lines.last?.hasSuffix("snapshot") == true, "\(session.grid.lines.last ?? "")")
+        #expect(session.grid.lines[0].contains("backup.db ▸ snapshot   RO"), "\(session.grid.lines[0])")
         session.press(KeyPress("q"))
         #expect(session.screen.contains("The file stays as it is."))
         session.press(KeyPress("n"))

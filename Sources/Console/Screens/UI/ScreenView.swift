@@ -62,8 +62,12 @@ extension Model {
             left = [Span("◆ ", ink(mark)), Span("quarterdeck", ink(.headerText, .bold)), Span("   ", ink(.faint))]
             // A playground that was not given a name is called one: say it once.
             if cluster.name != kind { left += [Span(Format.fitted(cluster.name, 24), cluster.colour == nil ? ink(.headerText) : ink(mark, .bold)), Span(" ▸ ", ink(.faint))] }
-            left += [Span(kind, ink(.headerText)), Span(cluster.engine.map { " · \($0)" } ?? "", ink(.dim)), Span(" ▸ ", ink(.faint)),
-                    Span(cluster.members.isEmpty ? "…" : Format.plural(Int64(cluster.members.count), "node"), ink(.headerText)), Span("   ", ink(.faint)), Span(modeText, modeStyle)]
+            left += [Span(kind, ink(.headerText)), Span(cluster.engine.map { " · \($0)" } ?? "", ink(.dim))]
+            if cluster.file == nil {
+                let nodes = cluster.members.isEmpty ? "…" : Format.plural(Int64(cluster.members.count), "node")
+                left += [Span(" ▸ ", ink(.faint)), Span(nodes, ink(.headerText))]
+            }
+            left += [Span("   ", ink(.faint)), Span(modeText, modeStyle)]
             if rect.columns >= 150, let version = cluster.serverVersion, version != cluster.engine { left.append(Span("   \(version)", ink(.dim))) }
         } else if isNarrow || isSlowed {
             // The colour shows the kind.
