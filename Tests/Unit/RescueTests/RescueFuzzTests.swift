@@ -52,7 +52,10 @@ import Testing
             }
             let result = try member.rescue()
             let isRight = result.keys == workload.keys
-            #expect(isRight && result.report.notice.problems == [], "seed \(seed)")
+            let problems = result.report.notice.problems
+            // With the list of members, the proof is lost that the last entries are committed.
+            let isOnlyUnproven = result.report.members.isEmpty && result.report.uncommittedEntries > 0
+            #expect(isRight && problems.count == (isOnlyUnproven ? 1 : 0), "seed \(seed): \(problems)")
         }
     }
 
