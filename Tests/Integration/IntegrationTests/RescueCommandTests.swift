@@ -176,7 +176,7 @@ extension Integration {
             }
         }
 
-        /// A tear depends on the timing of etcd's commits, so these directories are recorded. Each had the writes below.
+        /// A tear depends on the timing of etcd's commits, so the directories are recorded. Each had these writes.
         /// Half of its pages were then set back by one commit, etcd started three times, and the log lost its start.
         /// The campaign `rescue` makes new ones.
         @Test(arguments: [

@@ -157,7 +157,7 @@ extension Integration.RunTests {
             second: trap ': > stopped; exit 0' INT; \(loop)
             """)
         let run = try folder.start()
-        try await eventually("both services") { ["first", "second"].allSatisfy { run.output.contains("\($0) | ready") } }
+        for name in ["first", "second"] { try await eventually(name) { run.output.contains("\(name) | ready") } }
         let began = ContinuousClock.now
         run.signal(SIGINT)
         _ = try await run.exit()

@@ -191,7 +191,8 @@ import Testing
                 return true
             }
             let request = method == .leaseLeases ? [] : numberRequest(7, 1)
-            let (greedy, other) = (try await bed.client(), try await bed.client())
+            let greedy = try await bed.client()
+            let other = try await bed.client()
             let whole = await other.call(method, request).messages
             let budget = bed.listener.loops[0].budget
             let taken = budget.limit(.slowClients) - (8 << 20)

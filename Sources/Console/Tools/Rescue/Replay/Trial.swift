@@ -18,7 +18,7 @@ struct Trial {
     private(set) var isReleaseOpen = false
     /// The keys that such a release would have changed at the end.
     private(set) var keysOfOtherReleases: [[UInt8]] = []
-    /// A server has applied entries twice, so the records may go on without a cause in the log.
+    /// A server has applied entries twice, so the records may continue after the end of a correct replay.
     private let hasRepeats: Bool
 
     /// The pages continue where the log ends.
