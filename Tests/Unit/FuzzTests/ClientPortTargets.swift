@@ -261,6 +261,11 @@ final class ClientPort {
 
     /// What was handed to the threads for passwords and long reads has come back.
     func awaitThreads() {
+        // A long answer has several steps, and the loop starts each after the last one.
+        repeat { awaitOneStep() } while clients.flow.lanes.contains(where: \.isRunning)
+    }
+
+    private func awaitOneStep() {
         let done = DispatchSemaphore(value: 0), both = DispatchSemaphore(value: 0)
         while !PasswordThread.isIdle { Thread.sleep(forTimeInterval: 0.001) }
         // When each thread is in one of these, none is in anything else.
