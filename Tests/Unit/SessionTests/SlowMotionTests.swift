@@ -144,7 +144,7 @@ import Testing
     @Test func aSlowFailoverWaitsForTheTimersAndRaisesNoAlarm() async throws {
         try await PlaygroundSession.run(electionMilliseconds: 600) { session in
             try await session.perform { .setCanary($0, isOn: true) }
-            try await session.change(.slow)
+            try await session.slowDown()
             let slowed = Clock.nowMicroseconds()
             try await session.settle()
             let (old, survivors) = (session.leader, session.followers)
