@@ -74,10 +74,11 @@ import Testing
             let budget = bed.listener.loops[0].budget
             budget.add(budget.limit(.requests), to: .requests)
             defer { budget.add(-budget.limit(.requests), to: .requests) }
-            for start in stride(from: 10, to: message.count, by: 16_000) {
-                let end = min(start + 16_000, message.count)
-                peer.send([.data(1, Array(message[start..<end]), ends: end == message.count)])
+            for start in stride(from: 10, to: message.count - 1, by: 16_000) {
+                peer.send([.data(1, Array(message[start..<min(start + 16_000, message.count - 1)]))])
             }
+            // A grant ends with the first byte of the last frame, so that frame must not be split.
+            peer.send([.data(1, Array(message.suffix(1)), ends: true)])
             // Only a call that succeeds has a message.
             #expect(peer.read { $0.frames.contains { $0.kind == .data && $0.stream == 1 } })
         }
