@@ -155,7 +155,7 @@ extension ClientLoop {
             }
             flow.lanes[lane.rawValue].isRunning = true
             let backend = answer.backend
-            LongReads.run { [self] in
+            runLongRead { [self] in
                 let began = NIODeadline.now()
                 let outcome = Result { () throws(ServiceError) in try LongAnswer.run(step, work, on: backend) }
                 if case .read(let read) = work, case .hash(let revision) = read.kind {

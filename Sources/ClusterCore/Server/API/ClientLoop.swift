@@ -28,6 +28,8 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     var clients: ClientMonitor?
     /// The loops whose calls `/metrics` adds up: those of the same port, and for one without calls all others of the node.
     var siblings: [ClientLoop] = []
+    /// Runs a step of a long read on another thread. A deterministic test runs it on its own.
+    var runLongRead: (@escaping @Sendable () -> Void) -> Void = LongReads.run
 
     var calls = CallTable()
     var outgoing = Outgoing()

@@ -59,7 +59,7 @@ extension ClientLoop {
         guard connection.wantsPiece(stream) else { return connection.putOff(token) }
         call.reader = connection
         connection.keep(bytes)
-        LongReads.run { [self] in
+        runLongRead { [self] in
             let pieces = Result { try cursor.read(bytes) }
             eventLoop.execute { [self] in
                 call.reader.take()?.keep(-bytes)

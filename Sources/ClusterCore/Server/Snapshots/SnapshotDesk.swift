@@ -29,6 +29,7 @@ public final class SnapshotDesk: @unchecked Sendable {
     private let disk: any Disk
     private let room: DiskRoom
     private let logger: Logger
+    private let startWorker: (@escaping @Sendable () -> Void) -> Void
     private let condition = ThreadCondition()
     private var orders: [Order] = []
     private var spools: [SnapshotSpool] = []
@@ -38,7 +39,11 @@ public final class SnapshotDesk: @unchecked Sendable {
     private var number = 0
 
     /// - Parameter directory: the member's; must exist. What a crash left there is removed.
-    init(directory: String, disk: any Disk, room: DiskRoom, logger: Logger) {
+    init(
+        directory: String, disk: any Disk, room: DiskRoom, logger: Logger,
+        startWorker: @escaping (@escaping @Sendable () -> Void) -> Void = SnapshotDesk.onOwnThread
+    ) {
+        self.startWorker = startWorker
         self.directory = directory
         self.disk = disk
         self.room = room
@@ -49,6 +54,13 @@ public final class SnapshotDesk: @unchecked Sendable {
         room.whenShort { [weak self] in self?.dropCopies() }
     }
 
+    private static func onOwnThread(_ work: @escaping @Sendable () -> Void) {
+        startThread(name: "snapshot") {
+            LongReads.yieldToLoops()
+            work()
+        }
+    }
+
     func add(_ order: Order) {
         let wasWorking: Bool? = condition.withLock {
             guard !hasEnded else { return nil }
@@ -57,8 +69,7 @@ public final class SnapshotDesk: @unchecked Sendable {
         }
         guard let wasWorking else { return order.completion(.failure(.stopped)) }
         guard !wasWorking else { return }
-        startThread(name: "snapshot") { [self] in
-            LongReads.yieldToLoops()
+        startWorker { [self] in
             while let first = firstOrder() { if makeRoom(for: first) { serveOrders(of: first.backend) } }
         }
     }
