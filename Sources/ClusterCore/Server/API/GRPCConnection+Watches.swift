@@ -101,7 +101,7 @@ extension GRPCConnection {
     /// Some of the stream's bytes have left.
     func drained(_ call: WatchCall) {
         markToSettle(call)
-        if !call.outbox.isEmpty || call.outbox.holdsCredit { markReady(call) }
+        if call.hasWaiting { markReady(call) }
         loop.touch(self)
     }
 
@@ -116,7 +116,13 @@ extension GRPCConnection {
             if credit.bytes > 0 {
                 loop.post(.watch(call.id, .delivered(responses: credit.responses, bytes: credit.bytes)))
             }
-            if call.hasUnsent { session.notifyWhenDrained(call.stream, below: buffered / 2) }
+            if call.hasUnsent {
+                session.notifyWhenDrained(call.stream, below: buffered / 2)
+            } else if call.hasWaiting {
+                // Its bytes fitted the window exactly, so the session has nothing to report.
+                markReady(call)
+                loop.touch(self)
+            }
             session.trim(call.stream)
         }
     }

@@ -38,6 +38,7 @@ final class WatchCall {
     }
 
     var hasUnsent: Bool { !sent.isEmpty }
+    var hasWaiting: Bool { !outbox.isEmpty || outbox.holdsCredit }
     var waitingEvents: Int { sent.reduce(0) { $0 + $1.events } + outbox.eventCount }
     /// It holds more than any stream may: a shared message, or many responses that cannot go back.
     var pinsMemory: Bool { pins > 0 || outbox.count > 64 }
