@@ -213,7 +213,7 @@ let console = [
         "Console/Tools/Backup",
         [
             "Base", "CISAL", "Client", "Connections", "Crypto", "HTTP", "Ledger", "Model", "Platform", "Processes",
-            "Server", "Store", "System",
+            "GRPC", "Server", "Store", "System",
         ]),
     module(
         "Console/Tools/Rescue",

@@ -12,7 +12,7 @@ package enum Gzip {
 
     /// What `compressed` holds, at most `limit` bytes of it: memory grows with what comes out, never beyond the limit.
     package static func decompress(_ compressed: UnsafeRawBufferPointer, limit: Int) throws(Fault) -> [UInt8] {
-        let state = UnsafeMutablePointer<inflate_state>.allocate(capacity: 1)
+        let state = allocateCleared(inflate_state.self)
         defer { state.deallocate() }
         var output: [UInt8] = []
         var filled = 0
@@ -48,6 +48,14 @@ package enum Gzip {
         return output
     }
 
+    /// ISA-L 2.30 does not initialize all fields. Old heap bytes in `hist_bits` would choose the window's size.
+    package static func allocateCleared<State>(_: State.Type) -> UnsafeMutablePointer<State> {
+        let bytes = MemoryLayout<State>.size
+        let memory = UnsafeMutableRawPointer.allocate(byteCount: bytes, alignment: MemoryLayout<State>.alignment)
+        memory.initializeMemory(as: UInt8.self, repeating: 0, count: bytes)
+        return memory.bindMemory(to: State.self, capacity: 1)
+    }
+
     private static func begin(_ state: UnsafeMutablePointer<inflate_state>, _ input: UnsafeRawBufferPointer) {
         isal_inflate_init(state)
         state.pointee.crc_flag = UInt32(ISAL_GZIP)
@@ -71,7 +79,7 @@ package enum Gzip {
     /// nil when it would not get smaller.
     static func compress(_ message: [UInt8]) -> [UInt8]? {
         guard message.count >= leastBytes, message.count <= Int(Int32.max) else { return nil }
-        let state = UnsafeMutablePointer<isal_zstream>.allocate(capacity: 1)
+        let state = allocateCleared(isal_zstream.self)
         defer { state.deallocate() }
         isal_deflate_stateless_init(state)
         state.pointee.end_of_stream = 1

@@ -1,4 +1,5 @@
 import CQuarterdeckISAL
+import QuarterdeckGRPC
 
 /// Compresses what goes through it, by ISA-L, into one gzip member that `gunzip` reads. (RFC 1952)
 final class GzipWriter: ByteSink {
@@ -7,7 +8,7 @@ final class GzipWriter: ByteSink {
     private static let levelBytes = 276 << 10
 
     private let next: any ByteSink
-    private let state = UnsafeMutablePointer<isal_zstream>.allocate(capacity: 1)
+    private let state = QuarterdeckGRPC.Gzip.allocateCleared(isal_zstream.self)
     private let level = UnsafeMutablePointer<UInt8>.allocate(capacity: GzipWriter.levelBytes)
     private let output = UnsafeMutableRawPointer.allocate(byteCount: GzipWriter.outputBytes, alignment: 16)
 
@@ -64,7 +65,7 @@ final class GzipReader: ByteSink {
 
     private let next: any ByteSink
     private let what: String
-    private let state = UnsafeMutablePointer<inflate_state>.allocate(capacity: 1)
+    private let state = QuarterdeckGRPC.Gzip.allocateCleared(inflate_state.self)
     private let output = UnsafeMutableRawPointer.allocate(byteCount: GzipReader.outputBytes, alignment: 16)
     /// In the middle of a member.
     private var isOpen = false
