@@ -38,18 +38,25 @@ func dependency(_ name: String) -> Target.Dependency {
 
 // MARK: Settings
 
+let isQuick = Context.environment["QUARTERDECK_QUICK"] != nil
+/// Swift 6.3 drops a loop's stores to a raw buffer if the last one is overwritten afterwards (`OptimizerProbe`). This
+/// setting has no trait, so it also holds in other programs' builds.
+let keepsStores: [SwiftSetting] = [
+    .unsafeFlags(["-Xllvm", "-sil-disable-pass=dead-store-elimination"], .when(configuration: .release))
+]
 /// The tests link the modules that are shipped. A section for each function lets the linker drop what only tests call.
-let shipped: [SwiftSetting] = [
+let testable: [SwiftSetting] = [
     .unsafeFlags(
         ["-enable-testing", "-Xfrontend", "-function-sections"], .when(configuration: .release, traits: ["Everything"]))
 ]
+let shipped = isQuick ? testable : testable + keepsStores
 /// Checks of exclusive access cost most in the cores: a tenth of a list. The build with planted faults keeps them.
 let core =
     shipped + [.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release, traits: ["Everything"]))]
 /// In the server they cost an eighth of a call's instructions. The quick build, which the tests use, keeps them.
-let hot = Context.environment["QUARTERDECK_QUICK"] == nil ? core : shipped
+let hot = isQuick ? shipped : core
 /// Every request passes through the loops of `Base`, so even the quick build of `./run` optimizes it.
-let alwaysOptimized: [SwiftSetting] = [.unsafeFlags(["-Xfrontend", "-O"], .when(configuration: .release))]
+let alwaysOptimized = keepsStores + [.unsafeFlags(["-Xfrontend", "-O"], .when(configuration: .release))]
 /// The tests' own code needs no optimization.
 let unoptimized: [SwiftSetting] = [
     .unsafeFlags(

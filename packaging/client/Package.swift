@@ -58,3 +58,9 @@ let package = Package(
     ],
     swiftLanguageModes: [.v6]
 )
+
+// Swift 6.3 drops some stores to raw buffers in this pass.
+for target in package.targets where target.type == .regular {
+    let flags = ["-Xllvm", "-sil-disable-pass=dead-store-elimination"]
+    target.swiftSettings = (target.swiftSettings ?? []) + [.unsafeFlags(flags, .when(configuration: .release))]
+}
