@@ -149,7 +149,7 @@ let engine = [
             "Auth", "Base", "BoltFile", "CCrypt", "Crypto", "Faults", "Frames", "GRPC", "GatewayJSON", "LMDBBackend",
             "Ledger", "Log",
             "Platform", "PosixDisk", "Raft", "Replica", "Store", "TLS", "Wire", "Algorithms", "DequeModule", "Logging",
-            "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOTLS", "NIOWebSocket",
+            "HeapModule", "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOTLS", "NIOWebSocket",
         ], exclude: ["API/DESIGN.md", "DESIGN.md"], settings: hot),
     module(
         "ClusterCore/Simulation",

@@ -2,11 +2,11 @@ import CQuarterdeckNghttp2
 
 // These calls let a server limit the memory of clients that do not read.
 extension GRPCServerSession {
-    /// A stream with bytes that its client does not take.
+    /// A stream whose client does not read its response, or does not send a request that has its window.
     package struct Stalled {
         package let stream: StreamID
-        package let bytes: Int
-        /// The calls of `findStalled` since it last sent a byte.
+        package let isInRequest: Bool
+        /// The calls of `findStalled` since its last byte.
         package let looks: Int
     }
 
@@ -31,12 +31,12 @@ extension GRPCServerSession {
     /// Call it at even times. It looks at every open stream.
     package func findStalled() -> [Stalled] {
         var found: [Stalled] = []
-        for state in open where state.pointee.output.count > 0 {
+        for state in open {
+            let isInRequest = state.pointee.grantedBytes > 0 && missingBytes(state) > 0
+            guard isInRequest || state.pointee.output.count > 0 else { continue }
             let looks = Int(state.pointee.stalledLooks)
-            if looks > 0 {
-                found.append(Stalled(stream: state.pointee.id, bytes: state.pointee.output.count, looks: looks))
-            }
-            state.pointee.stalledLooks = UInt8(clamping: looks + 1)
+            if looks > 0 { found.append(Stalled(stream: state.pointee.id, isInRequest: isInRequest, looks: looks)) }
+            state.pointee.stalledLooks = UInt16(clamping: looks + 1)
         }
         return found
     }

@@ -78,6 +78,11 @@ public final class GRPCServerSession: HTTP2Session {
     @exclusivity(unchecked) package var gated: [StreamID] = []
     /// See `setNarrow`.
     package internal(set) var isNarrow = false
+    var unacknowledgedSettings = 1
+    /// The sizes of the requests that have got their window. Each counts until its call ends, or until `releaseGrant`.
+    @exclusivity(unchecked) package internal(set) var grantedBytes = 0
+    /// The bytes that have arrived of all other incomplete messages.
+    @exclusivity(unchecked) package internal(set) var ungrantedBytes = 0
 
     /// Streams whose drain notice is due.
     @exclusivity(unchecked) private var drained: [StreamID] = []
@@ -294,6 +299,7 @@ public final class GRPCServerSession: HTTP2Session {
         let bytes = state.pointee.isCountedApart ? 0 : state.pointee.output.count
         waitingBytes += bytes - state.pointee.countedBytes
         state.pointee.countedBytes = bytes
+        if state.pointee.isFinishing { releaseGrant(state) }
     }
 
     func dataProvider(_ state: UnsafeMutablePointer<ServerStream>) -> nghttp2_data_provider {
@@ -317,6 +323,7 @@ public final class GRPCServerSession: HTTP2Session {
     private func respondWithoutBody(_ state: UnsafeMutablePointer<ServerStream>, _ httpStatus: StaticString) {
         state.pointee.hasSubmitted = true
         state.pointee.isFinishing = true
+        releaseGrant(state)
         state.pointee.statusMessage.withUnsafeBytes { text in
             var fields = [
                 StaticField.make(":status", httpStatus),
@@ -399,6 +406,8 @@ public final class GRPCServerSession: HTTP2Session {
         _ = nghttp2_session_set_stream_user_data(raw, stream, nil)
         let (wasCut, wasPlain) = (state.pointee.isAnnounced && !state.pointee.isFinishing, state.pointee.isPlain)
         waitingBytes -= exchange(&state.pointee.countedBytes, with: 0)
+        ungrantedBytes -= exchange(&state.pointee.ungrantedBytes, with: 0)
+        grantedBytes -= exchange(&state.pointee.grantedBytes, with: 0)
         let place = state.pointee.place
         let last = open.removeLast()
         if last != state {
@@ -443,7 +452,9 @@ public final class GRPCServerSession: HTTP2Session {
         case NGHTTP2_DATA.rawValue where length > 0 || flags & UInt8(NGHTTP2_FLAG_END_STREAM.rawValue) != 0: budget.earn(1)
         // nghttp2 counts both.
         case NGHTTP2_RST_STREAM.rawValue, NGHTTP2_CONTINUATION.rawValue: break
-        case NGHTTP2_SETTINGS.rawValue: budget.spend(FrameBudget.perSettings)
+        case NGHTTP2_SETTINGS.rawValue:
+            budget.spend(FrameBudget.perSettings)
+            if flags & UInt8(NGHTTP2_FLAG_ACK.rawValue) != 0 { unacknowledgedSettings -= 1 }
         default: budget.spend(1)
         }
         if budget.isSpent { refuse("frames that carry nothing") }
@@ -565,19 +576,25 @@ public final class GRPCServerSession: HTTP2Session {
         guard let state = find(stream) else { return }
         if endStream {
             state.pointee.remoteEnded = true
-        } else if !state.pointee.isGated {
+        } else if state.pointee.isGated {
+            state.pointee.withheldBytes += bytes.count
+        } else {
             consumeStream(stream, bytes.count)
         }
+        if state.pointee.output.count == 0 { state.pointee.stalledLooks = 0 }
         if state.pointee.isPlain { return takeBody(state, bytes) }
         var offset = 0
         while !state.pointee.ignoresInput {
             switch state.pointee.input.step(bytes, &offset, limit: maxReceiveMessageBytes) {
-            case .needsMore: return gate(state)
+            case .needsMore:
+                recountInput(state)
+                return gate(state)
             case .lent(let range):
                 deliver(state, UnsafeRawBufferPointer(rebasing: bytes[range]))
             case .collected(let message):
+                recountInput(state)
                 message.withUnsafeBytes { deliver(state, $0) }
-                state.pointee.input.recycle(message)
+                if state.pointee.isStreaming { state.pointee.input.recycle(message) }
             case .fault(.tooLarge(let size)):
                 fail(state, .resourceExhausted, "grpc: received message larger than max (\(size) vs. \(maxReceiveMessageBytes))")
             case .fault(.compressed):
@@ -645,6 +662,7 @@ public final class GRPCServerSession: HTTP2Session {
         guard !state.pointee.ignoresInput else { return }
         if state.pointee.isPlain {
             if state.pointee.missingBody > 0 { return cut(state, .protocolError) }
+            releaseGrant(state)
             plainDelegate?.session(self, requestEnded: state.pointee.id)
             return
         }

@@ -39,10 +39,15 @@ struct ServerStream {
     var countedBytes = 0
     /// The delegate counts this stream's bytes itself.
     var isCountedApart = false
-    /// The looks in a row that found bytes waiting, with none sent since the look before. (`findStalled`)
-    var stalledLooks: UInt8 = 0
-    /// Its window grows by `grantWindow` only.
+    /// The calls of `findStalled` in a row at which it waited for its client.
+    var stalledLooks: UInt16 = 0
+    /// Its window grows only by `grantWindow` or `setReceiving`.
     var isGated = false
+    /// The bytes that have arrived since then.
+    var withheldBytes = 0
+    /// Its parts of the session's `grantedBytes` and `ungrantedBytes`.
+    var grantedBytes = 0
+    var ungrantedBytes = 0
     /// A message was begun with `beginResponse`, and is not complete.
     var isInsideResponse = false
 
@@ -77,6 +82,7 @@ struct ServerStream {
         isCountedApart = false
         stalledLooks = 0
         isGated = false
+        withheldBytes = 0
         isInsideResponse = false
     }
 

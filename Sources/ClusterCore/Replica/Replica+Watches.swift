@@ -68,6 +68,12 @@ extension Replica {
         hub.hasRoomForLargeResponse = hasRoomForLargeResponse
     }
 
+    /// The memory that watchers wait for. While a job has the hub, they wait only for that job.
+    package var watchersLackRoom: (forEvents: Bool, forLargeResponse: Bool) {
+        guard !isHalted, !isRemoved, let hub = keyspace?.hub else { return (false, false) }
+        return hub.lacksRoom
+    }
+
     /// Counts a request that has to wait. Past the limit it ends the stream and returns false.
     func admitWaiting(_ request: WatchRequest, on stream: WatchStreamID, into effects: inout ReplicaEffects) -> Bool {
         guard watches.waitingBytes < options.watchLimits.watcherBytes / 2 else {

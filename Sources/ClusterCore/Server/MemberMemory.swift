@@ -8,11 +8,12 @@ struct MemberMemory {
     private var watchers: MemoryBudget.Meter
     private var log: MemoryBudget.Meter
     private var largeResponse: MemoryBudget.Meter
-    /// Watchers may be waiting for room. No event reports free room, so the member checks with a timer.
-    private(set) var keepsWatchersWaiting = false
+    private let waiter: MemoryBudget.Waiter
 
-    init(_ budget: MemoryBudget) {
+    /// - Parameter wake: asks for another turn. Any thread calls it.
+    init(_ budget: MemoryBudget, wake: @escaping @Sendable () -> Void) {
         self.budget = budget
+        waiter = MemoryBudget.Waiter(wake)
         unwritten = MemoryBudget.Meter(.unwritten, in: budget)
         watchers = MemoryBudget.Meter(.watchers, in: budget)
         log = MemoryBudget.Meter(.log, in: budget)
@@ -21,11 +22,10 @@ struct MemberMemory {
 
     /// Call it at the start of a turn.
     /// - Parameter outputs: those of a job that has just ended. They are not counted yet.
-    mutating func giveRoom(to replica: Replica, after outputs: [WatchOutput]) {
+    func giveRoom(to replica: Replica, after outputs: [WatchOutput]) {
         let room = budget.room(.watchEvents) - MemberMemory.bytes(of: outputs)
         let hasLargeRoom = !budget.isFull(.answers) && !outputs.contains { $0.response.encoded != nil }
         replica.setRoomForWatchers(bytes: room, large: hasLargeRoom)
-        keepsWatchersWaiting = room < budget.limit(.watchEvents) / 2 || !hasLargeRoom
     }
 
     /// Call it at the end of a turn.
@@ -34,14 +34,19 @@ struct MemberMemory {
         unwritten.set(memory.unwritten)
         watchers.set(memory.watchers)
         largeResponse.set(memory.largeWatchResponse)
+        watchers.publish()
+        largeResponse.publish()
+        let lacksRoom = replica.watchersLackRoom
+        if lacksRoom.forEvents { budget.notify(waiter, whenRoomFor: .watchEvents) }
+        if lacksRoom.forLargeResponse { budget.notify(waiter, whenRoomFor: .answers) }
     }
+
+    func stopWaiting() { budget.remove(waiter) }
 
     /// Makes the budget's figures exact. Otherwise they follow in steps.
     mutating func publish() {
         unwritten.publish()
-        watchers.publish()
         log.publish()
-        largeResponse.publish()
     }
 
     /// Consensus limits these bytes itself, so the figure is only for display and need not be fresh.

@@ -5,57 +5,42 @@ import Synchronization
 /// The memory that a node's queues and buffers may take together. `DESIGN.md` lists them. The index of keys, the leases
 /// and the accounts are data, and are not in it.
 ///
-/// Each use has a fixed part, so that one kind of load cannot take the room of another. The budget only counts: each
-/// queue asks it, and then waits, refuses or gives something back. Thread-safe.
+/// The member has a fixed amount, and clients share the rest as one pool. The budget only counts: each queue asks it, and
+/// waits if there is no room. Thread-safe.
 final class MemoryBudget: Sendable {
-    enum Use: String, CaseIterable {
-        /// Answers that are being made, or wait for their clients.
+    enum Use: Int, CaseIterable {
+        /// Responses that are being made, or wait for their clients.
         case answers
         /// Watch events on their way to clients.
-        case watchEvents = "watch_events"
+        case watchEvents
         /// Watchers, and open streams.
         case watchers
-        /// Calls that wait for their answer.
+        /// Calls that wait for their response, and the bytes that have arrived without a grant.
         case requests
-        /// Large requests, from the grant of their window until their answer.
-        case partialRequests = "partial_requests"
+        /// Large requests, from the grant of their window until their response.
+        case partialRequests
         /// Applied changes that the store's file does not have yet.
         case unwritten
         /// The log in memory, and what is on its way to and from peers.
         case log
-        /// Memory held for clients that read or send slowly, or wait for a window.
-        case slowClients = "slow_clients"
+        /// Old snapshots and lists that slow readers hold.
+        case slowClients
 
-        /// Its part of the budget, in 32nds.
-        fileprivate var share: Int {
+        /// Its label in metrics and in the observer's stream.
+        var name: String {
             switch self {
-            // A third of the leader's room for uncommitted entries: three members fit into it.
-            case .partialRequests: 1
-            case .answers, .watchEvents, .requests, .unwritten: 3
-            case .watchers: 4
-            case .log: 6
-            case .slowClients: 8
+            case .watchEvents: "watch_events"
+            case .partialRequests: "partial_requests"
+            case .slowClients: "slow_clients"
+            default: "\(self)"
             }
         }
 
-        fileprivate var place: Int {
-            switch self {
-            case .answers: 0
-            case .watchEvents: 1
-            case .watchers: 2
-            case .requests: 3
-            case .partialRequests: 4
-            case .unwritten: 5
-            case .log: 6
-            case .slowClients: 7
-            }
-        }
+        var isOfClients: Bool { self != .unwritten && self != .log }
     }
 
-    /// With this much, the largest response is the 2 GiB that gRPC allows. No use needs more.
-    private static let mostBytes = 32 * (Int(Int32.max) / Use.slowClients.share + 1)
-    /// The large requests of five members fit into the leader's default limit on uncommitted entries.
-    private static let mostLargeRequestBytes = 48 << 20
+    /// With this much, the largest response is the 2 GiB that gRPC allows.
+    private static let mostBytes = 8 << 30
     /// A stream that does not read gives its events back, so more would only be held longer.
     private static let mostWatchEventBytes = 32 << 20
 
@@ -63,63 +48,96 @@ final class MemoryBudget: Sendable {
     static var automaticBytes: Int { min(MemoryLimit.bytes / 3, mostBytes) }
 
     let totalBytes: Int
-    /// The largest response to one revision. It is made as a whole, and may exceed the part for answers.
-    let largestAnswerBytes: Int
-    private let limits: [Int]
+    let poolBytes: Int
+    /// The largest response to one revision. It is made as a whole.
+    private let largestRevisionBytes: Int
+    private let ceilings: [Int]
     private let counters = Use.allCases.map { _ in Counter() }
-    /// One for each client loop at most. A thread that frees room sees the flag, or the waiter sees the room.
-    private let waiters = Mutex<[@Sendable () -> Void]>([])
+    private let poolUsed = Atomic(0)
+    /// A thread that frees memory sees the flag, or the waiter sees the room.
+    private let waiters = Mutex<[(waiter: Waiter, use: Use)]>([])
     private let hasWaiters = Atomic(false)
 
     private final class Counter: Sendable { let bytes = Atomic<Int>(0) }
 
-    /// - Parameter bounds: its totals hold where they are lower than the parts.
+    /// - Parameter bounds: its totals hold where they are lower than the pool allows.
     init(bytes: Int = MemoryBudget.automaticBytes, bounds: ClientBounds, maxRequestBytes: Int) {
         totalBytes = bytes
-        // Any legal request must fit, and so must the answer with its value.
+        // Any legal request must fit, and so must the response with its value.
         let least = 2 * (maxRequestBytes + bounds.requestOverheadBytes)
-        largestAnswerBytes = max(bytes / 32 * Use.slowClients.share, least)
-        limits = Use.allCases.map { use in
-            let part = bytes / 32 * use.share
-            return switch use {
-            case .answers: min(part, bounds.maxTotalResponseBytes)
-            case .partialRequests: min(part, MemoryBudget.mostLargeRequestBytes, bounds.maxTotalPartialRequestBytes)
-            case .slowClients: max(part, least)
-            case .watchEvents: min(part, MemoryBudget.mostWatchEventBytes)
-            case .watchers, .requests, .unwritten, .log: part
+        let (log, unwritten) = (bytes / 32 * 6, bytes / 32 * 3)
+        poolBytes = max(bytes - log - unwritten, least)
+        largestRevisionBytes = max(bytes / 4, least)
+        ceilings = Use.allCases.map { use in
+            switch use {
+            case .log: log
+            case .unwritten: unwritten
+            case .answers: bounds.maxTotalResponseBytes
+            case .partialRequests: bounds.maxTotalPartialRequestBytes
+            case .watchEvents: MemoryBudget.mostWatchEventBytes
+            case .watchers, .requests, .slowClients: .max
             }
         }
     }
 
-    func limit(_ use: Use) -> Int { limits[use.place] }
-    func used(_ use: Use) -> Int { counters[use.place].bytes.load(ordering: .sequentiallyConsistent) }
+    /// A use of the pool may hold as much as it leaves free, so one kind of load cannot stop another. Requests that have
+    /// arrived cannot wait elsewhere, and may fill the pool. Each use has a minimum, so that a full pool can drain.
+    func limit(_ use: Use) -> Int {
+        guard use.isOfClients else { return ceilings[use.rawValue] }
+        let available = poolBytes - (poolUsed.load(ordering: .sequentiallyConsistent) - used(use))
+        return min(max(use == .requests ? available : available / 2, poolBytes / 32), ceilings[use.rawValue])
+    }
+
+    func used(_ use: Use) -> Int { counters[use.rawValue].bytes.load(ordering: .sequentiallyConsistent) }
     func room(_ use: Use) -> Int { limit(use) - used(use) }
     func isFull(_ use: Use) -> Bool { room(use) <= 0 }
+    func isHalfFull(_ use: Use) -> Bool { used(use) >= limit(use) / 2 }
+
+    /// The bytes that one connection may hold without waiting. All shares together stay below half of the limit. The
+    /// other half lets each connection advance by one message or piece. It may be negative.
+    func share(_ use: Use) -> Int { (limit(use) / 2 - used(use)) / 4 }
+
+    /// The client connections of one port. An idle one takes about 32 KiB outside the budget.
+    var maxConnections: Int { max(10_000, totalBytes / (32 << 10)) }
 
     func add(_ bytes: Int, to use: Use) {
-        counters[use.place].bytes.add(bytes, ordering: .sequentiallyConsistent)
-        if bytes < 0, hasWaiters.load(ordering: .sequentiallyConsistent) { wakeIfThereIsRoom() }
+        counters[use.rawValue].bytes.add(bytes, ordering: .sequentiallyConsistent)
+        guard use.isOfClients else { return }
+        poolUsed.add(bytes, ordering: .sequentiallyConsistent)
+        if bytes < 0, hasWaiters.load(ordering: .sequentiallyConsistent) { wakeWaiters() }
     }
 
-    var roomForLargeRequests: Int { min(room(.partialRequests), room(.requests)) }
+    // MARK: Waiting
 
-    /// Calls `wake` once, when there is room for large requests. It runs on the thread that makes the room.
-    func awaitRoomForLargeRequests(_ wake: @escaping @Sendable () -> Void) {
+    /// A loop that waits for room. `wake` runs on the thread that frees the memory.
+    final class Waiter: Sendable {
+        fileprivate let wake: @Sendable () -> Void
+        init(_ wake: @escaping @Sendable () -> Void) { self.wake = wake }
+    }
+
+    /// Wakes the waiter once. That happens at once if there is room already.
+    func notify(_ waiter: Waiter, whenRoomFor use: Use) {
         waiters.withLock {
-            $0.append(wake)
+            if !$0.contains(where: { $0.waiter === waiter && $0.use == use }) { $0.append((waiter, use)) }
             hasWaiters.store(true, ordering: .sequentiallyConsistent)
         }
-        wakeIfThereIsRoom()
+        wakeWaiters()
     }
 
-    private func wakeIfThereIsRoom() {
-        guard roomForLargeRequests > 0 else { return }
-        let woken = waiters.withLock {
-            hasWaiters.store(false, ordering: .sequentiallyConsistent)
-            return exchange(&$0, with: [])
+    func remove(_ waiter: Waiter) { waiters.withLock { $0.removeAll { $0.waiter === waiter } } }
+
+    private func wakeWaiters() {
+        var woken: [Waiter] = []
+        waiters.withLock { waiters in
+            for at in waiters.indices.reversed() where !isFull(waiters[at].use) {
+                woken.append(waiters.remove(at: at).waiter)
+            }
+            hasWaiters.store(!waiters.isEmpty, ordering: .sequentiallyConsistent)
         }
-        for wake in woken { wake() }
+        for waiter in woken { waiter.wake() }
     }
+
+    // MARK: Counting
 
     struct Figures: Sendable {
         var totalBytes: Int
@@ -132,20 +150,13 @@ final class MemoryBudget: Sendable {
         return Figures(totalBytes: totalBytes, usedBytes: bytes, full: Use.allCases.filter(isFull))
     }
 
-    /// Twice its part is used.
-    func isOverrun(_ use: Use) -> Bool { -room(use) > limit(use) }
-
-    /// The room for slow clients, less what a large watch response or the changes of a large entry use beyond their
-    /// parts.
-    var spareBytes: Int { room(.slowClients) + min(0, room(.answers)) + min(0, room(.unwritten)) }
-
-    /// Lowers the member's own limits to their parts.
+    /// Lowers the member's own limits to the budget.
     func limit(_ options: inout ReplicaOptions) {
         // One commit is in flight while the next one grows.
         options.maxUnwrittenBytes = min(options.maxUnwrittenBytes, limit(.unwritten) / 2)
-        options.maxPendingBytes = min(options.maxPendingBytes, limit(.requests))
-        options.watchLimits.watcherBytes = min(options.watchLimits.watcherBytes, limit(.watchers) / 2)
-        options.watchLimits.maxRevisionBytes = min(options.watchLimits.maxRevisionBytes, largestAnswerBytes)
+        options.maxPendingBytes = min(options.maxPendingBytes, limit(.log))
+        options.watchLimits.watcherBytes = min(options.watchLimits.watcherBytes, totalBytes / 16)
+        options.watchLimits.maxRevisionBytes = min(options.watchLimits.maxRevisionBytes, largestRevisionBytes)
         let log = limit(.log)
         options.raft.maxUncommittedBytes = min(options.raft.maxUncommittedBytes, log / 2)
         options.raft.reserveForSmallCommandsBytes = options.raft.maxUncommittedBytes / 8
@@ -173,7 +184,7 @@ final class MemoryBudget: Sendable {
         deinit { resize(to: 0) }
     }
 
-    /// One thread's count of one use. It updates the budget in steps, so that small calls cost no atomic operation.
+    /// One thread's count of one use. It updates the budget in steps and at `publish`, not for each small call.
     struct Meter {
         static let stepBytes = 64 << 10
 
@@ -197,6 +208,7 @@ final class MemoryBudget: Sendable {
         }
 
         mutating func publish() {
+            guard bytes != published else { return }
             budget.add(bytes - published, to: use)
             published = bytes
         }

@@ -91,7 +91,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         succession = member.succession
         defragmenter = Defragmenter(loop: loop, logger: logger)
         publisher = ObserverPublisher(life: life, membership: replica.memberList)
-        memory = MemberMemory(member.budget)
+        memory = MemberMemory(member.budget) { mailbox.fill { _ in } }
         isBack = !replica.mayBeBehindItself
         // Client loops start before the first turn, and must know.
         if !isBack { publishedStatus.withLockedValue { $0 = replica.status() } }
@@ -342,7 +342,6 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     /// Keeps one timer. It is only set anew when the machine wants to be woken earlier, so a busy loop sets none.
     private func arm(now: Instant) {
         var deadline = min(replica.nextDeadline, publisher.deadline)
-        if memory.keepsWatchersWaiting { deadline = min(deadline, now + ReplicaDriver.publishInterval) }
         if isPublishDue { deadline = min(deadline, lastPublished + ReplicaDriver.publishInterval) }
         guard deadline < timerDeadline || timer == nil, deadline < .distantFuture else { return }
         timer?.cancel()
@@ -400,6 +399,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     func stop() {
         loop.preconditionInEventLoop()
         isStopped = true
+        memory.stopWaiting()
         for (_, promise) in localRequests { promise.succeed(.failed(.stopped)) }
         localRequests = [:]
         timer?.cancel()

@@ -409,6 +409,10 @@ public final class WatchHub {
     public var behindWatcherCount: Int { behindCount }
     /// Whether `catchUp` would do something.
     public var hasCatchUpWork: Bool { large != nil || !readyStreams.isEmpty && roomBytes > 0 }
+    /// Whether watchers wait for `roomBytes`, and for `hasRoomForLargeResponse`.
+    package var lacksRoom: (forEvents: Bool, forLargeResponse: Bool) {
+        (!readyStreams.isEmpty && roomBytes <= 0, large == nil && !parkedStreams.isEmpty)
+    }
 
     /// About the steps that a request of this stream, or its end, can take: some walk its watchers or all streams.
     package func steps(on id: WatchStreamID) -> Int {

@@ -329,7 +329,8 @@ import Testing
                 #expect(end.messages.first?.count ?? 0 > 500_000)
             }
             let asked = bed.member.events.filter { if case .request(_, .read, _, _) = $0 { true } else { false } }.count
-            #expect(asked > 200)
+            #expect(asked == 200, "a read that has waited needs no second quorum round")
+            #expect(bed.member.events.contains { if case .request(_, .localRead, _, _) = $0 { true } else { false } })
         }
     }
 

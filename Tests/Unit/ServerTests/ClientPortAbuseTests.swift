@@ -82,7 +82,6 @@ private enum FrameFlood {
         var bounds = ClientBounds()
         bounds.maxTotalPartialRequestBytes = 1 << 20
         bounds.maxPartialRequestBytes = 1 << 20
-        bounds.fairPartialRequestBytes = 256 << 10
         try await TestBed.run(bounds: bounds) { bed in
             let peer = try RawPeer(port: bed.port)
             peer.send(RawFrame.preface)
@@ -101,7 +100,6 @@ private enum FrameFlood {
         var bounds = ClientBounds()
         // The least share of one connection fills it.
         bounds.maxTotalResponseBytes = 32 << 10
-        bounds.stuckAnswerBytes = 1 << 10
         bounds.stuckTimeout = .milliseconds(200)
         try await TestBed.run(bounds: bounds) { bed in
             let client = try await bed.client()

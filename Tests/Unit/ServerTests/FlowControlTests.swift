@@ -39,7 +39,7 @@ import Testing
         }
     }
 
-    /// A call keeps its decoded transaction while it waits for the member.
+    /// A call keeps its transaction while it waits for the member.
     @Test(arguments: [1, 8]) func parallelLargeTransactionsWaitForTheirWindows(connections: Int) async throws {
         try await TestBed.run(bounds: small) { bed in
             try await bed.member.setScript { event, member in
@@ -72,13 +72,16 @@ import Testing
             peer.send([.headers(1, path: MethodID.put.path), .data(1, Array(message[..<10]))])
             try #require(peer.read { $0.frames.contains { $0.kind == .windowUpdate && $0.stream == 1 } })
             let budget = bed.listener.loops[0].budget
-            budget.add(budget.limit(.requests), to: .requests)
-            defer { budget.add(-budget.limit(.requests), to: .requests) }
-            for start in stride(from: 10, to: message.count - 1, by: 16_000) {
-                peer.send([.data(1, Array(message[start..<min(start + 16_000, message.count - 1)]))])
+            budget.add(budget.poolBytes, to: .requests)
+            defer { budget.add(-budget.poolBytes, to: .requests) }
+            for start in stride(from: 10, to: message.count - 100, by: 16_000) {
+                peer.send([.data(1, Array(message[start..<min(start + 16_000, message.count - 100)]))])
             }
-            // A grant ends with the first byte of the last frame, so that frame must not be split.
-            peer.send([.data(1, Array(message.suffix(1)), ends: true)])
+            // The response to the ping shows that the server has read the first half of the last frame alone.
+            let last = RawFrame.data(1, Array(message.suffix(100)), ends: true).bytes
+            peer.send(RawFrame.ping().bytes + last[..<50])
+            try #require(peer.read { $0.frames.contains { $0.kind == .ping } })
+            peer.send(Array(last[50...]))
             // Only a call that succeeds has a message.
             #expect(peer.read { $0.frames.contains { $0.kind == .data && $0.stream == 1 } })
         }

@@ -26,14 +26,22 @@ import Testing
     }
 
     @Test(arguments: [64 << 20, 341 << 20, 4 << 30])
-    func thePartsFitIntoTheBudget(bytes: Int) {
+    func thePoolAndTheMemberFitIntoTheBudget(bytes: Int) {
         var options = ReplicaOptions()
         let budget = MemoryBudget(bytes: bytes, bounds: ClientBounds(), maxRequestBytes: options.maxRequestBytes)
-        #expect(MemoryBudget.Use.allCases.map(budget.limit).reduce(0, +) <= bytes)
+        #expect(budget.poolBytes + budget.limit(.log) + budget.limit(.unwritten) <= bytes)
         budget.limit(&options)
         let raft = options.raft
         let entries = raft.maxUncommittedBytes + raft.maxUnappliedBytes + raft.maxCachedBytes
         #expect(entries + raft.maxTotalInflightBytes <= budget.limit(.log))
+    }
+
+    @Test func aUseOfThePoolLeavesAsMuchAsItHolds() {
+        let budget = MemoryBudget(bytes: 64 << 20, bounds: ClientBounds(), maxRequestBytes: 1 << 20)
+        for (use, fraction) in [(MemoryBudget.Use.answers, 2), (.partialRequests, 4), (.requests, 4), (.watchers, 32)] {
+            #expect(budget.room(use) == budget.poolBytes / fraction, "\(use)")
+            budget.add(budget.room(use), to: use)
+        }
     }
 
     @Test func aReservationCountsWhileItLives() {

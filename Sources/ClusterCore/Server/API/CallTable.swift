@@ -9,7 +9,9 @@ struct CallTable {
     private var free: [UInt32] = []
     private(set) var count = 0
 
-    static let limit = 1 << 24
+    private static let limit = 1 << 24
+    /// No further call of a client is admitted. The remaining places are for renewals and the server's own requests.
+    var isFull: Bool { count >= CallTable.limit / 4 }
 
     @inline(__always)
     subscript(place: Int) -> ClientCall {
@@ -20,8 +22,7 @@ struct CallTable {
     /// Also the free ones.
     var places: Range<Int> { entries.indices }
 
-    /// nil when the table is full.
-    mutating func insert(_ call: ClientCall) -> Int? {
+    mutating func insert(_ call: ClientCall) -> Int {
         count += 1
         if let last = free.popLast() {
             let place = Int(last), generation = entries[place].generation
@@ -29,10 +30,7 @@ struct CallTable {
             entries[place].generation = generation
             return place
         }
-        guard entries.count < CallTable.limit else {
-            count -= 1
-            return nil
-        }
+        precondition(entries.count < CallTable.limit, "\(count) calls were admitted")
         entries.append(call)
         return entries.count - 1
     }

@@ -2,8 +2,10 @@ import Base
 
 /// The limits of a node's client side, each with the reason for its default.
 public struct ClientBounds: Sendable {
-    /// Connections of one listener; a further one is closed at once. `DescriptorLimit` may allow fewer.
-    public var maxConnections = 10_000
+    /// Connections of one listener. A further one is closed at once, with a line in the log. By default the memory
+    /// budget sets the limit, which is at least 10,000. `DescriptorLimit` may allow fewer.
+    public var maxConnections = ClientBounds.automaticConnections
+    static let automaticConnections = Int(Int32.max)
     /// Calls that one connection may have open: HTTP/2 refuses more, so it also bounds outstanding requests. Real clients
     /// stay below 1,000; a call costs about 500 bytes.
     public var maxConcurrentStreams: UInt32 = ClientBounds.mostConcurrentStreams
@@ -20,15 +22,17 @@ public struct ClientBounds: Sendable {
     public var maxPartialRequestBytes = 64 << 20
     /// The large requests of all connections that have their window, unless the memory budget allows less.
     public var maxTotalPartialRequestBytes = 512 << 20
-    /// Incomplete requests without a grant above which the windows of a connection's streams become narrow.
+    @available(*, deprecated, message: "It has no effect. A connection's share follows the memory budget.")
     public var fairPartialRequestBytes = 2 << 20
-    /// Time in which a request must arrive once it has begun, and, while answers have no room, in which a client must take some. Coarse.
+    /// Time in which a request must arrive once it has begun. A stream may also stand still for this long while half of
+    /// the memory that it uses is taken. Coarse.
     public var stuckTimeout: TimeSpan = .seconds(300)
-    /// Bytes that wait for one client from which on it may be holding up others, and what it must take in a quarter of that time.
+    @available(*, deprecated, message: "It has no effect. See stuckTimeout and stalledTimeout.")
     public var stuckAnswerBytes = 1 << 20
+    @available(*, deprecated, message: "It has no effect. See stuckTimeout and stalledTimeout.")
     public var leastTakenBytes = 64 << 10
-    /// While answers have no room, a stream that takes no byte for this long is reset. While watch events have no room,
-    /// a quarter of it is enough: every watcher waits, and the stream's client loses nothing.
+    /// A stream that moves no byte for this long is reset, if others wait for its memory. For watch events a quarter of
+    /// it is enough: every watcher waits, and the stream's client loses nothing.
     public var stalledTimeout: TimeSpan = .seconds(5)
     /// Time that a connection has to take the rest when it is closed.
     public var farewellTimeout: TimeSpan = .seconds(30)
@@ -39,8 +43,8 @@ public struct ClientBounds: Sendable {
     public var maxResponseBytes = Int(Int32.max)
     /// Renewals of one keep-alive stream that are with the member at once.
     public var maxRunningKeepAlives = 1_024
-    /// Renewals of one keep-alive stream that wait for their turn; more ends the stream.
-    public var maxWaitingKeepAlives = 65_536
+    /// Renewals of one keep-alive stream that wait for their turn. Above it, the stream gets no window.
+    public var maxWaitingKeepAlives = 4_096
     /// Events of a member that wait for one observer; older ones are dropped then, and counted. Some tens of elections.
     public var maxWaitingObserverEvents = 1_024
     /// Bytes of an Observe stream that HTTP/2 has not taken; above it events wait, and states replace each other.

@@ -24,8 +24,12 @@ struct ClientCall {
     var deadline: NIODeadline = .distantFuture
     /// It may be answered from a state older than the member has shown.
     var acceptsOldState = false
+    /// It has waited in its connection's `AnswerQueue`, and keeps its turn there.
+    var wasDeferred = false
     /// Its request, as the memory budget counts it.
     var heldBytes = 0
+    /// Its part of `WriteQueue.inFlightBytes`.
+    var proposedBytes = 0
     var connection: GRPCConnection?
     var work: Work = .free
 
@@ -38,9 +42,10 @@ struct ClientCall {
         case answeredWith([UInt8])
         /// A granted snapshot is read.
         case range(RangeRequest)
-        case readTxn(TxnRequest)
+        /// A transaction waits as its bytes. Decoded, it can be eight times as large.
+        case readTxn(body: [UInt8])
         /// A write that compares ranges. It is proposed after a look at their size.
-        case weighedTxn(TxnRequest, body: [UInt8])
+        case weighedTxn(body: [UInt8])
         case rangeStream(RangeStream)
         /// Long reads, made on a thread of their own.
         case hash
@@ -60,26 +65,27 @@ struct ClientCall {
         /// What is done once the member has said that the caller may.
         case admission(Admission)
 
-        /// About the memory that a call keeps of a request of this size.
-        @inline(__always)
-        func heldBytes(ofRequest bytes: Int) -> Int {
+        /// The call may stay open for as long as its client likes.
+        var isLongLived: Bool {
             switch self {
-            case .readTxn(let request), .weighedTxn(let request, _):
-                // A decoded transaction of many small operations is several times its size on the wire. Large values
-                // are there twice at most. Counting more would refuse requests that have waited for their window.
-                bytes <= ClientLoop.smallBytes ? 8 * bytes : min(8 * bytes, 2 * bytes + 256 * request.partCount)
-            default: bytes
-            }
-        }
-
-        /// Its messages are made at once, however large. `ClientLoop.askAgain` can repeat its read.
-        var readsWholeMessage: Bool {
-            switch self {
-            case .rangeStream, .lockElection, .authQuery: true
-            default: false
+            case .answered, .range, .readTxn, .weighedTxn: false
+            default: true
             }
         }
     }
+
+    /// Its read can take several MB at once, and cannot be made in pieces.
+    var readsWholeMessage: Bool {
+        switch work {
+        case .rangeStream, .authQuery: true
+        case .lockElection: method == .leader || method == .observe
+        case .readTxn(let body): body.count > ClientCall.smallTransactionBytes
+        default: false
+        }
+    }
+
+    /// Decoded, such a transaction takes no more than a few pieces of a response.
+    private static let smallTransactionBytes = 4 << 10
 
     /// What the member has no part in beyond permitting it.
     enum Admission {
@@ -205,8 +211,21 @@ final class ReadProbe {
 }
 
 extension TxnRequest {
+    /// Decodes a request again that was decoded when it arrived.
+    init(checked body: [UInt8]) {
+        let request = body.withUnsafeBytes { bytes in
+            var reader = ByteReader(bytes)
+            return try? TxnRequest.decode(&reader)
+        }
+        guard let request else { preconditionFailure("a transaction of \(body.count) bytes cannot be decoded again") }
+        self = request
+    }
+
+    /// About the memory of its decoded operations, without their keys and values.
+    var decodedBytes: Int { 256 * partCount }
+
     /// Its compares and operations, nested ones included.
-    fileprivate var partCount: Int {
+    private var partCount: Int {
         [success, failure].joined().reduce(compare.count) { count, operation in
             if case .txn(let nested) = operation { count + 1 + nested.partCount } else { count + 1 }
         }

@@ -24,12 +24,18 @@ final class ClientChannel: @unchecked Sendable {
     var http: HTTPConnection?
     /// Set once that has become a WebSocket.
     var gatewaySocket: GatewaySocket?
-    /// Looks in a row that found answers waiting for it, with no room for others. (`ClientLoop.look`)
-    var stuckLooks: UInt8 = 0
-    /// Looks in a row at which its socket had taken nothing. (`ClientLoop.resetStalled`)
-    var stalledLooks = 0
+    private var bytesAtLook = (unsent: 0, written: 0)
+    private var stalledLooks = 0
 
     init(channel: any Channel) { self.channel = channel }
+
+    /// Returns the calls in a row at which bytes waited for the socket, and it had taken none.
+    func countStalledLooks() -> Int {
+        let unsent = (try? channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
+        let bytes = (unsent: unsent, written: grpc?.writtenBytes ?? 0)
+        stalledLooks = exchange(&bytesAtLook, with: bytes) == bytes && unsent > 0 ? stalledLooks + 1 : 0
+        return stalledLooks
+    }
 
     func setPaused(_ isPaused: Bool) {
         if let observed, observed.monitor.isPlayground { return observed.gate?.setPaused(isPaused) ?? () }

@@ -78,7 +78,7 @@ public final class ClientListener: Sendable {
             ClientLoop(number: $1, eventLoop: $0, port: port, bounds: bounds, budget: budget, auth: auth,
                        logger: logger)
         }
-        let connections = ConnectionCount(limit: bounds.maxConnections)
+        let connections = ConnectionCount(bounds, budget)
         let rejections = RejectionLog(logger)
         let acceptors = tls.map { tls in loops.map { TLSAcceptor(tls, loop: $0.eventLoop, rejections: rejections) } }
         for loop in loops {
@@ -95,8 +95,12 @@ public final class ClientListener: Sendable {
             .serverChannelInitializer(AcceptPause.add(logger))
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelInitializer { channel in
-                guard let index = loops.firstIndex(where: { $0.eventLoop === channel.eventLoop }), !loops[index].life.isDraining,
-                      connections.enter() else {
+                guard let index = loops.firstIndex(where: { $0.eventLoop === channel.eventLoop }),
+                      !loops[index].life.isDraining else {
+                    return channel.eventLoop.makeFailedFuture(ConnectionRefused())
+                }
+                if let reason = connections.enter() {
+                    rejections.note("rejected connection on client endpoint", remote: channel.remoteAddress, reason)
                     return channel.eventLoop.makeFailedFuture(ConnectionRefused())
                 }
                 channel.closeFuture.whenComplete { _ in connections.leave() }
@@ -171,14 +175,21 @@ private final class ConnectionCount: Sendable {
     private let count = Atomic<Int>(0)
     private let limit: Int
     private let limitOfAll = DescriptorLimit.connections
+    private let setting: String
 
-    init(limit: Int) { self.limit = limit }
+    init(_ bounds: ClientBounds, _ budget: MemoryBudget) {
+        let isAutomatic = bounds.maxConnections == ClientBounds.automaticConnections
+        limit = isAutomatic ? budget.maxConnections : bounds.maxConnections
+        setting = isAutomatic ? "--memory-budget-bytes" : "ClientBounds.maxConnections"
+    }
 
-    func enter() -> Bool {
+    /// - Returns: the reason if the connection is refused.
+    func enter() -> String? {
         let isWithin = count.add(1, ordering: .relaxed).newValue <= limit
-        if ConnectionCount.all.add(1, ordering: .relaxed).newValue <= limitOfAll, isWithin { return true }
+        if ConnectionCount.all.add(1, ordering: .relaxed).newValue <= limitOfAll, isWithin { return nil }
         leave()
-        return false
+        return "the limit of \(isWithin ? limitOfAll : limit) client connections is reached: look for a client that "
+            + "leaks connections, or raise \(isWithin ? "ulimit -n" : setting)"
     }
     func leave() {
         count.subtract(1, ordering: .relaxed)

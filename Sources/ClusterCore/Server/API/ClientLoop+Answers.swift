@@ -18,6 +18,7 @@ extension ClientLoop {
     func evaluate(_ unread: [UnreadAnswer]) {
         for one in unread {
             guard let place = find(one.token.slot), let snapshot = one.answer.after else { continue }
+            endWrite(place)
             let read = PendingRead(
                 token: one.token, kind: .written(one.answer), snapshot: snapshot, backend: one.backend,
                 header: one.header)
@@ -85,7 +86,7 @@ extension ClientLoop {
     private func queue(_ read: PendingRead, _ place: Int, _ reader: any BackendReader) {
         guard let connection = calls[place].connection else { return close(place) }
         // A read can be asked again, so it waits without its snapshot.
-        guard read.appliedAt != nil || connection.answers.hasPlace else { return connection.putOff(read.token) }
+        guard read.appliedAt != nil || connection.answers.hasPlace else { return connection.putOff(place, until: .place) }
         releaseOverlays(before: read)
         var work = LongAnswer.Work.read(read)
         if read.stepsToOpen <= ClientLoop.shortSteps {
@@ -97,7 +98,11 @@ extension ClientLoop {
                 return end(read, place, with: error)
             }
         }
-        connection.add(LongAnswer(work, token: read.token, backend: read.backend, appliedAt: read.appliedAt))
+        let answer = LongAnswer(work, token: read.token, backend: read.backend, appliedAt: read.appliedAt)
+        if case .txn(let request) = read.kind {
+            answer.decoded = MemoryBudget.Reservation(request.decodedBytes, of: .answers, in: budget)
+        }
+        connection.add(answer)
     }
 
     // MARK: Lists of the member
@@ -123,7 +128,7 @@ extension ClientLoop {
         let address = list.withUnsafeBufferPointer { Int(bitPattern: $0.baseAddress) }
         var reservation = address == flow.listAddress ? flow.list : nil
         if reservation == nil {
-            guard connection.takesList else { return connection.putOff(token(place), list: request) }
+            guard connection.takesList else { return connection.putOff(place, until: .list, asking: request) }
             reservation = MemoryBudget.Reservation(list.count * bytesEach, of: .slowClients, in: budget)
             (flow.listAddress, flow.list) = (address, reservation)
         }

@@ -43,8 +43,8 @@ extension GRPCConnection {
             var reader = ByteReader(raw)
             return try decoded { () throws(DecodingFault) in try NameFields.decode(&reader) }
         }
-        func query(_ query: AuthQuery) throws(CallFault) { try ask(method, stream, head, .read, .authQuery(query)) }
-        func change(_ kind: Command.Kind, _ body: [UInt8]) throws(CallFault) { try ask(method, stream, head, .propose(kind, body: body, cost: 0)) }
+        func query(_ query: AuthQuery) throws(CallFault) { ask(method, stream, head, .read, .authQuery(query)) }
+        func change(_ kind: Command.Kind, _ body: [UInt8]) throws(CallFault) { ask(method, stream, head, .propose(kind, body: body, cost: 0)) }
 
         switch method {
         case .authStatus: try query(.status)
@@ -65,19 +65,19 @@ extension GRPCConnection {
             try change(.roleGrantPermission, try decoded { () throws(DecodingFault) in try PermissionGrant.decode(&reader) }.encoded())
         case .authenticate:
             let request = try decoded { () throws(DecodingFault) in try PasswordRequest.decode(raw, hashField: nil) }
-            try ask(method, stream, head, .read, .login(LoginCall(user: request.user, password: request.password)))
+            ask(method, stream, head, .read, .login(LoginCall(user: request.user, password: request.password)))
         case .userAdd:
             let request = try decoded { () throws(DecodingFault) in try PasswordRequest.decode(raw, hashField: 4) }
             if request.hasNoPassword { return try change(.userAdd, UserAddition(name: request.user, hasNoPassword: true).encoded()) }
             // Hashing is dear: only for those who may have it done.
-            try ask(method, stream, head, .permission(.root), .admission(.addUser(request.user, request.password)))
+            ask(method, stream, head, .permission(.root), .admission(.addUser(request.user, request.password)))
         case .userChangePassword:
             let request = try decoded { () throws(DecodingFault) in try PasswordRequest.decode(raw, hashField: 3) }
             guard request.password.isEmpty else {
-                return try ask(method, stream, head, .permission(.root), .admission(.changePassword(request.user, request.password)))
+                return ask(method, stream, head, .permission(.root), .admission(.changePassword(request.user, request.password)))
             }
             guard let hash = Data(base64Encoded: Data(request.hash)) else {
-                return try ask(method, stream, head, .permission(.root), .admission(.refusal(.passwordForNoPasswordUser)))
+                return ask(method, stream, head, .permission(.root), .admission(.refusal(.passwordForNoPasswordUser)))
             }
             try change(.userChangePassword, NameFields(request.user.bytes, [], [UInt8](hash)).encoded())
         default: preconditionFailure("\(method) is no method of the Auth service")

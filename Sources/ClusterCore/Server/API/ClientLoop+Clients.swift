@@ -29,6 +29,6 @@ extension ClientLoop {
         guard case .token = credential, !life.isClosed else { return }
         let probe = ReadProbe { _ in }
         probe.identified = { connection.learn(token: token, user: $0.bytes) }
-        if let place = open(nil, 0, .range, .probe(probe), credential: credential) { ask(place, .localRead) }
+        ask(open(nil, 0, .range, .probe(probe), credential: credential), .localRead)
     }
 }

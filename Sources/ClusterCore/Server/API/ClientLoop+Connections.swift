@@ -3,18 +3,37 @@ import QuarterdeckGRPC
 
 // Connections, and standing still and ending with them.
 extension ClientLoop {
+    /// Flushes the connection before the loop's turn ends.
     func touch(_ connection: GRPCConnection) {
         guard !connection.needsFlush else { return }
         connection.needsFlush = true
         connections.touched.append(connection)
+        scheduleFlush()
     }
 
-    /// One write and one flush per connection that has something to send.
+    func scheduleFlush() {
+        // Each batch ends with a flush of its own.
+        guard batchTime == nil, !connections.isFlushDue, !life.isClosed else { return }
+        connections.isFlushDue = true
+        eventLoop.execute { [self] in
+            flushTouched()
+            connections.isFlushDue = false
+        }
+    }
+
+    /// Ends a turn: resumes all work that can advance, with one write for each connection. The remaining work waits
+    /// for its client, for the member or for the budget, and each of them causes another turn.
     func flushTouched() {
-        while let connection = connections.touched.popLast() {
-            if connection.needsFlush { connection.flush() }
+        // The queues go first. Otherwise a connection would take the memory again that it has just freed.
+        resumeQueues()
+        while !connections.touched.isEmpty {
+            while let connection = connections.touched.popLast() {
+                if connection.needsFlush { connection.flush() }
+            }
+            resumeQueues()
         }
         watches.unflushedBytes = 0
+        scheduleLook()
     }
 
     /// Serves a new connection, whatever it turns out to speak; behind `acceptor`, once its handshake is over.
@@ -76,6 +95,7 @@ extension ClientLoop {
         life.held = []
         for delivery in waiting { deliver(delivery) }
         for channel in connections.channels.values { channel.resume() }
+        flushTouched()
         if deadlines.earliest != .distantFuture { watchDeadline(deadlines.earliest) }
     }
 
@@ -124,8 +144,9 @@ extension ClientLoop {
             }
         }
         reads.current = nil
-        flow.timer?.cancel()
-        (flow, watches, outgoing.held) = (Flow(), Watches(), [])
+        (flow, watches, writes, outgoing.held) = (Flow(), Watches(), WriteQueue(), [])
+        memory.waiting = []
+        if let waiter = memory.waiter.take() { budget.remove(waiter) }
         memory.timer.take()?.cancel()
         for link in connections.spareLinks { link.end() }
         connections.spareLinks = []

@@ -12,9 +12,8 @@ extension GRPCConnection {
         let call = try LockElectionCall(method, raw, maxTxnOps: loop.identity.options.maxTxnOps)
         // Of its questions none is asked with `hasleader`: a call that waits outlasts elections, as in etcd.
         try requireLeader(head)
-        guard let place = loop.open(self, stream, method, .lockElection(call), credential: credential(head), deadline: deadline(head)) else {
-            throw .service(.requestTooManyRequests)
-        }
+        let place = loop.open(
+            self, stream, method, .lockElection(call), credential: credential(head), deadline: deadline(head))
         table.insert(stream, place)
         loop.carryOut(call.begin(), call, place)
     }
@@ -186,7 +185,8 @@ extension ClientLoop {
 
     /// As the caller of `place`, whom nobody asks any more whether it worked: the key's lease ends anyway.
     private func takeBack(_ transaction: [UInt8]?, _ place: Int) {
-        guard let transaction, let own = open(nil, 0, .txn, .answered, credential: credential(place)) else { return }
+        guard let transaction else { return }
+        let own = open(nil, 0, .txn, .answered, credential: credential(place))
         ask(own, .propose(.txn, body: transaction, cost: 0))
     }
 }

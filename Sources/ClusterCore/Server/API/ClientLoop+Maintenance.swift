@@ -26,11 +26,11 @@ extension ClientLoop {
         let isForStuck = connections.maintenance.isForStuck(at: now)
         var isWaiting = false
         for record in Array(connections.channels.values) {
-            if isForStuck, let what = stuck(record) {
-                close(record, because: what)
-                continue
-            }
             guard let connection = record.grpc else { continue }
+            if isForStuck {
+                connection.session.age(limit: Maintenance.stuckLooks)
+                if connection.session.wantsWrite { touch(connection) }
+            }
             switch connection.vigil.look(at: now, bounds.keepAlive) {
             case .fine: break
             case .ask: connection.ask()
@@ -40,16 +40,6 @@ extension ClientLoop {
         }
         flushTouched()
         scheduleMaintenance(isWaiting: isWaiting)
-    }
-
-    /// Why a connection must go; nil: it may stay.
-    private func stuck(_ record: ClientChannel) -> String? {
-        record.grpc?.session.age(limit: Maintenance.stuckLooks)
-        if let connection = record.grpc, connection.session.wantsWrite { touch(connection) }
-        let isReading = record.grpc?.takesAnswers() ?? record.http?.takesAnswers() ?? record.gatewaySocket?.isWritable ?? true
-        // Whoever stands still may do so while there is room for all.
-        record.stuckLooks = isReading || !isShortOfRoom ? 0 : record.stuckLooks + 1
-        return record.stuckLooks >= Maintenance.stuckLooks ? ClientLoop.stalledReason : nil
     }
 
     /// As if it had never been there: what is buffered for it is nobody's any more.

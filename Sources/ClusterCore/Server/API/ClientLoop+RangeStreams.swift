@@ -11,7 +11,7 @@ extension ClientLoop {
         guard let connection else { return }
         do throws(ServiceError) {
             try grant.auth.requirePermission(for: call.rest, by: caller)
-            let target = min(identity.options.maxRequestBytes, answerShare)
+            let target = min(identity.options.maxRequestBytes, max(connection.answerRoom, ClientLoop.leastShareBytes))
             let (message, isLast) = try call.next(grant.snapshot, header, target: target, reader: reader)
             connection.send(message, on: stream)
             counters.send(.rangeStream)
@@ -28,11 +28,10 @@ extension ClientLoop {
     func advance(_ call: RangeStream, _ place: Int) {
         let (connection, stream) = endpoint(place)
         guard let connection else { return }
-        let mark = bounds.maxBufferedRangeStreamBytes
+        calls[place].wasDeferred = false
+        let mark = connection.answerRoom > 0 ? bounds.maxBufferedRangeStreamBytes : 0
         if connection.session.bufferedBytes(stream) > mark { return connection.session.notifyWhenDrained(stream, below: mark) }
-        ask(place, call)
+        // The first part has shown that the member is up to date, and the others are at its revision.
+        ask(place, .localRead)
     }
-
-    /// The first part says whether the member is up to date; the others are at its revision.
-    func ask(_ place: Int, _ call: RangeStream) { ask(place, call.hasBegun || call.rest.serializable ? .localRead : .read) }
 }

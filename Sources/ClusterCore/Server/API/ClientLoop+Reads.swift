@@ -36,9 +36,9 @@ extension ClientLoop {
         let header = ResponseHeader(clusterID: identity.cluster, memberID: identity.member, raftTerm: grant.term)
         for token in grant.tokens {
             guard let place = find(token.slot) else { continue }
-            if calls[place].work.readsWholeMessage, let connection = connection(place), !connection.takesWholeMessage {
-                // It does not read what it has: its reads are asked again once there is room.
-                connection.putOff(token)
+            if calls[place].wasDeferred, let connection = connection(place) { touch(connection) }
+            if calls[place].readsWholeMessage, let connection = connection(place), !connection.takesWholeMessage {
+                connection.putOff(place, until: .message)
                 continue
             }
             let caller = grant.callers[token]
@@ -55,12 +55,13 @@ extension ClientLoop {
                 read(.range(request)) { () throws(ServiceError) in
                     try grant.auth.requirePermission(for: request, by: caller)
                 }
-            case .readTxn(let request):
+            case .readTxn(let body):
+                let request = TxnRequest(checked: body)
                 // Nothing is put, so no lease is concerned.
                 read(.txn(request)) { () throws(ServiceError) in
                     try grant.auth.requirePermission(for: request, by: caller, keysOfLease: { _ in [] })
                 }
-            case .weighedTxn(let request, let body): weigh(request, body, place, grant, caller)
+            case .weighedTxn(let body): weigh(TxnRequest(checked: body), body, place, grant, caller)
             case .rangeStream(let call): send(call, place, grant, caller, header, reader)
             case .probe(let probe):
                 probe.granted?(grant)
@@ -70,6 +71,7 @@ extension ClientLoop {
                 read(.hash(through: revision)) { () throws(ServiceError) in try grant.auth.requireRoot(caller) }
             case .authQuery(let query): answer(query, place, grant, caller, header)
             case .login(let call): compare(call, place, grant)
+            case .snapshot(let call) where call.hasBegun: advance(call, place)
             case .snapshot(let call):
                 do throws(ServiceError) {
                     try grant.auth.requireRoot(caller)
@@ -118,27 +120,10 @@ extension ClientLoop {
                 "etcdserver: the compares cover too many keys: \(facts); compare fewer or smaller ranges"))
     }
 
-    /// Reads that were put off because their connection had no room.
-    func askAgain(_ tokens: [RequestToken]) {
-        for token in tokens {
-            guard let place = find(token.slot) else { continue }
-            switch calls[place].work {
-            case .range(let request): ask(place, request.serializable ? .localRead : .read)
-            case .readTxn(let request): ask(place, request.isSerializable ? .localRead : .read)
-            case .rangeStream(let call): ask(place, call)
-            case .hashKV: ask(place, .localRead)
-            case .snapshot(let call) where call.hasBegun: advance(call, place)
-            case .hash, .snapshot: ask(place, .durableRead)
-            case .lockElection, .authQuery: ask(place, .read)
-            default: break
-            }
-        }
-    }
-
     /// Asks the member for a read and says whether it succeeded.
     func probe(linearizable: Bool, _ body: @escaping (ServiceError?) -> Void) {
-        guard !life.isClosed, let place = open(nil, 0, .range, .probe(ReadProbe(body))) else { return body(.stopped) }
-        ask(place, linearizable ? .read : .localRead)
+        guard !life.isClosed else { return body(.stopped) }
+        ask(open(nil, 0, .range, .probe(ReadProbe(body))), linearizable ? .read : .localRead)
     }
 
     func endpoint(_ place: Int) -> (connection: GRPCConnection?, stream: StreamID) { (calls[place].connection, calls[place].stream) }

@@ -37,7 +37,6 @@ extension ClientLoop {
     func post(_ request: WatchRequest, on call: WatchCall, _ place: Int) {
         let event = ReplicaEvent.watch(call.id, .request(request))
         guard member.mayBeBehindItself, !calls[place].acceptsOldState else { return post(event) }
-        guard !budget.isFull(.requests) else { return fail(place, .requestTooManyRequests) }
         charge(place, requestBytes: request.heldBytes)
         hold(event)
     }

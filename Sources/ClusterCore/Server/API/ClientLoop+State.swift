@@ -66,6 +66,8 @@ extension ClientLoop {
         var channels: [ObjectIdentifier: ClientChannel] = [:]
         /// With something to send.
         var touched: [GRPCConnection] = []
+        /// `flushTouched` is scheduled.
+        var isFlushDue = false
         /// The JSON gateway's connections to this server that carry no call now.
         var spareLinks: [GatewayLink] = []
         let gatewayPace = GatewayPace()

@@ -38,6 +38,8 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     var watches = Watches()
     var memory: Memory
     var flow = Flow()
+    var writes = WriteQueue()
+    var limitLog = LimitLog()
     var deadlines = Deadlines()
     var connections: Connections
     var life = Life()
@@ -63,16 +65,18 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         self.auth = auth
         self.logger = logger
         identity = port.identity
+        memory.waiter = MemoryBudget.Waiter { [weak self] in
+            if let self { eventLoop.execute { self.flushTouched() } }
+        }
     }
 
     // MARK: Calls
 
-    /// nil when the table is full.
     func open(_ connection: GRPCConnection?, _ stream: StreamID, _ method: MethodID, _ work: ClientCall.Work, requiresLeader: Bool = false,
-              credential: Credential = .none, deadline: NIODeadline = .distantFuture) -> Int? {
+              credential: Credential = .none, deadline: NIODeadline = .distantFuture) -> Int {
         let call = ClientCall(stream: stream, method: method, requiresLeader: requiresLeader, credential: credential, began: time, deadline: deadline, connection: connection,
                               work: work)
-        guard let place = calls.insert(call) else { return nil }
+        let place = calls.insert(call)
         count(place, 1)
         if deadline < deadlines.earliest { watchDeadline(deadline) }
         return place
@@ -80,6 +84,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
 
     func close(_ place: Int) {
         count(place, -1)
+        endWrite(place)
         calls.remove(place)
     }
 
@@ -91,8 +96,11 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
             isStream = false
             memory.renewals += sign
         }
-        if isStream { memory.streams.add(sign * ClientLoop.bytesPerStream) }
-        memory.requests.add(sign * (calls[place].heldBytes + (isStream ? 0 : ClientLoop.bytesPerCall)))
+        let streamBytes = isStream ? sign * ClientLoop.bytesPerStream : 0
+        let requestBytes = sign * (calls[place].heldBytes + (isStream ? 0 : ClientLoop.bytesPerCall))
+        if isStream { memory.streams.add(streamBytes) }
+        memory.requests.add(requestBytes)
+        calls[place].connection?.requests.callBytes += streamBytes + requestBytes
     }
 
     @inline(__always)
@@ -135,6 +143,11 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     }
 
     func ask(_ place: Int, _ request: Request) {
+        if case .propose(_, let body, _) = request, !startWrite(place, request, bytes: body.count) { return }
+        askNow(place, request)
+    }
+
+    func askNow(_ place: Int, _ request: Request) {
         let event = ReplicaEvent.request(token(place), request, requiresLeader: calls[place].requiresLeader,
                                          from: calls[place].credential)
         if member.mayBeBehindItself, showsOldState(request, place) {
@@ -184,6 +197,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         member.term = status.raft.hardState.term
         member.hasLeader = !status.isLeaderless
         member.isLearner = status.isLearner
+        writes.setWindow(identity.options, members: status.membership.members.count, loops: siblings.count)
     }
 
     /// The header for what this loop answers itself, and for answers that come without one.
@@ -204,7 +218,9 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         batchTime = .now()
         defer { batchTime = nil }
         for (token, answer) in delivery.answers {
-            if let place = find(token.slot) { take(answer, place) }
+            guard let place = find(token.slot) else { continue }
+            endWrite(place)
+            take(answer, place)
         }
         if delivery.isMemberBack { memberIsBack() }
         (reads.steps, reads.bytes) = (0, 0)
@@ -229,7 +245,6 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         if !delivery.watch.isEmpty {
             delivery.reservation?.resize(to: 0)
             watches.encoder = WatchEncoder()
-            if !watches.waiting.isEmpty { watchForStalls() }
             takeEventsBackIfShort()
             flushTouched()
         }
@@ -336,6 +351,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     }
 
     func fail(_ place: Int, _ error: ServiceError) {
+        if error == .requestTooManyRequests { logRefusal(of: calls[place].method, on: calls[place].connection) }
         switch calls[place].work {
         case .renewal(let call, let index): return renewed(place, call, index, .failure(error))
         case .probe(let probe):
@@ -395,7 +411,9 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     /// The place goes on without its client, until it is closed.
     func orphan(_ place: Int) {
         calls[place].connection?.table.remove(calls[place].stream)
+        count(place, -1)
         calls[place].connection = nil
+        count(place, 1)
         calls[place].deadline = .distantFuture
     }
 

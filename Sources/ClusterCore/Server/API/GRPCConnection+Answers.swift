@@ -4,23 +4,36 @@ import QuarterdeckGRPC
 import Replica
 import Store
 
-/// The long answers of one connection.
+/// The long answers of one connection, and its reads that wait for room.
 struct AnswerQueue {
     /// The answers that are made side by side.
     static let maxActive = 8
 
+    /// The resource that a read waits for.
+    enum Need: Int, CaseIterable {
+        /// A place in `active`.
+        case place
+        /// Room for a message that is made as a whole.
+        case message
+        /// Room for a list of the member.
+        case list
+    }
+
     var active: [LongAnswer] = []
     /// Lists and answers to writes that wait for a place in `active`.
     var pending = Deque<LongAnswer>()
-    /// Reads that wait without a snapshot. They are asked again.
-    var putOff = Deque<RequestToken>()
-    /// Calls that wait for the memory of a list. They are asked again together, so that they can share one.
-    var putOffLists: [(token: RequestToken, request: Request)] = []
+    /// The reads that wait without a snapshot, by need, each with the request that resumes it.
+    var deferred = AnswerQueue.noneDeferred
+    private static let noneDeferred = Need.allCases.map { _ in Deque<(token: RequestToken, request: Request)>() }
     /// The bytes that `active` has made and not passed on, and those that snapshots are reading.
     var keptBytes = 0
+    /// The connection's `countedBytes` after its last write.
+    var countedAtWrite = 0
+    /// Its place in `ClientLoop.Flow.answering`.
+    var placeInLoop: Int?
 
     var hasPlace: Bool { active.count < AnswerQueue.maxActive && pending.isEmpty }
-    var isEmpty: Bool { active.isEmpty && pending.isEmpty && putOff.isEmpty && putOffLists.isEmpty }
+    var isEmpty: Bool { active.isEmpty && deferred.allSatisfy(\.isEmpty) }
 }
 
 // Long answers are made as far as the connection's share of the memory goes, and as its client reads.
@@ -30,40 +43,69 @@ extension GRPCConnection {
     private static let pieceBytes = 32 << 10...1 << 20
 
     /// The unused bytes of this connection's share. It may be negative.
-    private var answerRoom: Int { loop.answerShare - countedBytes }
+    var answerRoom: Int { loop.answerShare - countedBytes }
 
-    /// Whether it may be sent a message of a few MB that is made as a whole.
+    /// Whether it may get a message of a few MB that is made as a whole. Streams that are not read may hold its whole
+    /// share. The others then advance by one write at a time.
     var takesWholeMessage: Bool {
-        countedBytes < 2 * loop.answerShare && -loop.budget.room(.answers) < loop.budget.largestAnswerBytes
+        let canWrite = isWritable && session.connectionSendRoom > 0 && countedBytes - answers.countedAtWrite < chunkBytes
+        return (answerRoom > 0 || canWrite) && loop.hasRoom(for: .answers, orQueues: self)
     }
 
     /// Whether it may hold another list of the member. Half of the memory is for connections that do not have one.
     var takesList: Bool {
-        let room = loop.budget.room(.slowClients)
-        if room > loop.budget.limit(.slowClients) / 2 { return true }
-        return room > 0 && answers.active.allSatisfy { $0.list == nil } && answers.pending.allSatisfy { $0.list == nil }
+        guard loop.budget.isHalfFull(.slowClients) else { return true }
+        return answers.active.allSatisfy { $0.list == nil } && answers.pending.allSatisfy { $0.list == nil }
+            && loop.hasRoom(for: .slowClients, orQueues: self)
     }
 
     func add(_ answer: LongAnswer) {
         if answers.hasPlace { answers.active.append(answer) } else { answers.pending.append(answer) }
-        loop.watchFlow(of: self)
+        loop.addAnswering(self)
         loop.touch(self)
     }
 
-    func putOff(_ token: RequestToken) {
-        answers.putOff.append(token)
-        loop.watchFlow(of: self)
+    func dropAnswers() {
+        loop.removeAnswering(self)
+        answers = AnswerQueue()
     }
 
-    func putOff(_ token: RequestToken, list request: Request) {
-        answers.putOffLists.append((token, request))
-        loop.watchFlow(of: self)
+    /// Lets a read wait. It has passed its quorum round, so any later state of this member is valid for it.
+    func putOff(_ place: Int, until need: AnswerQueue.Need, asking request: Request = .localRead) {
+        // Calls may end while they wait.
+        if answers.deferred[need.rawValue].count > 2 * table.count {
+            answers.deferred[need.rawValue].removeAll { [loop] in loop.find($0.token.slot) == nil }
+        }
+        let entry = (loop.token(place), loop.method(place) == .hash ? .durableRead : request)
+        if exchange(&loop.calls[place].wasDeferred, with: true) {
+            answers.deferred[need.rawValue].prepend(entry)
+        } else {
+            answers.deferred[need.rawValue].append(entry)
+        }
+        loop.touch(self)
+    }
+
+    /// Each resumed read ends with a flush, which resumes the next ones. Lists resume together, and can share one.
+    private func resumeReads(_ need: AnswerQueue.Need) {
+        guard !answers.deferred[need.rawValue].isEmpty else { return }
+        var count =
+            switch need {
+            case .place: AnswerQueue.maxActive - answers.active.count
+            case .message: takesWholeMessage ? AnswerQueue.maxActive : 0
+            case .list: takesList ? Int.max : 0
+            }
+        while count > 0, let (token, request) = answers.deferred[need.rawValue].popFirst() {
+            guard let place = loop.find(token.slot) else { continue }
+            loop.ask(place, request)
+            count -= 1
+        }
     }
 
     /// Passes on what is made, and schedules the next steps.
     /// - Returns: whether the session has more to send.
     @discardableResult
     func advanceAnswers() -> Bool {
+        guard !answers.isEmpty else { return false }
         var hasSent = false
         var at = 0
         while at < answers.active.count {
@@ -74,21 +116,13 @@ extension GRPCConnection {
                 at += 1
             } else {
                 answers.keptBytes -= answers.active.remove(at: at).countedBytes
-                (answer.work, answer.ahead, answer.list) = (nil, nil, nil)
-                countAnswers()
+                (answer.work, answer.ahead, answer.list, answer.decoded) = (nil, nil, nil, nil)
+                recount()
                 if let next = answers.pending.popFirst() { answers.active.append(next) }
             }
         }
-        var asked: [RequestToken] = []
-        while answers.active.count + asked.count < AnswerQueue.maxActive, let token = answers.putOff.popFirst() {
-            if loop.find(token.slot) != nil { asked.append(token) }
-        }
-        loop.askAgain(asked)
-        if !answers.putOffLists.isEmpty, takesList {
-            for (token, request) in exchange(&answers.putOffLists, with: []) {
-                if let place = loop.find(token.slot) { loop.ask(place, request) }
-            }
-        }
+        if answers.active.isEmpty { loop.removeAnswering(self) }
+        for need in AnswerQueue.Need.allCases { resumeReads(need) }
         return hasSent
     }
 
@@ -99,7 +133,7 @@ extension GRPCConnection {
         let bytes = answer.ahead == nil ? stream.keptBytes : 0
         answers.keptBytes += bytes - exchange(&answer.countedBytes, with: bytes)
         if stream.age == nil { answer.pinned = nil }
-        countAnswers()
+        recount()
     }
 
     private func send(_ answer: LongAnswer, _ place: Int) -> Bool {
@@ -130,17 +164,18 @@ extension GRPCConnection {
             loop.counters.send(loop.method(place))
             loop.drop(place, .ok)
         }
-        countAnswers()
+        recount()
         return true
     }
 
     /// Counts bytes that are being made outside a long answer.
     func keep(_ bytes: Int) {
         answers.keptBytes += bytes
-        countAnswers()
+        recount()
+        if bytes < 0 { loop.touch(self) }
     }
 
-    func wantsPiece(_ stream: StreamID) -> Bool {
+    private func wantsPiece(_ stream: StreamID) -> Bool {
         let buffered = session.bufferedBytes(stream)
         guard answerRoom <= 0 else { return buffered < GRPCConnection.aheadBytes }
         // Streams that are not read may hold the whole share. A piece that leaves at once needs none of it.

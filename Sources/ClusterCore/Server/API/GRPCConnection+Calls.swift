@@ -14,14 +14,19 @@ extension GRPCConnection {
         loop.counters.start(method)
         loop.counters.receive(method)
         loop.counters.count(head.clientAPIVersion, of: method)
-        received(request.count)
         if isOver(head) { return refuse(stream, method, .service(ClientLoop.timeIsUp)) }
-        guard loop.admits(.requests, bytes: request.count, calls: table.count) || honoursGrant(stream) else {
+        // The budget has counted a request since its grant. A compressed one may turn out larger.
+        let granted = session.grantedBytes == 0 ? 0 : session.grantedBytes(of: stream)
+        guard granted >= max(1, request.count) || admits(.requests, bytes: request.count) else {
             return refuse(stream, method, .service(.requestTooManyRequests))
         }
         do throws(CallFault) {
             try handle(method, stream, head, request)
-            if let place = table.find(stream) { loop.charge(place, requestBytes: request.count + head.token.count) }
+            guard let place = table.find(stream) else { return }
+            // Other large requests must not wait for the grant of a call that may never end.
+            let kept = granted > 0 && !loop.work(place).isLongLived ? granted : 0
+            if kept != granted { session.releaseGrant(stream) }
+            loop.charge(place, requestBytes: max(0, request.count - kept) + head.token.count)
         } catch {
             refuse(stream, method, error)
         }
@@ -33,17 +38,13 @@ extension GRPCConnection {
         loop.counters.count(head.clientAPIVersion, of: method)
         if loop.member.isLearner { return refuse(stream, method, .service(.notSupportedForLearner)) }
         if isOver(head) { return refuse(stream, method, .service(ClientLoop.timeIsUp)) }
-        guard loop.admits(.watchers, bytes: 0, calls: table.count) else {
-            return refuse(stream, method, .service(.requestTooManyRequests))
-        }
+        guard admits(.watchers) else { return refuse(stream, method, .service(.requestTooManyRequests)) }
         let deadline = deadline(head)
         switch method {
         case .watch:
             let credential = credential(head)
-            guard let place = loop.open(self, stream, method, .free, requiresLeader: head.requiresLeader, credential: credential,
-                                        deadline: deadline) else {
-                return refuse(stream, method, .service(.requestTooManyRequests))
-            }
+            let place = loop.open(self, stream, method, .free, requiresLeader: head.requiresLeader,
+                                  credential: credential, deadline: deadline)
             let id = loop.streamID(place)
             loop.setWork(place, .watch(WatchCall(id: id, stream: stream)))
             loop.calls[place].acceptsOldState = head.acceptsOldState
@@ -53,10 +54,8 @@ extension GRPCConnection {
         case .leaseKeepAlive:
             loop.refreshStatus()
             if head.requiresLeader, !loop.member.hasLeader { return refuse(stream, method, .service(.noLeader)) }
-            guard let place = loop.open(self, stream, method, .keepAlive(KeepAliveCall()), requiresLeader: head.requiresLeader,
-                                        credential: credential(head), deadline: deadline) else {
-                return refuse(stream, method, .service(.requestTooManyRequests))
-            }
+            let place = loop.open(self, stream, method, .keepAlive(KeepAliveCall()),
+                                  requiresLeader: head.requiresLeader, credential: credential(head), deadline: deadline)
             table.insert(stream, place)
             if head.requiresLeader { loop.post(.watch(loop.streamID(place), .requireLeader)) }
         default: preconditionFailure("\(method) is no bidirectional method")
@@ -64,24 +63,24 @@ extension GRPCConnection {
     }
 
     func session(_ session: GRPCServerSession, received message: UnsafeRawBufferPointer, on stream: StreamID) {
-        received(message.count)
         guard let place = table.find(stream) else { return }
         loop.counters.receive(loop.method(place))
+        // A stream without a backlog continues, so that a full pool costs no lease.
+        guard loop.calls[place].heldBytes <= ClientLoop.smallBytes || admits(.requests) else {
+            return loop.fail(place, .requestTooManyRequests)
+        }
         var reader = ByteReader(message)
         do throws(DecodingFault) {
             switch loop.work(place) {
             case .watch(let call):
                 // Each request gets a response that cannot go back to the member.
                 if call.outbox.count > GRPCConnection.fewWaiting, loop.budget.isFull(.watchEvents) {
+                    loop.logLimit("client streams reset", remote: remoteAddress, ClientLoop.stalledReason)
                     return reset(stream)
                 }
                 loop.post(try WatchRequest.decode(&reader), on: call, place)
             case .keepAlive(let call):
                 let lease = LeaseID(Int64(bitPattern: try NumberFields.decode(message).first))
-                let limit = loop.budget.isFull(.requests) ? GRPCConnection.fewWaiting : .max
-                guard call.waiting < min(limit, loop.bounds.maxWaitingKeepAlives) else {
-                    return loop.fail(place, .requestTooManyRequests)
-                }
                 call.entries.append(KeepAliveCall.Entry(lease: lease))
                 advance(call, on: stream)
             default: break
@@ -91,7 +90,7 @@ extension GRPCConnection {
         }
     }
 
-    /// What may wait on one stream while the memory budget is full.
+    /// The responses that may wait on one watch stream while watch events have no room.
     private static let fewWaiting = 1_024
 
     func session(_ session: GRPCServerSession, halfClosed stream: StreamID) {
@@ -115,105 +114,105 @@ extension GRPCConnection {
         case .range:
             let request = try decoded { () throws(DecodingFault) in try RangeRequest.decode(&reader) }
             try checked { () throws(ServiceError) in try request.validate() }
-            try ask(method, stream, head, request.serializable ? .localRead : .read, .range(request))
+            ask(method, stream, head, request.serializable ? .localRead : .read, .range(request))
         case .rangeStream:
             let request = try decoded { () throws(DecodingFault) in try RangeRequest.decode(&reader) }
             try checked { () throws(ServiceError) in try RangeStream.validate(request) }
-            try ask(method, stream, head, request.serializable ? .localRead : .read, .rangeStream(RangeStream(request)))
+            ask(method, stream, head, request.serializable ? .localRead : .read, .rangeStream(RangeStream(request)))
         case .put:
             let request = try decoded { () throws(DecodingFault) in try PutRequest.decode(&reader) }
             try checkedOrNoSpace(request.quotaCost) { () throws(ServiceError) in try request.validate() }
-            try ask(method, stream, head, .propose(.put, body: [UInt8](raw), cost: request.quotaCost))
+            ask(method, stream, head, .propose(.put, body: [UInt8](raw), cost: request.quotaCost))
         case .deleteRange:
             let request = try decoded { () throws(DecodingFault) in try DeleteRangeRequest.decode(&reader) }
             try checked { () throws(ServiceError) in try request.validate() }
-            try ask(method, stream, head, .propose(.deleteRange, body: [UInt8](raw), cost: 0))
+            ask(method, stream, head, .propose(.deleteRange, body: [UInt8](raw), cost: 0))
         case .txn:
             let request = try decoded { () throws(DecodingFault) in try TxnRequest.decode(&reader) }
             let cost = request.quotaCost
             try checkedOrNoSpace(cost) { () throws(ServiceError) in try request.validate(maxTxnOps: self.loop.identity.options.maxTxnOps) }
             if request.isReadOnly {
                 // Without operations too: local, no quorum. (§4.4)
-                try ask(method, stream, head, request.isSerializable ? .localRead : .read, .readTxn(request))
+                ask(method, stream, head, request.isSerializable ? .localRead : .read, .readTxn(body: [UInt8](raw)))
             } else if request.copiedValues > loop.identity.options.maxTxnOps {
                 // Nested transactions could copy the whole store, in the memory of every member.
                 throw .service(.tooManyOps)
             } else if request.comparesRanges {
-                try ask(method, stream, head, .localRead, .weighedTxn(request, body: [UInt8](raw)))
+                ask(method, stream, head, .localRead, .weighedTxn(body: [UInt8](raw)))
             } else {
-                try ask(method, stream, head, .propose(.txn, body: [UInt8](raw), cost: cost))
+                ask(method, stream, head, .propose(.txn, body: [UInt8](raw), cost: cost))
             }
         case .compact:
             _ = try decoded { () throws(DecodingFault) in try CompactionRequest.decode(&reader) }
-            try ask(method, stream, head, .propose(.compaction, body: [UInt8](raw), cost: 0))
+            ask(method, stream, head, .propose(.compaction, body: [UInt8](raw), cost: 0))
 
         case .leaseGrant:
             let fields = try numbers(raw)
             let ttl = Int64(bitPattern: fields.first)
-            guard ttl <= GRPCConnection.maxLeaseTTLSeconds else { return try ask(method, stream, head, .permission(.user), .admission(.refusal(.leaseTTLTooLarge))) }
-            try ask(method, stream, head, .leaseGrant(lease: LeaseID(Int64(bitPattern: fields.second)), ttlSeconds: ttl))
+            guard ttl <= GRPCConnection.maxLeaseTTLSeconds else { return ask(method, stream, head, .permission(.user), .admission(.refusal(.leaseTTLTooLarge))) }
+            ask(method, stream, head, .leaseGrant(lease: LeaseID(Int64(bitPattern: fields.second)), ttlSeconds: ttl))
         case .leaseRevoke:
             _ = try numbers(raw)
-            try ask(method, stream, head, .propose(.leaseRevoke, body: [UInt8](raw), cost: 0))
+            ask(method, stream, head, .propose(.leaseRevoke, body: [UInt8](raw), cost: 0))
         case .leaseTimeToLive:
             let fields = try numbers(raw)
-            try ask(method, stream, head, .leaseTimeToLive(LeaseID(Int64(bitPattern: fields.first)), wantsKeys: fields.second != 0))
+            ask(method, stream, head, .leaseTimeToLive(LeaseID(Int64(bitPattern: fields.first)), wantsKeys: fields.second != 0))
         case .leaseLeases:
             try ignored(raw)
-            try ask(method, stream, head, .leases)
+            ask(method, stream, head, .leases)
 
         case .memberList:
             let fields = try numbers(raw)
-            try ask(method, stream, head, .members(linearizable: fields.first != 0))
+            ask(method, stream, head, .members(linearizable: fields.first != 0))
         case .memberAdd:
             let request = try decoded { () throws(DecodingFault) in try PBMemberAddRequest(decoding: raw) }
             guard let urls = PeerURL.list(request.peerUrls) else { throw .service(.memberBadURLs) }
             // etcd's: what makes the id new is the second in which it was asked for.
             let id = Identifiers.member(peerURLs: urls, token: String(SystemClock().wall().milliseconds / 1_000))
-            try ask(method, stream, head, .changeMembership(.add(Member(id: id, peerURLs: urls, isLearner: request.isLearner))))
+            ask(method, stream, head, .changeMembership(.add(Member(id: id, peerURLs: urls, isLearner: request.isLearner))))
         case .memberRemove:
-            try ask(method, stream, head, .changeMembership(.remove(MemberID(try numbers(raw).first))))
+            ask(method, stream, head, .changeMembership(.remove(MemberID(try numbers(raw).first))))
         case .memberPromote:
-            try ask(method, stream, head, .changeMembership(.promote(MemberID(try numbers(raw).first))))
+            ask(method, stream, head, .changeMembership(.promote(MemberID(try numbers(raw).first))))
         case .memberUpdate:
             // URLs stay as they are given (§7), if they are any: etcd takes every text, and its other members stop when they apply it.
             let request = try decoded { () throws(DecodingFault) in try PBMemberUpdateRequest(decoding: raw) }
             guard PeerURL.list(request.peerUrls) != nil else {
                 let isMember = loop.port.published?.membership.member(MemberID(request.id)) != nil
-                return try ask(method, stream, head, .permission(.root), .admission(.refusal(isMember ? .memberBadURLs : .memberNotFound)))
+                return ask(method, stream, head, .permission(.root), .admission(.refusal(isMember ? .memberBadURLs : .memberNotFound)))
             }
-            try ask(method, stream, head, .changeMembership(.update(MemberID(request.id), peerURLs: request.peerUrls)))
+            ask(method, stream, head, .changeMembership(.update(MemberID(request.id), peerURLs: request.peerUrls)))
 
         case .status:
             if loop.clients != nil, let query = LedgerField.read(raw) {
-                return try ask(method, stream, head, .permission(.root), .admission(.clients(query)))
+                return ask(method, stream, head, .permission(.root), .admission(.clients(query)))
             }
             try ignored(raw)
-            try ask(method, stream, head, .status)
+            ask(method, stream, head, .status)
         case .alarm:
             let fields = try numbers(raw)
             guard let action = AlarmAction(rawValue: UInt32(truncatingIfNeeded: fields.first)) else {
-                return try ask(method, stream, head, .permission(.root), .admission(.header))
+                return ask(method, stream, head, .permission(.root), .admission(.header))
             }
-            try ask(method, stream, head, .alarm(action, member: MemberID(fields.second), kind: UInt32(truncatingIfNeeded: fields.third)))
+            ask(method, stream, head, .alarm(action, member: MemberID(fields.second), kind: UInt32(truncatingIfNeeded: fields.third)))
         case .hash:
             try ignored(raw)
-            try ask(method, stream, head, .durableRead, .hash)
+            ask(method, stream, head, .durableRead, .hash)
         case .hashKV:
             let fields = try numbers(raw)
-            try ask(method, stream, head, .localRead, .hashKV(Revision(Int64(bitPattern: fields.first))))
+            ask(method, stream, head, .localRead, .hashKV(Revision(Int64(bitPattern: fields.first))))
         case .moveLeader:
             let fields = try numbers(raw)
-            try ask(method, stream, head, .moveLeader(to: MemberID(fields.first)))
+            ask(method, stream, head, .moveLeader(to: MemberID(fields.first)))
         case .defragment:
             try ignored(raw)
-            try ask(method, stream, head, .permission(.root), .admission(.defragment))
+            ask(method, stream, head, .permission(.root), .admission(.defragment))
         case .snapshot:
             try ignored(raw)
-            try ask(method, stream, head, .durableRead, .snapshot(SnapshotCall()))
+            ask(method, stream, head, .durableRead, .snapshot(SnapshotCall()))
         case .downgrade:
             // Who may not, hears that first.
-            try ask(method, stream, head, .permission(.root), .admission(.downgrade(try decoded { () throws(DecodingFault) in try PBDowngradeRequest(decoding: raw) })))
+            ask(method, stream, head, .permission(.root), .admission(.downgrade(try decoded { () throws(DecodingFault) in try PBDowngradeRequest(decoding: raw) })))
 
         case .authStatus, .authenticate, .authEnable, .authDisable, .userAdd, .userGet, .userList, .userDelete, .userChangePassword,
              .userGrantRole, .userRevokeRole, .roleAdd, .roleGet, .roleList, .roleDelete, .roleGrantPermission, .roleRevokePermission:
@@ -237,10 +236,7 @@ extension GRPCConnection {
         case .healthWatch:
             let service = try decoded { () throws(DecodingFault) in try decodeHealthService(raw) }
             try requireLeader(head)
-            guard let place = loop.open(self, stream, method, .healthWatch, deadline: deadline(head)) else {
-                throw .service(.requestTooManyRequests)
-            }
-            table.insert(stream, place)
+            table.insert(stream, loop.open(self, stream, method, .healthWatch, deadline: deadline(head)))
             session.sendMessage(stream) { ResponseMessage.health(service.isEmpty ? .serving : .serviceUnknown, into: &$0) }
             loop.counters.send(method)
             loop.touch(self)
@@ -250,7 +246,7 @@ extension GRPCConnection {
             let call = ObserveCall(life: request.life, sequence: request.sequence, limit: loop.bounds.maxWaitingObserverEvents)
             call.frames = FrameStream(request, rightsVersion: loop.port.published?.rightsVersion)
             // Any user may see members, roles and positions of the log.
-            try ask(method, stream, head, .permission(request.keys ? .root : .user), .admission(.observe(call)))
+            ask(method, stream, head, .permission(request.keys ? .root : .user), .admission(.observe(call)))
 
         case .watch, .leaseKeepAlive: preconditionFailure("\(method) is no unary method")
         }
@@ -277,13 +273,11 @@ extension GRPCConnection {
     /// Puts the call into the loop's table and its question into the next batch.
     @inline(__always)
     func ask(_ method: MethodID, _ stream: StreamID, _ head: RequestHead, _ request: Request,
-             _ work: ClientCall.Work = .answered) throws(CallFault) {
+             _ work: ClientCall.Work = .answered) {
         // Whoever logs in is nobody yet: a token from before, stale or not, plays no part.
         let credential = method == .authenticate ? .none : credential(head)
-        guard let place = loop.open(self, stream, method, work, requiresLeader: head.requiresLeader, credential: credential,
-                                    deadline: deadline(head)) else {
-            throw .service(.requestTooManyRequests)
-        }
+        let place = loop.open(self, stream, method, work, requiresLeader: head.requiresLeader, credential: credential,
+                              deadline: deadline(head))
         table.insert(stream, place)
         if head.acceptsOldState { loop.calls[place].acceptsOldState = true }
         loop.ask(place, request)
@@ -306,6 +300,7 @@ extension GRPCConnection {
 
     private func refuse(_ stream: StreamID, _ method: MethodID, _ fault: CallFault) {
         let error = method.kind == .unary ? fault.serviceError : fault.streamError
+        if error == .requestTooManyRequests { loop.logRefusal(of: method, on: self) }
         loop.counters.handle(method, error.code, after: 0)
         finish(stream, error.code, error.message)
     }

@@ -21,17 +21,15 @@ extension GRPCConnection {
             }
         }
         call.trim()
-        // The answers of a client that does not read would pile up for ever.
-        if loop.budget.isFull(.answers), session.bufferedBytes(stream) > loop.bounds.stuckAnswerBytes {
-            return reset(stream)
-        }
+        session.setReceiving(stream, call.waiting <= loop.bounds.maxWaitingKeepAlives)
+        // The responses to a client that does not read must not pile up.
+        let isRead = session.bufferedBytes(stream) <= ClientLoop.smallBytes
+        if !isRead { session.notifyWhenDrained(stream, below: ClientLoop.smallBytes / 2) }
         let bytes = call.entries.capacity * MemoryLayout<KeepAliveCall.Entry>.stride
         loop.charge(parent, requestBytes: bytes - exchange(&call.chargedBytes, with: bytes))
-        while call.next < call.entries.count, call.running == 0 || mayRunAnother(call) {
-            guard let place = loop.open(self, stream, .leaseKeepAlive, .renewal(call, place: call.base + call.next),
-                                        requiresLeader: loop.requiresLeader(parent), credential: loop.credential(parent)) else {
-                return loop.fail(parent, .requestTooManyRequests)
-            }
+        while isRead, call.next < call.entries.count, call.running == 0 || mayRunAnother(call) {
+            let place = loop.open(self, stream, .leaseKeepAlive, .renewal(call, place: call.base + call.next),
+                                  requiresLeader: loop.requiresLeader(parent), credential: loop.credential(parent))
             call.entries[call.next].running = loop.token(place)
             call.running += 1
             loop.ask(place, .leaseKeepAlive(call.entries[call.next].lease))
@@ -59,7 +57,7 @@ extension GRPCConnection {
         }
         guard let message = call.next(of: loop.identity.member) else { return }
         session.sendMessage(stream, message)
-        countAnswers()
+        recount()
         loop.counters.send(.observeMember)
         loop.touch(self)
     }
@@ -69,7 +67,7 @@ extension GRPCConnection {
     /// A message of a stream that looks itself after how much waits.
     func send(_ message: [UInt8], on stream: StreamID) {
         session.sendMessage(stream, message)
-        countAnswers()
+        recount()
         loop.touch(self)
     }
 }

@@ -26,6 +26,9 @@ extension GRPCConnection {
 
     func take(_ response: WatchResponse, for call: WatchCall) {
         loop.touch(self)
+        if response.canceled, response.cancelReason.contains("memory budget") {
+            loop.logLimit("watcher cancelled", remote: remoteAddress, response.cancelReason)
+        }
         if call.outbox.isBypassed(by: response),
             response.backlogBytes <= min(roomForEvents, session.sendRoom(call.stream))
         {
@@ -85,7 +88,6 @@ extension GRPCConnection {
             let isShared = session.sendMessage(call.stream, parts: [head.bytes] + events.parts)
             pin = isShared ? events : MemoryBudget.Reservation(events.bytes, of: .watchEvents, in: loop.budget)
             loop.watches.pinned += 1
-            loop.watchForStalls()
         } else {
             session.sendMessage(call.stream) { loop.watches.encoder.encode(response, header: header, into: &$0) }
         }
@@ -121,7 +123,6 @@ extension GRPCConnection {
             } else if call.hasWaiting {
                 // Its bytes fitted the window exactly, so the session has nothing to report.
                 markReady(call)
-                loop.touch(self)
             }
             session.trim(call.stream)
         }

@@ -76,7 +76,8 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
     /// Something was queued since the last flush.
     var needsFlush = false
     private var output = ByteBuffer()
-    private var isWriting = false
+    private var isFlushing = false
+    private var mustFlushAgain = false
     private var isReceiving = false
     private var isClosing = false
 
@@ -85,17 +86,16 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
     /// The bytes that wait for the socket, at most. It is exact after each `socketStepBytes`.
     private var socketBytes = 0
     private var isWaitingForSocket = false
-    private var socketBytesAtLook = 0
+    /// All bytes that were handed to the socket.
+    private(set) var writtenBytes = 0
     private static let socketStepBytes = 32 << 10
     var answers = AnswerQueue()
-    var windows = RequestWindows()
-    /// It is in `ClientLoop.Flow.watched`.
-    var isWatched = false
+    var requests = RequestFlow()
+    /// The uses of the budget in whose queue it stands, one bit each.
+    var awaitedUses = 0
     /// A password was right on this connection.
     var hasLoggedIn = false
 
-    /// By how much incomplete requests have grown since they were counted, estimated from above.
-    private var partialGrowth = 0
     var watches = Watches()
 
     /// Closes a connection that sends no settings.
@@ -103,8 +103,6 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
     var vigil = Vigil()
     /// nil: pings are not policed.
     var pingPolicy: PingPolicy?
-    /// Bytes of answers that left since the last look at who stands still.
-    private var takenBytes = 0
 
     let isSecure: Bool
     /// Who the client is by its certificate.
@@ -124,9 +122,9 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         pingPolicy = minPingInterval.map { PingPolicy(minInterval: $0 > .zero ? $0 : KeepAliveOptions.standardPingInterval) }
         var settings = HTTP2Settings()
         settings.maxConcurrentStreams = loop.bounds.maxConcurrentStreams
-        settings.streamWindowBytes = RequestWindows.streamBytes
+        settings.streamWindowBytes = RequestFlow.streamWindowBytes
         // A client can send this much more before it learns that its windows are narrow.
-        settings.connectionWindowBytes = Int32(min(max(loop.budget.limit(.requests) / 16, 1 << 20), 16 << 20))
+        settings.connectionWindowBytes = Int32(min(max(loop.budget.poolBytes / 256, 1 << 20), 16 << 20))
         session = GRPCServerSession(methods: GRPCConnection.methods, delegate: self,
                                     maxReceiveMessageBytes: loop.identity.options.maxRequestBytes + loop.bounds.requestOverheadBytes,
                                     settings: settings)
@@ -160,7 +158,6 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         // Read, so that its end is seen, but not looked at.
         guard !isClosing else { return }
         vigil.hasHeard = true
-        partialGrowth += buffer.readableBytes
         do throws(ProtocolFault) {
             try receive(buffer)
         } catch {
@@ -169,10 +166,13 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
             closeAfterWrites()
         }
         if greetingTimer != nil, session.hasSettings { endGreeting() }
-        if !session.gated.isEmpty || loop.hasManyRequests { checkWindows(received: buffer.readableBytes) }
-        if partialGrowth >= min(MemoryBudget.Meter.stepBytes, loop.bounds.maxPartialRequestBytes / 4) {
-            checkPartialRequests()
-        }
+        guard hasExceededRequestMemory() else { return }
+        loop.logLimit("client connection closed", remote: remoteAddress, "its unfinished requests do not fit: "
+            + ClientLoop.memoryAdvice)
+        // Not ENHANCE_YOUR_CALM, which clients report as a refusal: writes of this connection may have been applied.
+        session.terminate(.internalError)
+        flush()
+        closeAfterWrites()
     }
 
     private func endGreeting() {
@@ -190,27 +190,12 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         if let fault { throw fault }
     }
 
-    /// A whole message has been handed on.
-    func received(_ count: Int) { partialGrowth = max(0, partialGrowth - count - 5) }
-
-    private func checkPartialRequests() {
-        partialGrowth = 0
-        guard !countUngranted() else { return }
-        loop.logger.warning("client connection closed: unfinished requests of \(windows.ungrantedBytes) bytes")
-        // Not ENHANCE_YOUR_CALM, which clients report as a refusal: writes of this connection may have been applied.
-        session.terminate(.internalError)
-        flush()
-        closeAfterWrites()
-    }
-
     func channelReadComplete(context: ChannelHandlerContext) {
-        flush()
-        // Answers made while reading may also have gone to other connections.
-        loop.flushTouched()
+        resume()
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
-        if context.channel.isWritable { flush() }
+        if context.channel.isWritable { resume() }
         context.fireChannelWritabilityChanged()
     }
 
@@ -223,14 +208,12 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
     func end() {
         for place in table.all { loop.cancel(place, .canceled) }
         outlet = nil
-        let requests = httpStreams.values
-        httpStreams = [:]
-        for request in requests { request.drop() }
+        for request in exchange(&httpStreams, with: [:]).values { request.drop() }
         watches = Watches()
-        loop.budget.add(-windows.ungrantedBytes, to: .slowClients)
-        (answers, windows) = (AnswerQueue(), RequestWindows())
-        loop.stopWatchingFlow(of: self)
-        countAnswers()
+        dropAnswers()
+        recount()
+        loop.stopWaiting(self)
+        loop.scheduleFlush()
         endGreeting()
     }
 
@@ -239,22 +222,29 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         context.close(promise: nil)
     }
 
-    /// Writes what the session has, as far as the socket takes it.
-    func flush() {
-        while write(), isWatched {
-            let hasGranted = advanceWindows()
-            guard advanceAnswers() || hasGranted else { break }
-        }
+    /// Handles an event of the socket. It may free memory that other connections wait for.
+    private func resume() {
+        flush()
+        loop.flushTouched()
     }
 
-    /// - Returns: false if it cannot write now.
-    private func write() -> Bool {
-        needsFlush = false
-        // A call of the gateway may have been begun, and with it all that was touched is written: this one when it has read on.
-        guard !isWriting, !isReceiving, !isClosing, !loop.life.isPaused, let outlet, let session else {
-            return false
+    /// Advances all work of this connection until none can advance. It looks at the state and not at what has changed,
+    /// so any flush after a change is enough.
+    func flush() {
+        (needsFlush, mustFlushAgain) = (false, true)
+        // The gateway can cause a flush inside a flush or a read. Each read ends with one.
+        guard !isFlushing, !isReceiving, !loop.life.isPaused else { return }
+        isFlushing = true
+        while exchange(&mustFlushAgain, with: false), !isClosing, let outlet {
+            advanceWindows()
+            write(to: outlet)
+            if advanceAnswers() || hasEventsToSend || canGrant { mustFlushAgain = true }
         }
-        isWriting = true
+        isFlushing = false
+    }
+
+    /// Writes what the session has, as far as the socket takes it.
+    private func write(to outlet: ByteOutlet) {
         let chunk = chunkBytes
         do throws(ProtocolFault) {
             while outlet.isWritable {
@@ -265,12 +255,13 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
                 output.clear(minimumCapacity: isLong ? min(waiting, chunk) + (20 << 10) : 0)
                 let count = try session.drainOutput(limit: chunk) { bytes in
                     output.writeBytes(bytes)
-                    // One frame at a time; type 0 is DATA, whose payload is what was queued.
-                    if bytes.count > 9, bytes[3] == 0 { takenBytes += bytes.count - 9 }
+                    // One frame at a time. Type 7 is GOAWAY.
+                    if bytes[3] == 7 { logGoAway(bytes) }
                 }
                 if count > 0 {
                     loop.traffic.sent += UInt64(count)
                     socketBytes += count
+                    writtenBytes += count
                     outlet.write(output)
                 }
                 if count < chunk, !hasEventsToSend { break }
@@ -278,17 +269,25 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         } catch {
             closeAfterWrites()
         }
-        isWriting = false
         // A buffer that was large once is not kept for ever.
         if output.capacity > GRPCConnection.keptOutputBytes { output = ByteBufferAllocator().buffer(capacity: 4_096) }
         if !watches.toSettle.isEmpty { settleWatches() }
         if socketBytes >= GRPCConnection.socketStepBytes { measureSocket() }
-        countAnswers()
+        recount()
+        answers.countedAtWrite = countedBytes
         // On a draining loop: the last call has ended and its answer has been handed to the channel.
         if session.isFinished || loop.life.isDraining && session.openStreams == 0 && !session.wantsWrite { closeAfterWrites() }
-        return true
     }
 
+    /// nghttp2 enforces some limits itself, and only this frame shows that.
+    private func logGoAway(_ frame: UnsafeRawBufferPointer) {
+        guard frame.count >= 17, frame[16] != 0 else { return }
+        let text = frame.count > 17 ? String(decoding: frame[17...], as: UTF8.self) : "such as the rate of resets"
+        loop.logLimit("client connection closed", remote: remoteAddress,
+                      "it broke a rule or limit of HTTP/2 (error \(frame[16]), \(text))")
+    }
+
+    var remoteAddress: SocketAddress? { if case .socket(let context) = outlet { context.remoteAddress } else { nil } }
     var isOpen: Bool { outlet != nil }
     var isWritable: Bool { !isClosing && outlet?.isWritable ?? false }
     /// The most bytes of one write. A socket that stands still holds one such write, and NIO's 64 KiB before it.
@@ -300,18 +299,11 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         guard socketBytes > 0, !isWaitingForSocket else { return }
         isWaitingForSocket = true
         outlet?.whenSent { [self] in
-            (isWaitingForSocket, socketBytesAtLook) = (false, 0)
+            isWaitingForSocket = false
             measureSocket()
-            countAnswers()
             // Its share has room again.
-            if isWatched { flush() }
+            loop.touch(self)
         }
-    }
-
-    /// Whether the kernel has taken bytes since the last call, or none wait for it.
-    func socketMoves() -> Bool {
-        let bytes = outlet?.unsentBytes ?? 0
-        return exchange(&socketBytesAtLook, with: bytes) != bytes || bytes == 0
     }
 
     /// Closes once the channel has passed on everything that was written before.
@@ -321,23 +313,17 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         outlet.closeAfterWrites(within: loop.bounds.farewellTimeout)
     }
 
-    /// Since it was asked last: whether the client took answers, or there were few.
-    func takesAnswers() -> Bool {
-        defer { takenBytes = 0 }
-        return takenBytes >= loop.bounds.leastTakenBytes || session.bufferedResponseBytes < loop.bounds.stuckAnswerBytes
-    }
-
     // MARK: Answers
 
     func respond(_ stream: StreamID, _ bytes: [UInt8]) {
         session.respondUnary(stream, message: bytes)
-        countAnswers()
+        recount()
         loop.touch(self)
     }
 
     func respond(_ stream: StreamID, parts: [[UInt8]]) {
         session.respondUnary(stream, parts: parts)
-        countAnswers()
+        recount()
         loop.touch(self)
     }
 
@@ -351,23 +337,28 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         if let place = table.find(stream) { loop.cancel(place, .internal) }
         session.abort(stream, code)
         if let request = httpStreams.removeValue(forKey: stream) { request.drop() }
-        countAnswers()
+        recount()
         loop.touch(self)
     }
 
-    /// Call it after something was queued.
+    /// Updates the loop's meters. Call it after something was queued, granted or received.
     @inline(__always)
-    func countAnswers() {
+    func recount() {
         // A call that has ended keeps its stream until its answer has left.
         let ended = max(0, session.openStreams - table.count) * ClientLoop.bytesPerCall
         let unsent = session.waitingBytes + answers.keptBytes + (isWaitingForSocket ? socketBytes : 0)
         let bytes = outlet == nil ? 0 : unsent + ended
-        if bytes != countedBytes { loop.answersChanged(by: bytes - exchange(&countedBytes, with: bytes)) }
+        loop.memory.answers.add(bytes - exchange(&countedBytes, with: bytes))
+        let (granted, ungranted) = outlet == nil ? (0, 0) : (session.grantedBytes, session.ungrantedBytes)
+        guard granted != requests.grantedBytes || ungranted != requests.ungrantedBytes else { return }
+        loop.memory.grants.add(granted - exchange(&requests.grantedBytes, with: granted))
+        loop.memory.requests.add(ungranted - exchange(&requests.ungrantedBytes, with: ungranted))
     }
 
     func session(_ session: GRPCServerSession, drained stream: StreamID) {
         guard let place = table.find(stream) else { return }
         if case .observe(let call) = loop.work(place) { return advance(call, on: stream) }
+        if case .keepAlive(let call) = loop.work(place) { return advance(call, on: stream) }
         if case .snapshot(let call) = loop.work(place) { return loop.advance(call, place) }
         if case .rangeStream(let call) = loop.work(place) { return loop.advance(call, place) }
         if case .lockElection(let call) = loop.work(place) { return loop.drained(call, place) }

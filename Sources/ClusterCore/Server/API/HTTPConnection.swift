@@ -152,9 +152,6 @@ final class HTTPConnection: ChannelInboundHandler, RemovableChannelHandler, HTTP
     /// After a pause.
     func resume() { call?.resume() }
 
-    /// Whether what is written leaves, as far as can be seen now.
-    func takesAnswers() -> Bool { context?.channel.isWritable ?? true }
-
     // MARK: The answer
 
     var isWritable: Bool { context?.channel.isWritable ?? false }

@@ -42,7 +42,7 @@ final class HTTPStream: HTTPCarrier {
         connection.session.abort(id)
         connection.forget(id)
         drop()
-        connection.flush()
+        connection.loop.touch(connection)
     }
 
     func drop() {
@@ -69,7 +69,7 @@ final class HTTPStream: HTTPCarrier {
 
     func write(_ bytes: [UInt8], flush: Bool) {
         connection.session.sendBody(id, bytes)
-        connection.countAnswers()
+        connection.recount()
         connection.loop.touch(connection)
         if !isWritable { connection.session.notifyWhenDrained(id, below: HTTPStream.maxAheadBytes / 2) }
     }
@@ -91,7 +91,11 @@ extension GRPCConnection: PlainRequestDelegate {
     }
 
     func session(_ session: GRPCServerSession, requested stream: StreamID, _ head: PlainRequestHead) {
-        guard httpStreams.count < loop.bounds.maxHTTPStreams else { return session.abort(stream, .refusedStream) }
+        guard httpStreams.count < loop.bounds.maxHTTPStreams else {
+            let reason = "it has \(httpStreams.count) HTTP requests open: use more connections"
+            loop.logLimit("client request refused", remote: remoteAddress, reason)
+            return session.abort(stream, .refusedStream)
+        }
         let request = HTTPStream(head, stream, of: self)
         httpStreams[stream] = request
         request.begin()

@@ -45,7 +45,7 @@ struct Vigil {
 
 /// When a loop looks after its connections: one timer for all of them.
 struct Maintenance {
-    /// Looks for what is stuck: unfinished requests, answers that nobody takes.
+    /// An unfinished request is given up at this look.
     static let stuckLooks: UInt8 = 4
     private let keepAlive: KeepAliveOptions
     private let stuckInterval: TimeSpan

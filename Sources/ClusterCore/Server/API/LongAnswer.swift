@@ -42,6 +42,8 @@ final class LongAnswer: @unchecked Sendable {
     var countedBytes = 0
     /// The memory of a list, which calls may share.
     var list: MemoryBudget.Reservation?
+    /// The memory of a decoded transaction.
+    var decoded: MemoryBudget.Reservation?
 
     /// The snapshot that it has to follow when the running step returns.
     var newer: StoreSnapshot?

@@ -29,12 +29,12 @@ struct MetricsText {
         gauge("quarterdeck_memory_budget_used_bytes", "The memory that they take.", signed: Int64(used.reduce(0, +)))
         out.describe("quarterdeck_memory_part_used_bytes", "The same for each use.", .gauge)
         for (use, bytes) in zip(MemoryBudget.Use.allCases, used) {
-            out.line("quarterdeck_memory_part_used_bytes", "use=\"\(use.rawValue)\"", "\(bytes)")
+            out.line("quarterdeck_memory_part_used_bytes", "use=\"\(use.name)\"", "\(bytes)")
         }
         out.describe("quarterdeck_memory_part_limit_bytes",
-                 "The part of the budget at which each use waits or is refused.", .gauge)
+                 "The size at which each use waits now. The clients' uses share one pool.", .gauge)
         for use in MemoryBudget.Use.allCases {
-            out.line("quarterdeck_memory_part_limit_bytes", "use=\"\(use.rawValue)\"", "\(budget.limit(use))")
+            out.line("quarterdeck_memory_part_limit_bytes", "use=\"\(use.name)\"", "\(budget.limit(use))")
         }
     }
 

@@ -33,7 +33,7 @@ final class GatewayCall: GatewayCaller {
     private var hasAnswered = false
     /// A large message that is passed on in portions.
     private var large: StreamingJSON?
-    /// A large request, which may have to wait for its window.
+    /// A large body while it arrives, and while it waits for its window.
     private var heldRequest: MemoryBudget.Reservation?
 
     init(_ route: GatewayRoute, _ head: HTTPRequestHead, hasNoBody: Bool, on http: HTTPCall) {
@@ -65,8 +65,7 @@ final class GatewayCall: GatewayCaller {
         bodyBytes += part.readableBytes
         body.append(part.readableBytesView)
         guard isBidirectional else {
-            if bodyBytes > http.loop.maxGatewayBodyBytes { http.refuseBody() }
-            return
+            return bodyBytes > http.loop.maxGatewayBodyBytes ? http.refuseBody() : countBody()
         }
         if body.waitingBytes > http.loop.maxGatewayBodyBytes { return http.refuseBody() }
         do throws(JSONFault) {
@@ -74,7 +73,21 @@ final class GatewayCall: GatewayCaller {
         } catch {
             bodyFailed(error)
         }
+        if !isBodyDone { countBody() }
         link?.pump()
+    }
+
+    /// HTTP/1.1 has no window that could hold a body back, so a large one is refused when the pool is full.
+    private func countBody() {
+        let (loop, bytes) = (http.loop, body.waitingBytes)
+        guard bytes > ClientLoop.lightBytes else { return heldRequest = nil }
+        guard loop.admits(.requests, heldBytes: bytes) else {
+            loop.logRefusal(of: route.method, on: nil)
+            drop()
+            http.beginAnswer()
+            return fail(ServiceError.requestTooManyRequests.code, ServiceError.requestTooManyRequests.message)
+        }
+        heldRequest = MemoryBudget.Reservation(bytes, of: .requests, in: loop.budget)
     }
 
     /// The body is complete.
@@ -90,11 +103,8 @@ final class GatewayCall: GatewayCaller {
         }
         isBodyDone = true
         http.beginAnswer()
-        if bodyBytes > MemoryBudget.Meter.stepBytes {
-            let (budget, refusal) = (http.loop.budget, ServiceError.requestTooManyRequests)
-            guard !budget.isOverrun(.slowClients) else { return fail(refusal.code, refusal.message) }
-            heldRequest = MemoryBudget.Reservation(bodyBytes / 4 * 3, of: .slowClients, in: budget)
-        }
+        // Base64 takes four bytes for three.
+        heldRequest?.resize(to: bodyBytes / 4 * 3)
         begin { [self] in
             do throws(JSONFault) {
                 // What stands behind the first value is not looked at.

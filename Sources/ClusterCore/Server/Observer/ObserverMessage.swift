@@ -135,7 +135,7 @@ package enum ObserverMessage {
         if let memory = picture.memory {
             state.memory.budgetBytes = UInt64(memory.totalBytes)
             state.memory.usedBytes = UInt64(memory.usedBytes)
-            state.memory.fullUses = memory.full.map(\.rawValue)
+            state.memory.fullUses = memory.full.map(\.name)
         }
         return state
     }

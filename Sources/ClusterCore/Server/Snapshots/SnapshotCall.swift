@@ -38,6 +38,8 @@ extension ClientLoop {
                 case .success(let copy):
                     port.metrics.backendSnapshot.record(nanoseconds: (.now() - began).nanoseconds)
                     call.cursor = SnapshotCursor(copy)
+                    // Its permission was checked at the start. The token may expire while it waits for room.
+                    calls[place].credential = .none
                     advance(call, place)
                 case .failure(let error): fail(place, error)
                 }
@@ -53,18 +55,19 @@ extension ClientLoop {
         let (stream, token) = (stream(place), token(place))
         let part = min(bounds.maxBufferedSnapshotBytes, answerShare / max(1, connection.table.count))
         let bytes = max(part / 2, SnapshotCursor.blobBytes)
-        if connection.session.bufferedBytes(stream) > bytes {
-            return connection.session.notifyWhenDrained(stream, below: bytes)
+        let mark = connection.answerRoom > 0 ? bytes : 0
+        if connection.session.bufferedBytes(stream) > mark {
+            return connection.session.notifyWhenDrained(stream, below: mark)
         }
-        guard connection.wantsPiece(stream) else { return connection.putOff(token) }
+        guard connection.takesWholeMessage else { return connection.putOff(place, until: .message) }
+        calls[place].wasDeferred = false
         call.reader = connection
         connection.keep(bytes)
         runLongRead { [self] in
             let pieces = Result { try cursor.read(bytes) }
             eventLoop.execute { [self] in
                 call.reader.take()?.keep(-bytes)
-                guard let place = find(token.slot) else { return }
-                send(pieces, call, place)
+                if let place = find(token.slot) { send(pieces, call, place) }
                 flushTouched()
             }
         }

@@ -4,7 +4,7 @@ import NIOCore
 import Replica
 import Store
 
-// The shares of connections in the memory for answers and requests, and the limit on what slow clients hold.
+// Long answers read from a snapshot of the store. This limits the old state that slow readers keep alive.
 extension ClientLoop {
     struct Flow {
         struct Lane {
@@ -13,10 +13,8 @@ extension ClientLoop {
         }
 
         var lanes = LongAnswer.Lane.allCases.map { _ in Lane() }
-        /// The connections with long answers, or with requests that wait for a window.
-        var watched: [ObjectIdentifier: GRPCConnection] = [:]
-        /// Set while connections are watched.
-        var timer: Scheduled<Void>?
+        /// The connections with long answers. Each knows its place.
+        var answering: [GRPCConnection] = []
         /// The member has been asked for its newest snapshot.
         var isAsking = false
         /// `SnapshotAge.writtenBytes` at the last `releaseOverlays`.
@@ -24,117 +22,43 @@ extension ClientLoop {
         /// The old snapshots and sorted lists of this loop's answers.
         var pinned: MemoryBudget.Reservation?
 
-        /// The connections that wait for the window of their first large request, in their order.
-        var queued = Deque<GRPCConnection>()
-        var isAwaitingRoom = false
-
         /// The last list of the member that an answer holds.
         var listAddress = 0
         weak var list: MemoryBudget.Reservation?
     }
 
-    /// Every connection may hold this much, as its socket does.
-    private static let leastShareBytes = 32 << 10
     /// An answer that holds back a compaction is given up after this many looks without progress: 30 s. A slow socket
     /// takes bytes in bursts that are seconds apart.
     private static let patientLooks = 6 * stalledLooks
 
-    /// The unsent bytes that one connection may have. It shrinks with the free room, so some is always left.
-    @inline(__always)
-    var answerShare: Int {
-        min(max(budget.room(.answers) / 4, ClientLoop.leastShareBytes), bounds.maxBufferedResponseBytes)
+    func addAnswering(_ connection: GRPCConnection) {
+        guard connection.answers.placeInLoop == nil else { return }
+        connection.answers.placeInLoop = flow.answering.count
+        flow.answering.append(connection)
     }
 
-    @inline(__always)
-    var hasManyRequests: Bool { budget.used(.requests) > budget.limit(.requests) / 4 }
-
-    // MARK: The first large request of a connection
-
-    func queueForWindow(_ connection: GRPCConnection) {
-        guard !exchange(&connection.windows.isQueued, with: true) else { return }
-        flow.queued.append(connection)
-        awaitRoom()
+    func removeAnswering(_ connection: GRPCConnection) {
+        guard let place = connection.answers.placeInLoop.take(), let last = flow.answering.popLast() else { return }
+        if last !== connection { (flow.answering[place], last.answers.placeInLoop) = (last, place) }
+        if flow.answering.isEmpty { flow.pinned = nil }
     }
 
-    private func awaitRoom() {
-        guard !flow.isAwaitingRoom, !flow.queued.isEmpty else { return }
-        flow.isAwaitingRoom = true
-        budget.awaitRoomForLargeRequests { [weak self] in self?.wake() }
-    }
-
-    /// Thread-safe.
-    private func wake() {
-        eventLoop.execute { [self] in
-            flow.isAwaitingRoom = false
-            guard !life.isClosed else { return }
-            while budget.roomForLargeRequests > 0, let connection = flow.queued.popFirst() {
-                connection.windows.isQueued = false
-                connection.grantLarge()
-                touch(connection)
-            }
-            flushTouched()
-            awaitRoom()
-        }
-    }
-
-    // MARK: Looks
-
-    func watchFlow(of connection: GRPCConnection) {
-        guard !connection.isWatched, connection.isOpen else { return }
-        connection.isWatched = true
-        flow.watched[ObjectIdentifier(connection)] = connection
-        timeLook()
-    }
-
-    func stopWatchingFlow(of connection: GRPCConnection) {
-        connection.isWatched = false
-        flow.watched[ObjectIdentifier(connection)] = nil
-    }
-
-    private func timeLook() {
-        guard flow.timer == nil, !life.isClosed else { return }
-        flow.timer = eventLoop.scheduleTask(in: lookInterval) { self.lookAtFlow() }
-    }
-
-    private func lookAtFlow() {
-        flow.timer = nil
-        guard !life.isClosed else { return }
-        var needsSnapshot = false
-        for connection in Array(flow.watched.values) where !life.isPaused {
-            connection.reviewWindows()
-            // Calls may end while they wait behind answers that are not read.
-            connection.answers.pending.removeAll { find($0.token.slot) == nil }
-            connection.answers.putOff.removeAll { find($0.slot) == nil }
-            connection.answers.putOffLists.removeAll { find($0.token.slot) == nil }
-            touch(connection)
-            if !connection.answers.active.isEmpty { needsSnapshot = true }
-            if connection.answers.isEmpty, connection.windows.isEmpty, !connection.session.isNarrow {
-                stopWatchingFlow(of: connection)
-            }
-        }
-        if needsSnapshot { askForSnapshot() } else if !life.isPaused { flow.pinned = nil }
-        flushTouched()
-        if !flow.watched.isEmpty { timeLook() }
-    }
-
-    private func askForSnapshot() {
-        guard !flow.isAsking else { return }
+    /// Call it at each look.
+    func askForSnapshot() {
+        guard !flow.isAsking, !flow.answering.isEmpty else { return }
         let probe = ReadProbe { [self] _ in flow.isAsking = false }
         probe.granted = { [self] in reviewAnswers(newest: $0.snapshot, of: $0.backend) }
-        guard let place = open(nil, 0, .range, .probe(probe)) else { return }
         flow.isAsking = true
-        ask(place, .localRead)
+        ask(open(nil, 0, .range, .probe(probe)), .localRead)
     }
-
-    // MARK: Old snapshots
 
     /// Each answer to a write holds the unwritten changes of its moment. Large writes make those faster than the looks
     /// would free them, so the earlier answers follow the snapshot of a new one.
     func releaseOverlays(before read: PendingRead) {
         let written = read.snapshot.age.writtenBytes
-        guard (written - flow.releasedAtBytes).magnitude > budget.limit(.slowClients) / 8 else { return }
+        guard (written - flow.releasedAtBytes).magnitude > budget.totalBytes / 32 else { return }
         flow.releasedAtBytes = written
-        for connection in flow.watched.values {
+        for connection in flow.answering {
             for answer in connection.answers.active + connection.answers.pending where answer.backend === read.backend {
                 answer.follow(read.snapshot)
             }
@@ -145,7 +69,9 @@ extension ClientLoop {
     /// room. The others are counted, and the oldest are given up when slow clients hold too much.
     private func reviewAnswers(newest: StoreSnapshot, of backend: any Backend) {
         var holders: [(answer: LongAnswer, age: SnapshotAge)] = []
-        for connection in Array(flow.watched.values) {
+        for connection in flow.answering {
+            // Calls may end while they wait behind answers that are not read.
+            connection.answers.pending.removeAll { find($0.token.slot) == nil }
             for answer in connection.answers.active { notePace(of: answer, connection) }
             // Those that wait for a place are as idle as those that have one.
             let idleLooks = connection.answers.active.map(\.idleLooks).min() ?? 0
@@ -186,8 +112,7 @@ extension ClientLoop {
         if isOfSameStore { answer.follow(newest) } else if let stream = answer.stream { answer.pinned = stream.age }
         let holdsDisk = answer.pinned.map { !isOfSameStore || $0.compactRevision != newest.compactRevision } ?? false
         let holdsRoom = answer.ahead != nil || answer.list != nil
-        let isShort = budget.room(.slowClients) < budget.limit(.slowClients) / 2
-        if answer.idleLooks >= ClientLoop.patientLooks, holdsDisk || holdsRoom && isShort {
+        if answer.idleLooks >= ClientLoop.patientLooks, holdsDisk || holdsRoom && budget.isHalfFull(.slowClients) {
             giveUp(answer)
             return nil
         }
@@ -195,7 +120,9 @@ extension ClientLoop {
         guard let age = answer.pinned else { return answer.stream?.listedBytes ?? 0 > 0 ? newest.age : nil }
         guard let stream = answer.stream, stream.isMeasured else { return age }
         let bytes = stream.keptBytes + stream.deferredBytes
-        guard holdsDisk || age.indexBytes(before: newest.age) > bytes, bytes <= budget.spareBytes else { return age }
+        // One large entry may have taken more than the budget has for it.
+        let room = budget.room(.slowClients) + min(0, budget.room(.unwritten))
+        guard holdsDisk || age.indexBytes(before: newest.age) > bytes, bytes <= room else { return age }
         answer.ahead = MemoryBudget.Reservation(bytes, of: .slowClients, in: budget)
         connection.recount(answer)
         touch(connection)
