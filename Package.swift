@@ -353,6 +353,12 @@ let suites = [
             "Base", "Client", "Connections", "Model", "Server", "Session", "TestServers", "Wire",
             "NIOCore", "NIOHTTP1", "NIOPosix",
         ]),
+    tests(
+        "DeliveryTests",
+        [
+            "Base", "CNghttp2", "GRPC", "Log", "Raft", "RawHTTP2", "Replica", "Server", "Store", "Wire", "Logging",
+            "NIOCore", "NIOEmbedded", "SwiftProtobuf",
+        ]),
     tests("ExporterTests", ["Base", "Client", "Exporter"]),
     tests("FaultsTests", ["Base", "Faults", "Ledger"]),
     tests(
