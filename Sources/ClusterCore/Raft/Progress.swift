@@ -41,6 +41,7 @@ struct Progress: Sendable {
     var departure: (index: LogIndex, deadline: Instant)?
     /// The stream has ended well; when the follower's reply is missing for long, probe.
     var snapshotSentAt: Instant?
+    var snapshotBackoff = SnapshotBackoff()
     /// In `snapshot`: what is streamed holds everything up to here, or more.
     private var snapshotHolds: LogIndex = .zero
     /// It has everything up to here, or will have when the stream has ended: only what comes behind must stay in the log for it.

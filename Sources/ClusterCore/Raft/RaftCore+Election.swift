@@ -49,6 +49,8 @@ extension RaftCore {
 
     mutating func onPeerUnreachable(_ peer: MemberID) {
         guard role == .leader, let i = lead.indexOfPeer(peer) else { return }
+        // An operator may be restarting it with a larger disk.
+        lead.peers[i].snapshotBackoff = SnapshotBackoff()
         switch lead.peers[i].phase {
         case .replicate: lead.peers[i].becomeProbe(next: lead.peers[i].match.next)
         case .probe: break

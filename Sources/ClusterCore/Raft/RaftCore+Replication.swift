@@ -149,7 +149,10 @@ extension RaftCore {
     private mutating func noteTick(ofPeerAt i: Int, _ now: Instant) {
         let peer = lead.peers[i]
         switch peer.phase {
-        case .probe: if peer.isPaused { lead.peers[i].wantsRecheck = true }
+        case .probe:
+            // The snapshot may have failed for the same reason for which the peer is silent.
+            if now - peer.lastHeard >= options.electionTimeout { lead.peers[i].snapshotBackoff.endPause() }
+            if peer.isPaused, now >= lead.peers[i].snapshotBackoff.retryAt { lead.peers[i].wantsRecheck = true }
         case .replicate: if peer.match < log.last.index && peer.match == peer.matchAtTick { lead.peers[i].wantsRecheck = true }
         case .snapshot:
             // Installing takes a while; but a follower that crashed in it never answers.
@@ -247,6 +250,7 @@ extension RaftCore {
         let isNews = match > lead.peers[i].match
         if isNews {
             lead.peers[i].match = match
+            lead.peers[i].snapshotBackoff = SnapshotBackoff()
             lead.peers[i].next = max(lead.peers[i].next, match.next)
             lead.commitMayAdvance = true
         }

@@ -34,6 +34,7 @@ extension RaftCore {
         }
         if installed.index > lead.peers[i].match {
             lead.peers[i].match = installed.index
+            lead.peers[i].snapshotBackoff = SnapshotBackoff()
             lead.commitMayAdvance = true
         }
         if lead.peers[i].phase == .snapshot {
@@ -44,8 +45,18 @@ extension RaftCore {
         }
     }
 
-    /// Asks again only after the peer answered a heartbeat.
+    /// The time until this leader tries the next snapshot to the peer. nil if it does not pause.
+    package func snapshotPause(for peer: MemberID) -> TimeSpan? {
+        guard let i = lead.indexOfPeer(peer), lead.peers[i].snapshotBackoff.retryAt > lastDriven else { return nil }
+        return lead.peers[i].snapshotBackoff.retryAt - lastDriven
+    }
+
+    /// Probes again after the pause, and only when the peer has answered a heartbeat.
     private mutating func waitAfterSnapshot(peerAt i: Int) {
+        if options.backsOff {
+            lead.peers[i].snapshotBackoff.noteFailure(at: lastDriven, firstPause: options.electionTimeout)
+            lead.peers[i].wantsRecheck = false
+        }
         let next = probeAfterSnapshot(peerAt: i)
         lead.peers[i].becomeProbe(next: next)
         lead.peers[i].isPaused = true

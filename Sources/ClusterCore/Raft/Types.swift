@@ -390,6 +390,8 @@ public struct RaftOptions: Sendable {
     package var shortensFirstTimeout = true
     /// The member keeps that short timeout under its first leader. Only for the simulated runs that lessons name.
     package var keepsFirstTimeout = false
+    /// Retries of snapshots and forwarded commands slow down. Off only for the simulated runs that lessons name.
+    package var backsOff = true
     public init() {}
 }
 

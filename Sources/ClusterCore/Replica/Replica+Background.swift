@@ -135,6 +135,9 @@ extension Replica {
 
     // MARK: Snapshots
 
+    /// The time until this leader tries the next snapshot to the peer. nil if it does not pause.
+    package func snapshotPause(for peer: MemberID) -> TimeSpan? { raft.snapshotPause(for: peer) }
+
     /// Whether a streamed snapshot at this position would take the member forward.
     public func wants(_ snapshot: SnapshotMetadata) -> Bool { planted(.installsOldSnapshots) || raft.wantsSnapshot(at: snapshot.position.index) }
 

@@ -14,6 +14,13 @@ extension ReplicaDriver {
         outlets.snapshots.send(to: address, from: backend)
     }
 
+    func logSnapshotPause(for peer: MemberID) {
+        guard let pause = replica.snapshotPause(for: peer) else { return }
+        logger.warning(
+            "snapshots to a peer keep failing, so the next one waits: check the peer's log and its disk space",
+            metadata: ["peer": "\(peer)", "retry-in": "\(pause.milliseconds)ms"])
+    }
+
     /// Loads a snapshot that has arrived whole, and switches to it if the member still wants it.
     /// - Parameter answer: gets whether the snapshot was installed.
     func install(_ received: SnapshotIntake.Received, answer: @escaping (Bool) -> Void) {

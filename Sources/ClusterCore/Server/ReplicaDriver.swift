@@ -313,6 +313,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
 
     private func take(_ note: ReplicaNote, at now: Instant, wall: WallTime, wallMicroseconds: Int64) {
         note.log(to: logger, term: replica.term)
+        if case .snapshotSent(let peer, succeeded: false) = note { logSnapshotPause(for: peer) }
         metrics.count(note, unixSeconds: wallMicroseconds / 1_000_000)
         publisher.take(
             note, term: replica.term, isLearner: replica.isLearner, at: now, wallMicroseconds: wallMicroseconds)

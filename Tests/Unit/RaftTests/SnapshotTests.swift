@@ -41,6 +41,58 @@ import Testing
         #expect(again.snapshotsAsked == [member(3)])
     }
 
+    /// Plays follower 3, which needs a snapshot, until the leader sends one. That snapshot fails.
+    /// - Returns: the wait, in whole election timeouts.
+    @discardableResult private func failNextSnapshot(_ single: Single) -> Int64 {
+        let start = single.now
+        while single.now < start + .seconds(100) {
+            single.waitForDeadline()
+            single.receive(.heartbeatReply(round: .none), from: 2, term: 4)
+            let sent = single.receive(.heartbeatReply(round: .none), from: 3, term: 4).sent(to: 3)
+            guard let probe = sent.appends.first else { continue }
+            let rejection = Message.Body.appendRejected(rejected: probe.previous.index, hint: position(10, 1))
+            #expect(single.receive(rejection, from: 3, term: 4).snapshotsAsked == [member(3)])
+            single.step(.snapshotSent(to: member(3), succeeded: false))
+            break
+        }
+        return (single.now - start).nanoseconds / T.nanoseconds
+    }
+
+    private func leaderInAPause() -> Single {
+        let single = leader()
+        for _ in 0..<6 { failNextSnapshot(single) }
+        #expect(single.core.snapshotPause(for: member(3)) == T * 16)
+        return single
+    }
+
+    @Test func thePauseBetweenFailedSnapshotsDoublesUpToAMinute() {
+        let single = leader()
+        let waits = (0..<14).map { _ in failNextSnapshot(single) }
+        #expect(waits == [0, 0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 600, 600])
+    }
+
+    @Test func aRestartedFollowerDoesNotWaitForThePause() {
+        let single = leaderInAPause()
+        single.step(.peerUnreachable(member(3)))
+        #expect((0..<3).map { _ in failNextSnapshot(single) } == [0, 0, 1])
+    }
+
+    @Test func aFollowerThatWasSilentGetsOneAttemptAtOnce() {
+        let single = leaderInAPause()
+        let end = single.now + T * 2
+        while single.now < end {
+            single.waitForDeadline()
+            single.receive(.heartbeatReply(round: .none), from: 2, term: 4)
+        }
+        #expect((0..<2).map { _ in failNextSnapshot(single) } == [0, 32])
+    }
+
+    @Test func aSnapshotThatArrivedAfterAllEndsThePause() {
+        let single = leaderInAPause()
+        single.receive(.snapshotReply(installed: position(51, 3)), from: 3, term: 4)
+        #expect(single.core.snapshotPause(for: member(3)) == nil)
+    }
+
     @Test func followerBeginsItsLogAnewBehindTheSnapshot() {
         let single = Single(term: 4, entries: log([1, 1, 1]), applied: 2)
         single.receive(.heartbeat(commit: .zero, round: .none), from: 2, term: 4)
