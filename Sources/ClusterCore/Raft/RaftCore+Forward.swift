@@ -17,6 +17,8 @@ struct Forwarding: Sendable {
     var bytes = 0
     /// Of the commands in `sent`.
     var sentBytes = 0
+    /// Retries since the leader last confirmed a message.
+    var retries = 0
 
     struct Sent: Sendable {
         let number: UInt64
@@ -59,6 +61,9 @@ struct ForwardStream: Sendable {
 extension RaftCore {
     /// Unconfirmed messages are sent again after this many heartbeats.
     static let forwardPatience: Int64 = 5
+    /// That wait doubles with each retry, this many times. With default timers it ends at 2 s, so a request has four
+    /// retries before its timeout.
+    static let maxForwardDoublings = 2
     /// How far ahead of a missing message others are taken.
     static let forwardWindow: UInt64 = 4096
     /// Lives of members that a leader remembers in one term; the oldest is forgotten, whose late messages are then dropped.
@@ -92,6 +97,7 @@ extension RaftCore {
             follow.commands.sentBytes = 0
             follow.commands.bytes = cost(waiting)
             follow.commands.next = 1
+            follow.commands.retries = 0
         }
         guard !waiting.isEmpty else { return }
         follow.commands.waiting = []
@@ -102,7 +108,9 @@ extension RaftCore {
     /// Sends what waited for this flush, and again what the leader seems not to have.
     mutating func sendCommands(_ now: Instant, _ effects: inout [RaftEffect]) {
         if follow.commands.term != term { refuseForwards(.leaderChanged, &effects) }
-        if let oldest = follow.commands.sent.first, now - oldest.at >= options.heartbeatInterval * RaftCore.forwardPatience {
+        let heartbeats = RaftCore.forwardPatience << min(follow.commands.retries, RaftCore.maxForwardDoublings)
+        if let oldest = follow.commands.sent.first, now - oldest.at >= options.heartbeatInterval * heartbeats {
+            if options.backsOff { follow.commands.retries += 1 }
             for i in follow.commands.sent.indices {
                 follow.commands.sent[i].at = now
                 let message = follow.commands.sent[i]
@@ -149,6 +157,7 @@ extension RaftCore {
         let bytes = follow.commands.sent.remove(at: index).bytes
         follow.commands.bytes -= bytes
         follow.commands.sentBytes -= bytes
+        follow.commands.retries = 0
         // The link is slow but delivers. Sending everything again would make it slower.
         if index == 0, bytes >= RaftCore.largeForwardBytes, !follow.commands.sent.isEmpty {
             follow.commands.sent[0].at = lastDriven

@@ -16,6 +16,7 @@ extension Replica {
         sizeChanged(to: backend.size)
         if let budget = options.diskBudget, disk.size.allocatedBytes <= budget.storeLimit(for: disk.size) {
             upkeep.nextDefragmentation = .zero
+            upkeep.defragmentationAttempts = 0
         }
         // If the store cannot continue, this commit stops the node.
         markDirty(at: now)

@@ -31,11 +31,15 @@ extension Replica {
         var reviewedLogBytes = 0
         /// A defragmentation that has failed is not repeated at each review.
         var nextDefragmentation = Instant.zero
+        /// Defragmentations since the last one that brought the store within its limit.
+        var defragmentationAttempts = 0
         /// With this write the log follows the latest snapshot. Until then a start needs the older store.
         var snapshotTicket: PersistTicket?
     }
 
     private static let reviewsBetweenFailedDefragmentations: Int64 = 10
+    /// Each attempt may fill the disk. With the default interval, the pause doubles from 5 to 40 minutes.
+    private static let maxDefragmentationDoublings = 3
 
     /// The log has dropped the entries up to `index` to free space. Followers that need them get a snapshot.
     package func logWasCut(through index: LogIndex) {
@@ -55,7 +59,10 @@ extension Replica {
         guard applied <= budget.quietBytes else { return }
         effects.logChores.append(.shrink(toBytes: budget.logLimit(for: disk.size)))
         if disk.size.allocatedBytes > budget.storeLimit(for: disk.size), now >= upkeep.nextDefragmentation {
-            upkeep.nextDefragmentation = now + budget.interval * Replica.reviewsBetweenFailedDefragmentations
+            let doublings = min(upkeep.defragmentationAttempts, Replica.maxDefragmentationDoublings)
+            let reviews = Replica.reviewsBetweenFailedDefragmentations << doublings
+            upkeep.nextDefragmentation = now + budget.interval * reviews
+            upkeep.defragmentationAttempts += 1
             effects.defragments = true
         }
     }
