@@ -108,7 +108,7 @@ extension Replica {
         guard let token, jobs.waiting.count >= Replica.maxWaitingJobs else {
             return jobs.waiting.append(WaitingJob(token: token, start: start))
         }
-        effects.answers.append((token, .failed(.requestTooManyRequests)))
+        effects.refuse(token, at: .jobs)
     }
 
     /// Clients' requests that wait for a job. Each takes about 200 bytes.

@@ -31,6 +31,7 @@ extension Replica {
             return replies.forEach { send($0, into: &effects) }
         }
         guard leaseKeyLists.waiting.count < Replica.maxWaitingJobs else {
+            effects.report(.leaseKeyLists)
             return send((request, .failure(.requestTooManyRequests)), into: &effects)
         }
         leaseKeyLists.waiting.append(request)

@@ -38,7 +38,7 @@ extension Replica {
 
     func takeChange(_ request: MembershipRequest, _ token: RequestToken, at now: Instant, into effects: inout ReplicaEffects) {
         guard changes.pending.count < Replica.maxQueuedChanges else {
-            return effects.answers.append((token, .failed(.requestTooManyRequests)))
+            return effects.refuse(token, at: .membershipChanges)
         }
         changes.pending.append(PendingChange(number: proposals.nextNumber, token: token, request: request, term: .zero, startedAt: now,
                                             deadline: now + options.requestTimeout))
@@ -86,6 +86,7 @@ extension Replica {
         changes.taken.append((asker, number))
         if changes.taken.count > Replica.maxQueuedChanges * 2 { changes.taken.removeFirst() }
         guard changes.queued.count < Replica.maxQueuedChanges else {
+            effects.report(.membershipChanges)
             return refuseChange(asker, number, .requestTooManyRequests, into: &effects)
         }
         changes.queued.append(QueuedChange(asker: asker, number: number, request: request, deadline: now + options.requestTimeout))

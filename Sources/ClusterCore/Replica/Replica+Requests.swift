@@ -65,7 +65,7 @@ extension Replica {
             raft.handle(.transferLeadership(to: target), at: now, wall: .unknown, into: &raftEffects)
         case .alarm(let action, let member, let kind):
             if action == .activate, alarms.count >= Replica.maxAlarms {
-                return effects.answers.append((token, .failed(.requestTooManyRequests)))
+                return effects.refuse(token, at: .alarms)
             }
             var body = ByteWriter(capacity: 24)
             body.writeField(1, UInt64(action.rawValue))
@@ -85,7 +85,7 @@ extension Replica {
         }
         let maxBytes = body.count <= Command.smallBytes ? options.maxPendingBytes / 2 * 3 : options.maxPendingBytes
         guard proposals.pending.count < options.maxPendingProposals, proposals.pendingBytes < maxBytes else {
-            return effects.answers.append((token, .failed(.requestTooManyRequests)))
+            return effects.refuse(token, at: .pendingWrites)
         }
         if cost > 0 {
             if !hasSpace(for: cost) {
@@ -95,7 +95,7 @@ extension Replica {
             let isBlocked = backlog.blockedSince.map { now - $0 > options.requestTimeout } ?? false
             let reserve = body.count <= Command.smallBytes ? options.maxWaitingBytes / 2 : 0
             if isBlocked || proposals.unproposedBytes - reserve > options.maxWaitingBytes {
-                return effects.answers.append((token, .failed(.requestTooManyRequests)))
+                return effects.refuse(token, at: isBlocked ? .unwrittenChanges : .unproposedWrites)
             }
         }
         enqueue(kind, body, token, from: caller.map { .user($0) } ?? .nobody, credential, at: now)
@@ -177,6 +177,7 @@ extension Replica {
                 proposals.unproposed.append(number)
                 proposals.unproposedBytes += payload.count
             case .tooManyUncommitted:
+                effects.report(.uncommittedEntries)
                 fail(number, .requestTooManyRequests, into: &effects)
             case .notAllowed:
                 fail(number, .notSupportedForLearner, into: &effects)

@@ -72,6 +72,7 @@ extension Replica {
     func admitWaiting(_ request: WatchRequest, on stream: WatchStreamID, into effects: inout ReplicaEffects) -> Bool {
         guard watches.waitingBytes < options.watchLimits.watcherBytes / 2 else {
             closeWatchStream(stream, into: &effects)
+            effects.report(.watchRequests)
             effects.overloadedStreams.append(stream)
             return false
         }

@@ -255,6 +255,8 @@ public struct ReplicaEffects: Sendable {
     /// Stream the store's state to these peers.
     public var snapshots: [MemberID] = []
     public var notes: [ReplicaNote] = []
+    /// The limits that have refused a request, each once.
+    package var reachedLimits: [ReplicaLimit] = []
     // Only with `ReplicaOptions.usesJobs`:
     package var job: ApplyJob?
     package var sideJob: ApplyJob?
@@ -282,6 +284,7 @@ public struct ReplicaEffects: Sendable {
         compactLog = nil
         snapshots.clear()
         notes.clear()
+        reachedLimits.clear()
         job = nil
         sideJob = nil
         unreadAnswers.clear()

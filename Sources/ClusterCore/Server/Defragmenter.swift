@@ -29,6 +29,7 @@ final class Defragmenter: @unchecked Sendable {
     private let shared = NIOLockedValueBox(Shared())
     private let loop: any EventLoop
     private let logger: Logger
+    private var warnings = ThrottledLog()
     /// The callers of the round under way. Empty between rounds.
     private var current: [Reply] = []
     private var waiting: [Reply] = []
@@ -42,7 +43,10 @@ final class Defragmenter: @unchecked Sendable {
 
     func request(on driver: ReplicaDriver, _ reply: @escaping Reply) {
         guard !shared.withLockedValue({ $0.isStopped }) else { return reply(.stopped) }
-        guard waiting.count < Self.maxWaitingCallers else { return reply(.requestTooManyRequests) }
+        guard waiting.count < Self.maxWaitingCallers else {
+            warnings.warn("refusing requests: too many calls wait for a defragmentation", to: logger)
+            return reply(.requestTooManyRequests)
+        }
         waiting.append(reply)
         beginRound(on: driver)
     }

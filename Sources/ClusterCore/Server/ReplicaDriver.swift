@@ -35,6 +35,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     var isBack: Bool
     let clock: any NodeClock
     let logger: Logger
+    private var warnings = ThrottledLog()
     let replica: Replica
     var effects = ReplicaEffects()
     private var timer: Scheduled<Void>?
@@ -296,6 +297,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
             default: break
             }
         }
+        for limit in effects.reachedLimits { warnings.warn("refusing requests: \(limit.rawValue)", to: logger) }
         effects.removeAll()
     }
 

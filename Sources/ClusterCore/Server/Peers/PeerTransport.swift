@@ -133,7 +133,10 @@ final class PeerTransport: @unchecked Sendable {
     /// Hears a new connection from a peer; behind `acceptor`, once its handshake is over.
     func adopt(_ channel: any Channel, through acceptor: TLSAcceptor? = nil) -> EventLoopFuture<Void> {
         if isClosed { return loop.makeFailedFuture(ChannelError.alreadyClosed) }
-        guard inbound.count < PeerTransport.maxStrangers + 2 * peers.count || pushOutOldest() else { return loop.makeFailedFuture(ConnectionRefused()) }
+        guard inbound.count < PeerTransport.maxStrangers + 2 * peers.count || pushOutOldest() else {
+            rejections.note("rejected connection on peer endpoint", remote: channel.remoteAddress, "there are too many")
+            return loop.makeFailedFuture(ConnectionRefused())
+        }
         inbound[ObjectIdentifier(channel)] = channel
         silent.append(channel)
         if isPaused { _ = channel.setOption(.autoRead, value: false) }
@@ -382,6 +385,7 @@ private final class PeerLink {
     private var messages: [PeerMessage] = []
     private var waiting = ByteWriter()
     private let counters: PeerCounters
+    private var warnings = ThrottledLog()
     /// Frames that a link fault holds back.
     private var line = DelayLine<[UInt8]>()
     private var lineTimer: Scheduled<Void>?
@@ -542,6 +546,11 @@ private final class PeerLink {
         while next < messages.count {
             guard channel?.isWritable ?? (waiting.bytes.count < PeerTransport.maxWaitingBytes) else {
                 counters.sendFailures.add(UInt64(messages.count - next), ordering: .relaxed)
+                // A missing connection has its own line in the log.
+                if channel != nil {
+                    let facts: Logger.Metadata = ["peer": "\(address.id)", "bytes": "\(transport.pendingLimitBytes)"]
+                    warnings.warn("dropping messages: a peer's queue is full", to: transport.logger, metadata: facts)
+                }
                 return
             }
             next = encodeFrame(from: next, into: &waiting)
