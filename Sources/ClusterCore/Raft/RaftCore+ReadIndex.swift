@@ -111,11 +111,24 @@ extension RaftCore {
         lead.waitingForwards = []
     }
 
+    /// The read index for a request that `peer` has sent to this member as its leader. nil if it needs a round.
+    ///
+    /// A round proves that a quorum had not voted in a later term when the read began. The request proves that for the
+    /// peer: it followed this member after the read began, in this term or an earlier one. So no round is needed if the
+    /// two are a quorum, as with three voters. No clock is involved.
+    package func readIndex(confirmedBy peer: MemberID) -> LogIndex? {
+        guard options.savesMessages, hasCommittedInTerm else { return nil }
+        return Quorum.result(in: configuration) { $0 == id || $0 == peer } == .won ? commit : nil
+    }
+
     mutating func onRequestReadIndex(_ read: ReadID, from peer: MemberID, _ now: Instant, _ effects: inout [RaftEffect]) {
         guard role == .leader else { return send(.readIndexRefused(id: read), to: peer, &effects) }
         if let i = lead.indexOfPeer(peer) { lead.peers[i].lastHeard = now }
         noteWaitingClient(at: peer)
         lead.waitingForwards.removeAll { $0.from == peer }
+        if let index = readIndex(confirmedBy: peer) {
+            return send(.readIndexReply(id: read, index: index), to: peer, &effects)
+        }
         lead.waitingForwards.append((peer, read))
     }
 

@@ -382,7 +382,7 @@ public struct RaftOptions: Sendable {
     /// A leader whose own disk is stuck hands over.
     public var leavesStuckDisk = true
     /// A lone read asks only the nearest majority, a follower does not acknowledge a message that only moves the commit index, and during a streak of
-    /// writes the commit index travels with the next write.
+    /// writes the commit index travels with the next write. A follower's request counts as its answer to a read round.
     public var savesMessages = true
     /// A leader with a stuck disk does not hand over to a follower whose disk was nearly as slow.
     package var comparesDiskWithHeirs = true

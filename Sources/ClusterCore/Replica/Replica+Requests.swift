@@ -231,6 +231,19 @@ extension Replica {
         }
     }
 
+    /// Answers the question when `index` is applied. Without an index it waits for a read round.
+    private func queue(_ question: Question, readIndex index: LogIndex?, at now: Instant) {
+        guard let index else { return reads.questions.append(question) }
+        let deadline = now + options.requestTimeout
+        if reads.batches.last?.index != index || reads.batches.last?.deadline != deadline {
+            let read = ReadID(reads.nextID)
+            reads.nextID += 1
+            reads.batches.append(ReadBatch(id: read, tokens: [], questions: [], deadline: deadline, index: index))
+        }
+        reads.batches[reads.batches.count - 1].questions.append(question)
+        reads.batches[reads.batches.count - 1].hasTriedRenewals = false
+    }
+
     func readReady(_ id: ReadID, index: LogIndex) {
         if let at = reads.batches.firstIndex(where: { $0.id == id }) { reads.batches[at].index = index }
     }
@@ -322,10 +335,21 @@ extension Replica {
                 state.grantedSeconds = record.grantedTTLSeconds
             }
             answerLeaseState(state, wantsKeys: wantsKeys, to: asker, at: now, into: &effects)
-        case .leaseKeys(let state, let token, let caller):
-            let state = leases.contains(state.lease) ? state : LeaseState(lease: state.lease)
-            answerLeaseState(state, wantsKeys: true, to: .client(token, caller), at: now, into: &effects)
+        case .leaseKeys(let number):
+            leadership.questions[number]?.waitsForKeys = false
+            finishLeaseState(number, at: now, into: &effects)
         }
+    }
+
+    /// Answers a follower's client when the leader has sent the lease's time, and this member's keys are current.
+    private func finishLeaseState(_ number: UInt64, at now: Instant, into effects: inout ReplicaEffects) {
+        guard let question = leadership.questions[number], var state = question.state else { return }
+        let wantsKeys = question.wantsKeys == true && state.remainingSeconds >= 0
+        if wantsKeys, question.waitsForKeys { return }
+        leadership.questions.removeValue(forKey: number)
+        if wantsKeys, !leases.contains(state.lease) { state = LeaseState(lease: state.lease) }
+        let asker = Asker.client(question.token, question.caller)
+        answerLeaseState(state, wantsKeys: wantsKeys, to: asker, at: now, into: &effects)
     }
 
     private func renew(_ lease: LeaseID, for asker: Asker, at now: Instant, into effects: inout ReplicaEffects) {
@@ -396,11 +420,17 @@ extension Replica {
         let number = proposals.nextNumber
         proposals.nextNumber += 1
         (question.askedLeader, question.askedTerm, question.isOld) = (raft.leader, raft.term, false)
+        if question.wantsKeys == true {
+            question.waitsForKeys = true
+            reads.questions.append(.leaseKeys(number: number))
+            leadership.mustAskAgain = true
+        }
         leadership.questions[number] = question
         leadership.questionsDue = min(leadership.questionsDue, question.deadline)
         send(question, number, into: &effects)
     }
 
+    /// Sends only to the current leader, which takes the message as a confirmation of its leadership.
     private func send(_ question: LeaderQuestion, _ number: UInt64, into effects: inout ReplicaEffects) {
         guard raft.leader != .none else { return }
         if question.wantsKeys != nil {
@@ -452,21 +482,20 @@ extension Replica {
             raft.handle(.message(message), at: now, wall: wall, into: &raftEffects)
         case .leaseRenew(let number, let lease):
             guard raft.isLeader else { return send(.notLeader(number: number), to: message.from, into: &effects) }
-            reads.questions.append(.renew(lease, .peer(message.from, number: number)))
+            let question = Question.renew(lease, .peer(message.from, number: number))
+            queue(question, readIndex: raft.readIndex(confirmedBy: message.from), at: now)
         case .leaseTimeToLive(let number, let lease, let wantsKeys):
             guard raft.isLeader else { return send(.notLeader(number: number), to: message.from, into: &effects) }
-            reads.questions.append(.leaseState(lease, wantsKeys: wantsKeys, .peer(message.from, number: number)))
+            let question = Question.leaseState(lease, wantsKeys: wantsKeys, .peer(message.from, number: number))
+            queue(question, readIndex: raft.readIndex(confirmedBy: message.from), at: now)
         case .leaseRenewed(let number, let ttl):
             guard let question = leadership.questions.removeValue(forKey: number) else { return }  // answered twice, or given up
             effects.answers.append((question.token, .leaseRenewed(question.lease, ttlSeconds: ttl)))
         case .leaseState(let number, let remaining, let granted, _):
-            guard let question = leadership.questions.removeValue(forKey: number) else { return }
-            let state = LeaseState(lease: question.lease, remainingSeconds: remaining, grantedSeconds: granted)
-            guard question.wantsKeys != true || remaining < 0 else {
-                return reads.questions.append(.leaseKeys(state, question.token, question.caller))
-            }
-            answerLeaseState(state, wantsKeys: false, to: .client(question.token, question.caller), at: now,
-                             into: &effects)
+            guard let lease = leadership.questions[number]?.lease else { return }
+            let state = LeaseState(lease: lease, remainingSeconds: remaining, grantedSeconds: granted)
+            leadership.questions[number]?.state = state
+            finishLeaseState(number, at: now, into: &effects)
         case .stateHash(let index, let hash):
             checks.comparison.take(hash, at: index, from: message.from)
         case .notLeader(let number):
@@ -529,7 +558,8 @@ extension Replica {
         case .stream(let stream):
             resumeWatches(on: stream, at: now, into: &effects)
         case .expiries: leaseDuties.isConfirmingExpiries = false
-        case .leaseKeys(_, let token, _): effects.answers.append((token, .failed(.timeout)))
+        // Its `LeaderQuestion` has a deadline of its own.
+        case .leaseKeys: break
         case .members(let token), .renew(_, .client(let token, _)), .leaseState(_, _, .client(let token, _)), .request(let token, _, _):
             effects.answers.append((token, .failed(.timeout)))
         case .renew(_, .peer(let peer, let number)), .leaseState(_, _, .peer(let peer, let number)):

@@ -199,8 +199,8 @@ extension Replica {
         case members(RequestToken)
         case renew(LeaseID, Asker)
         case leaseState(LeaseID, wantsKeys: Bool, Asker)
-        /// The leader has sent the time of a lease, and this member adds the keys.
-        case leaseKeys(LeaseState, RequestToken, Caller?)
+        /// This member adds the keys of a lease to the leader's answer to the `LeaderQuestion` with this number.
+        case leaseKeys(number: UInt64)
         /// A request whose token this member may not have heard of yet.
         case request(RequestToken, Request, Credential)
         /// A stream whose watchers wait for the same.
@@ -210,8 +210,7 @@ extension Replica {
         var clientToken: RequestToken? {
             switch self {
             case .members(let token), .renew(_, .client(let token, _)), .leaseState(_, _, .client(let token, _)), .request(let token, _, _): token
-            case .leaseKeys(_, let token, _): token
-            case .renew(_, .peer), .leaseState(_, _, .peer), .stream, .expiries: nil
+            case .renew(_, .peer), .leaseState(_, _, .peer), .leaseKeys, .stream, .expiries: nil
             }
         }
     }
@@ -233,6 +232,10 @@ extension Replica {
         var askedTerm = Term.zero
         /// Asked before the last look at those that wait.
         var isOld = false
+        /// The read that makes this member's keys current is under way.
+        var waitsForKeys = false
+        /// The leader's answer, if it has come before that read.
+        var state: LeaseState?
         var deadline: Instant
     }
 

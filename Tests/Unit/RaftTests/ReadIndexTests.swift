@@ -176,6 +176,32 @@ import Testing
         }
     }
 
+    private func answersAtOnce(_ single: Single, peer: UInt64, term: UInt64? = nil) -> Bool {
+        let sent = single.receive(.requestReadIndex(id: ReadID(5)), from: peer, term: term ?? single.term)
+        return sent.sent(to: peer).contains(.readIndexReply(id: ReadID(5), index: single.core.commit))
+    }
+
+    @Test func aFollowersReadNeedsNoRoundOnlyIfItMakesAQuorumWithTheLeader() {
+        let three = Single(learners: [4])
+        three.lead()
+        #expect(answersAtOnce(three, peer: 2))
+        #expect(!answersAtOnce(three, peer: 4), "a learner")
+        #expect(!answersAtOnce(three, peer: 9), "not a member")
+        #expect(!answersAtOnce(three, peer: 2, term: three.term + 1))
+        let four = Single(voters: [1, 2, 3, 4])
+        four.lead()
+        #expect(!answersAtOnce(four, peer: 2))
+    }
+
+    @Test func aFollowersReadWaitsForTheFirstCommitOfTheTerm() {
+        let single = Single()
+        single.waitForDeadline()
+        single.receive(.voteReply(granted: true, isPreVote: true, refusal: nil), from: 2, term: 1)
+        single.sync()
+        single.receive(.voteReply(granted: true, isPreVote: false, refusal: nil), from: 2, term: 1)
+        #expect(single.isLeader && !answersAtOnce(single, peer: 2))
+    }
+
     @Test func membersThatDoNotLeadRefuseQuestions() {
         let single = follower()
         #expect(single.receive(.requestReadIndex(id: ReadID(5)), from: 3, term: 1).sent(to: 3) == [.readIndexRefused(id: ReadID(5))])

@@ -48,6 +48,8 @@ final class SimulatedMembers {
     private let configureOne: (MemberID, inout ReplicaOptions) -> Void
     let cluster = ClusterID(0xc1)
     var lossPercent = 0
+    /// The time that each message takes. nil: a random time of up to 2 ms.
+    var oneWayDelay: TimeSpan?
     /// With `usesJobs`: how long each job and each side job takes.
     var jobTime = TimeSpan.milliseconds(1)
     var sideJobTime = TimeSpan.milliseconds(1)
@@ -281,7 +283,8 @@ final class SimulatedMembers {
             var reader = ByteReader(raw)
             return try! PeerMessage.decodeBody(&reader, from: message.from, to: message.to)
         }
-        schedule(.microseconds(Int64.random(in: 50...2000, using: &generator)), .turn(message.to, life: receiver.life, .peer(copy)))
+        let delay = oneWayDelay ?? .microseconds(Int64.random(in: 50...2000, using: &generator))
+        schedule(delay, .turn(message.to, life: receiver.life, .peer(copy)))
     }
 
     private func install(from: Host, to: Host) {
