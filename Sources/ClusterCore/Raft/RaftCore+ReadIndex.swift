@@ -121,6 +121,18 @@ extension RaftCore {
         return Quorum.result(in: configuration) { $0 == id || $0 == peer } == .won ? commit : nil
     }
 
+    /// Whether a quorum has answered a heartbeat that this leader sent within half an election timeout. Another leader
+    /// is then unlikely, but possible. Never use it for a linearizable read or a renewal.
+    package func wasRecentlyConfirmed(at now: Instant) -> Bool {
+        guard options.savesMessages, hasCommittedInTerm, lead.transfer == nil,
+            let oldest = lead.timedRounds.first(where: { now - $0.sentAt < options.electionTimeout / 2 })
+        else { return false }
+        let result = Quorum.result(in: configuration) { member in
+            member == id || lead.indexOfPeer(member).map { lead.peers[$0].ackedRound >= oldest.round } == true
+        }
+        return result == .won
+    }
+
     mutating func onRequestReadIndex(_ read: ReadID, from peer: MemberID, _ now: Instant, _ effects: inout [RaftEffect]) {
         guard role == .leader else { return send(.readIndexRefused(id: read), to: peer, &effects) }
         if let i = lead.indexOfPeer(peer) { lead.peers[i].lastHeard = now }

@@ -43,6 +43,11 @@ extension Replica {
             guard !auth.isRoot(caller) else { return ask(question, into: &effects) }
             ifMayRenew(lease, token, by: caller, at: now, into: &effects) { $0.ask(question, into: &$2) }
         case .leaseTimeToLive(let lease, let wantsKeys):
+            // The answer extends nothing, so it needs no round, as in etcd. A missing lease does: its holder gives up.
+            if leases.contains(lease), raft.wasRecentlyConfirmed(at: now) {
+                let question = Question.leaseState(lease, wantsKeys: wantsKeys, .client(token, caller))
+                return queue(question, readIndex: raft.commit, at: now)
+            }
             ask(LeaderQuestion(token: token, caller: caller, lease: lease, wantsKeys: wantsKeys, askedLeader: .none,
                                deadline: now + options.requestTimeout), into: &effects)
         case .leases:

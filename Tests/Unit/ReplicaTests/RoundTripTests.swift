@@ -64,4 +64,12 @@ import Testing
         isolateLeader()
         #expect(roundTrips(.leaseKeepAlive(lease), at: leader) == nil)
     }
+
+    @Test func aLeaderInContactReportsTheTimeOfAnExistingLeaseAtOnce() {
+        #expect(roundTrips(.leaseTimeToLive(lease, wantsKeys: true), at: leader) == 0)
+        #expect(roundTrips(.leaseTimeToLive(LeaseID(8), wantsKeys: false), at: leader) == 1)
+        isolateLeader()
+        cluster.run(for: .milliseconds(500))
+        #expect(roundTrips(.leaseTimeToLive(lease, wantsKeys: false), at: leader) == nil)
+    }
 }
