@@ -35,6 +35,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     var isBack: Bool
     let clock: any NodeClock
     let logger: Logger
+    private var warnings = ThrottledLog()
     let replica: Replica
     var effects = ReplicaEffects()
     private var timer: Scheduled<Void>?
@@ -296,6 +297,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
             default: break
             }
         }
+        for limit in effects.reachedLimits { warnings.warn("refusing requests: \(limit.rawValue)", to: logger) }
         effects.removeAll()
     }
 
@@ -313,6 +315,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
 
     private func take(_ note: ReplicaNote, at now: Instant, wall: WallTime, wallMicroseconds: Int64) {
         note.log(to: logger, term: replica.term)
+        if case .snapshotSent(let peer, succeeded: false) = note { logSnapshotPause(for: peer) }
         metrics.count(note, unixSeconds: wallMicroseconds / 1_000_000)
         publisher.take(
             note, term: replica.term, isLearner: replica.isLearner, at: now, wallMicroseconds: wallMicroseconds)
