@@ -5,8 +5,8 @@ import Synchronization
 /// The memory that a node's queues and buffers may take together. `DESIGN.md` lists them. The index of keys, the leases
 /// and the accounts are data, and are not in it.
 ///
-/// The member has a fixed amount, and clients share the rest as one pool. The budget only counts: each queue asks it, and
-/// waits if there is no room. Thread-safe.
+/// The member has a fixed amount, and clients share the rest as one pool. The budget only counts: each queue asks it,
+/// and waits if there is no room. Thread-safe.
 final class MemoryBudget: Sendable {
     enum Use: Int, CaseIterable {
         /// Responses that are being made, or wait for their clients.
@@ -80,8 +80,9 @@ final class MemoryBudget: Sendable {
         }
     }
 
-    /// A use of the pool may hold as much as it leaves free, so one kind of load cannot stop another. Requests that have
-    /// arrived cannot wait elsewhere, and may fill the pool. Each use has a minimum, so that a full pool can drain.
+    /// A use of the pool may hold as much as it leaves free, so one kind of load cannot stop another. Requests that
+    /// have arrived cannot wait elsewhere, and may fill the pool. Each use has a minimum, so that a full pool can
+    /// drain.
     func limit(_ use: Use) -> Int {
         guard use.isOfClients else { return ceilings[use.rawValue] }
         let available = poolBytes - (poolUsed.load(ordering: .sequentiallyConsistent) - used(use))

@@ -83,13 +83,15 @@ import Testing
     @Test func connectionsBeyondTheLimitAreClosedAndCountedOff() async throws {
         var bounds = ClientBounds()
         bounds.maxConnections = 2
-        try await TestBed.run(bounds: bounds) { bed in
+        let log = WrittenLog()
+        try await TestBed.run(bounds: bounds, logger: log.logger) { bed in
             let one = try await bed.client()
             let two = try await bed.client()
             #expect(await one.call(.status).status.code == .ok)
             #expect(await two.call(.status).status.code == .ok)
             let third = try await bed.client()
             #expect(await third.call(.status).status.code == .unavailable)
+            #expect(log.lines.contains { $0.contains("the limit of 2 client connections is reached") })
             await one.close()
             // The server hears of the end a little later than we do.
             let admitted = try await eventually {

@@ -91,7 +91,7 @@ import Testing
                 var served = 0
                 while !isOver.isSet {
                     #expect(await other.call(.range, rangeRequest("k1007")).status.code == .ok)
-                    let isMaking = loop.eventLoop.submit { !loop.flow.watched.values.allSatisfy(\.answers.isEmpty) }
+                    let isMaking = loop.eventLoop.submit { !loop.flow.answering.allSatisfy(\.answers.isEmpty) }
                     if try await isMaking.get() { served += 1 }
                 }
                 #expect(try PBRangeResponse(decoding: await answer.messages[0]).kvs.count == 120)

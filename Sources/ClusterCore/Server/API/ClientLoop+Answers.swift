@@ -86,7 +86,9 @@ extension ClientLoop {
     private func queue(_ read: PendingRead, _ place: Int, _ reader: any BackendReader) {
         guard let connection = calls[place].connection else { return close(place) }
         // A read can be asked again, so it waits without its snapshot.
-        guard read.appliedAt != nil || connection.answers.hasPlace else { return connection.putOff(place, until: .place) }
+        guard read.appliedAt != nil || connection.answers.hasPlace else {
+            return connection.putOff(place, until: .place)
+        }
         releaseOverlays(before: read)
         var work = LongAnswer.Work.read(read)
         if read.stepsToOpen <= ClientLoop.shortSteps {

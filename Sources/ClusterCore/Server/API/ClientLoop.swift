@@ -39,7 +39,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     var memory: Memory
     var flow = Flow()
     var writes = WriteQueue()
-    var limitLog = LimitLog()
+    var warnings = ThrottledLog()
     var deadlines = Deadlines()
     var connections: Connections
     var life = Life()

@@ -48,7 +48,8 @@ extension GRPCConnection {
     /// Whether it may get a message of a few MB that is made as a whole. Streams that are not read may hold its whole
     /// share. The others then advance by one write at a time.
     var takesWholeMessage: Bool {
-        let canWrite = isWritable && session.connectionSendRoom > 0 && countedBytes - answers.countedAtWrite < chunkBytes
+        let canWrite =
+            isWritable && session.connectionSendRoom > 0 && countedBytes - answers.countedAtWrite < chunkBytes
         return (answerRoom > 0 || canWrite) && loop.hasRoom(for: .answers, orQueues: self)
     }
 

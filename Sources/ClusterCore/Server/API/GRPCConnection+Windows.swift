@@ -53,7 +53,8 @@ extension GRPCConnection {
             recount()
         }
         guard session.isNarrow || heldRequestBytes > ClientLoop.lightBytes else { return }
-        let share = max(ClientLoop.lightBytes, min(loop.budget.share(.requests), loop.bounds.maxPartialRequestBytes / 4))
+        let share = max(
+            ClientLoop.lightBytes, min(loop.budget.share(.requests), loop.bounds.maxPartialRequestBytes / 4))
         if heldRequestBytes > share {
             session.setNarrow(true)
         } else if heldRequestBytes <= share / 2, requests.waiting.isEmpty {

@@ -3,8 +3,8 @@ import Replica
 
 /// The writes of one client loop that wait for room in the log, which would refuse them.
 ///
-/// Connections get equal numbers of bytes, so a small write passes the large ones of other clients. This is self-clocked
-/// fair queueing: a write's tag is the number of bytes at which it would be complete.
+/// Connections get equal numbers of bytes, so a small write passes the large ones of other clients. This is
+/// self-clocked fair queueing: a write's tag is the number of bytes at which it would be complete.
 struct WriteQueue {
     fileprivate struct Entry: Comparable {
         let tag: Int

@@ -2,21 +2,13 @@ import Logging
 import NIOCore
 import QuarterdeckWire
 
-/// The limits that the clients of one loop have met. Each message is logged at most once in `interval`.
-struct LimitLog {
-    static let interval = TimeAmount.seconds(10)
-    fileprivate var messages: [String: (next: NIODeadline, skipped: Int)] = [:]
-}
-
+// Each limit that a client meets is logged.
 extension ClientLoop {
     func logLimit(_ message: String, remote: @autoclosure () -> SocketAddress?, _ reason: @autoclosure () -> String) {
-        let (next, skipped) = limitLog.messages[message] ?? (.distantPast, 0)
-        guard time >= next else { return limitLog.messages[message] = (next, skipped + 1) }
-        limitLog.messages[message] = (time + LimitLog.interval, 0)
-        var metadata: Logger.Metadata = ["reason": "\(reason())"]
-        if let remote = remote() { metadata["remote"] = "\(remote)" }
-        if skipped > 0 { metadata["others-not-logged"] = "\(skipped)" }
-        logger.warning("\(message)", metadata: metadata)
+        func metadata() -> Logger.Metadata {
+            ["reason": reason(), "remote": remote()?.description].compactMapValues { $0.map { .string($0) } }
+        }
+        warnings.warn(message, to: logger, metadata: metadata())
     }
 
     /// Logs "too many requests", whether the budget or one of the member's queues was full.
