@@ -45,6 +45,8 @@ final class PeerTransport: @unchecked Sendable {
     static let maxStrangers = 64
     /// Time in which an incoming connection must bring a frame or a whole HTTP request. Set before `listen`.
     var firstFrameTimeout = TimeAmount.seconds(10)
+    /// Tests raise it, so that no timer makes a connection.
+    var minRetryDelay = TimeAmount.zero
 
     let identity: NodeIdentity
     let loop: any EventLoop
@@ -502,8 +504,8 @@ private final class PeerLink {
     /// The first frame came on a connection from the peer.
     func incomingOpened() {
         incoming += 1
-        // It has just started. The next retry may be half a second away, and a new cluster's first election waits for it.
-        if !wasSeen { connect() }
+        // It has just started. The next retry may be half a second away, and its election or its catch-up waits for it.
+        if incoming == 1 { connect() }
         wasSeen = true
     }
 
@@ -523,7 +525,7 @@ private final class PeerLink {
         guard transport.mayConnect else { return }
         let this = UncheckedBox(self)
         let transport = transport
-        retry = transport.loop.scheduleTask(in: retryDelay) {
+        retry = transport.loop.scheduleTask(in: max(retryDelay, transport.minRetryDelay)) {
             _ = transport
             this.value.connect()
         }
