@@ -177,3 +177,29 @@ func TestAFailedCallIsAFaultOnlyIfEtcdAnswersIt(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheClientsMemoryMustReturnToItsIdleValue(t *testing.T) {
+	memory := func(log, answers int) clientMemory {
+		const line = "quarterdeck_memory_part_used_bytes{use=%q} %d\n"
+		return parseClientMemory(fmt.Sprintf(line+line, "log", log, "answers", answers))
+	}
+	if err := memory(900, 10).check(memory(0, 10)); err != nil {
+		t.Error(err)
+	}
+	if memory(0, 11).check(memory(0, 10)) == nil {
+		t.Error("a leaked byte passed")
+	}
+}
+
+func TestEachLaggingWatcherMustGetTheLastWrite(t *testing.T) {
+	stream := laggingStream{member: &member{}}
+	for n := range stream.positions {
+		if stream.check(7) == nil {
+			t.Errorf("passed with only %d watchers up to date", n)
+		}
+		stream.positions[n].Store(7)
+	}
+	if err := stream.check(7); err != nil {
+		t.Error(err)
+	}
+}

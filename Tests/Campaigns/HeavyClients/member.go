@@ -131,20 +131,25 @@ func (m *member) status(ctx context.Context) (*pb.StatusResponse, error) {
 	return pb.NewMaintenanceClient(m.control).Status(ctx, &pb.StatusRequest{})
 }
 
-// metric is the sum of a metric over its labels. A counter that is not listed yet counts as 0.
-func (m *member) metric(name string) (int, error) {
+func (m *member) metrics() (string, error) {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 10 * time.Second}
 	response, err := client.Get("http://" + m.address + "/metrics")
 	if err != nil {
-		return 0, err
+		return "", err
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return 0, fmt.Errorf("/metrics: %s", response.Status)
+		return "", fmt.Errorf("/metrics: %s", response.Status)
 	}
 	text, err := io.ReadAll(response.Body)
+	return string(text), err
+}
+
+// metric is the sum of a metric over its labels. A counter that is not listed yet counts as 0.
+func (m *member) metric(name string) (int, error) {
+	text, err := m.metrics()
 	sum := 0.0
-	for _, line := range strings.Split(string(text), "\n") {
+	for _, line := range strings.Split(text, "\n") {
 		if strings.HasPrefix(line, name+"{") || strings.HasPrefix(line, name+" ") {
 			value, _ := strconv.ParseFloat(line[strings.LastIndex(line, " ")+1:], 64)
 			sum += value

@@ -186,6 +186,7 @@ func copyFolder(from, to string) error {
 // measure runs the small clients from before the neighbours' preparations until the cluster has caught up.
 func measure(ctx context.Context, c *cluster, p plan, v *verdict, r *result, yield func()) {
 	stopSampling := sampleMemory(c)
+	idle := idleMemory(c, v)
 	small, err := startSmallClients(ctx, c, p.small, v)
 	var from, to time.Time
 	if v.check(failedSetup, err) {
@@ -194,7 +195,7 @@ func measure(ctx context.Context, c *cluster, p plan, v *verdict, r *result, yie
 		}
 		from, to = play(ctx, p, r.actors, yield)
 		if v.suspects == nil {
-			checkAtRest(ctx, c, small, v)
+			checkAtRest(ctx, c, small, idle, v)
 		} else {
 			small.finishCalls()
 		}
@@ -267,7 +268,7 @@ func play(run context.Context, p plan, actors []*actor, yield func()) (from, to 
 }
 
 // checkAtRest heals the cluster and makes the checks that need it at rest.
-func checkAtRest(run context.Context, c *cluster, small *smallClients, v *verdict) {
+func checkAtRest(run context.Context, c *cluster, small *smallClients, idle []clientMemory, v *verdict) {
 	if v.hasFailed() || !v.check(failedSetup, c.heal()) {
 		return
 	}
@@ -276,13 +277,14 @@ func checkAtRest(run context.Context, c *cluster, small *smallClients, v *verdic
 	if _, err := catchUp(ctx, c, v); !v.check(noCatchUp, err) {
 		return
 	}
-	small.finishCalls()
+	if !checkQuiet(run, c, small, idle, v) {
+		return
+	}
 	ctx, cancel = context.WithTimeout(run, settleTimeout)
 	defer cancel()
 	// The second barrier follows the small writer's last put and the neighbours' last compaction.
 	revision, err := catchUp(ctx, c, v)
-	if v.check(noCatchUp, err) && v.check(lostLease, small.checkLease(ctx)) &&
-		v.check(wrongWatch, small.checkWatch(ctx)) && v.check(wrongHash, checkHashes(ctx, c, revision)) {
+	if v.check(noCatchUp, err) && v.check(wrongHash, checkHashes(ctx, c, revision)) {
 		// Hashing a large store can cause an election, too.
 		_, err = catchUp(ctx, c, v)
 		v.check(noCatchUp, err)

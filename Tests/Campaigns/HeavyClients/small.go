@@ -42,6 +42,8 @@ type smallClients struct {
 	writer, reader, watcher, holder *clientv3.Client
 	lease                           clientv3.LeaseID
 	stopCalls                       func()
+	stopStreams                     func()
+	lagging                         []*laggingStream
 	calls                           sync.WaitGroup
 
 	mutex        sync.Mutex
@@ -68,15 +70,26 @@ func startSmallClients(ctx context.Context, c *cluster, at placement, v *verdict
 	if err != nil {
 		return s, err
 	}
-	renewals, err := s.holder.KeepAlive(ctx, s.lease)
+	streaming, stopStreaming := context.WithCancel(ctx)
+	s.stopStreams = func() {
+		stopStreaming()
+		// The client keeps its stream of renewals open without a lease.
+		s.holder.Lease.Close()
+	}
+	renewals, err := s.holder.KeepAlive(streaming, s.lease)
 	if err != nil {
 		return s, err
 	}
-	go s.holdLease(ctx, renewals)
-	go s.follow(ctx, put.Header.Revision+1)
+	go s.holdLease(streaming, renewals)
+	go s.follow(streaming, put.Header.Revision+1)
 
 	var calling context.Context
 	calling, s.stopCalls = context.WithCancel(ctx)
+	for _, m := range c.roles[:spare] {
+		stream := &laggingStream{member: m}
+		s.lagging = append(s.lagging, stream)
+		go stream.read(streaming, calling, put.Header.Revision+1)
+	}
 	s.calls.Add(1)
 	go func() {
 		defer s.calls.Done()

@@ -11,17 +11,19 @@ import (
 type fault string
 
 const (
-	death       fault = "death"
-	election    fault = "election"
-	lostLease   fault = "lost lease"
-	wrongWatch  fault = "wrong watch"
-	staleRead   fault = "stale read"
-	noCatchUp   fault = "no catch-up"
-	wrongHash   fault = "different hashes"
-	overLimit   fault = "over the limit"
-	failedSetup fault = "failed setup"
-	failedCall  fault = "failed call that etcd answers"
-	notJudged   fault = "not judged"
+	death        fault = "death"
+	election     fault = "election"
+	lostLease    fault = "lost lease"
+	wrongWatch   fault = "wrong watch"
+	stalledWatch fault = "stalled watch"
+	heldMemory   fault = "memory not freed"
+	staleRead    fault = "stale read"
+	noCatchUp    fault = "no catch-up"
+	wrongHash    fault = "different hashes"
+	overLimit    fault = "over the limit"
+	failedSetup  fault = "failed setup"
+	failedCall   fault = "failed call that etcd answers"
+	notJudged    fault = "not judged"
 )
 
 type failure struct {

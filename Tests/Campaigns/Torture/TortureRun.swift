@@ -109,6 +109,12 @@ struct TortureRun: Sendable {
                 }
                 control.isStopped.store(true, ordering: .relaxed)
                 try await load.waitForAll()
+                // The quiet phase. The writes of `finish` would wake a watch that has stalled.
+                let owed = control.revision
+                if await !condition(withinSeconds: 30, { recorders.allSatisfy { $0.position.now >= owed } }) {
+                    let text = "30 s after the last write, watches are at \(recorders.map(\.position.now)) of \(owed)"
+                    history.report(Violation("watch-stuck", text))
+                }
                 let end = try await finish(cluster, history, everywhere)
                 watchesEnd.finish(at: end.0)
                 if await !condition(withinSeconds: 30, { recorders.allSatisfy { $0.position.now >= end.0 } }) {
