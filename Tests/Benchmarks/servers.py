@@ -52,11 +52,15 @@ def first_read_ms(port: int, deadline: float) -> float:
     return float("inf")
 
 class Cluster:
-    def __init__(self, command, nodes, tls=False):
-        """With `tls`, each node has a second port for clients, with a certificate that is made here."""
+    def __init__(self, command, nodes, tls=False, peer_routes=None):
+        """With `tls`, each node has a second port for clients, with a certificate that is made here.
+
+        `peer_routes` has each node's advertised peer port and the port that it listens on, if a proxy is between them.
+        """
         self.dir = tempfile.mkdtemp(prefix="benchmark-")
         ports = free_ports(3 * nodes)
         self.clients, peers, self.secure = ports[:nodes], ports[nodes:2 * nodes], ports[2 * nodes:]
+        peers, listening = zip(*peer_routes) if peer_routes else (peers, peers)
         if tls:
             certificate, key = f"{self.dir}/cert.pem", f"{self.dir}/key.pem"
             subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", key, "-out", certificate, "-days", "2",
@@ -68,7 +72,7 @@ class Cluster:
         for i in range(nodes):
             log = open(f"{self.dir}/n{i}.log", "w")
             self.processes.append(subprocess.Popen(command + [
-                "--name", f"n{i}", "--data-dir", f"{self.dir}/n{i}", "--listen-client-urls", urls(i), "--advertise-client-urls", urls(i), "--listen-peer-urls", f"http://127.0.0.1:{peers[i]}",
+                "--name", f"n{i}", "--data-dir", f"{self.dir}/n{i}", "--listen-client-urls", urls(i), "--advertise-client-urls", urls(i), "--listen-peer-urls", f"http://127.0.0.1:{listening[i]}",
                 "--initial-advertise-peer-urls", f"http://127.0.0.1:{peers[i]}", "--initial-cluster", initial, "--log-level", "error"],
                 stdout=log, stderr=log))
         deadline = time.time() + 30
@@ -84,6 +88,17 @@ class Cluster:
                     self.stop(); sys.exit(f"{command[0]}: not healthy after 30 s, logs in {self.dir}")
                 time.sleep(0.05)
         self.leader = next((i for i, p in enumerate(self.clients) if self.metric(i, "etcd_server_is_leader") == 1), 0)
+
+    def __enter__(self) -> "Cluster":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stop()
+
+    def restart(self, node: int) -> None:
+        """Starts a node whose process has ended, and does not wait for it."""
+        with open(f"{self.dir}/n{node}.log", "a") as log:
+            self.processes[node] = subprocess.Popen(self.processes[node].args, stdout=log, stderr=log)
 
     def metric(self, node, name):
         text = urllib.request.urlopen(f"http://127.0.0.1:{self.clients[node]}/metrics", timeout=10).read().decode()

@@ -1,4 +1,5 @@
-// The load of Tests/Benchmarks/go-client. It checks every answer, and prints the seconds that the calls took.
+// The loads of go-client and of `compare-etcd --delay`. They check every answer. Those in this file print the seconds
+// that their calls took.
 package main
 
 import (
@@ -10,8 +11,9 @@ import (
 	"io"
 	"log"
 	"os"
+	"regexp"
+	"runtime"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -31,6 +33,8 @@ var (
 	calls       = flag.Int("calls", 0, "the number of calls or connections")
 	leases      = flag.Int("leases", 0, "the number of leases to renew, with the IDs from 1 on")
 	certificate = flag.String("certificate", "", "the server's certificate")
+	rate        = flag.Int("rate", 1000, "the puts a second beside watchers")
+	roundTrip   = flag.Duration("round-trip", 0, "the delay that the proxy adds, both ways together")
 	curves      = map[string]tls.CurveID{"X25519": tls.X25519, "P-256": tls.CurveP256, "P-384": tls.CurveP384}
 	background  = context.Background()
 )
@@ -44,22 +48,8 @@ func must[Value any](value Value, err error) Value {
 
 // parallel runs the workers, which share the clients, and returns their time.
 func parallel(workers int, work func(worker int, client *clientv3.Client)) time.Duration {
-	clients := make([]*clientv3.Client, connections)
-	for index := range clients {
-		clients[index] = must(clientv3.New(clientv3.Config{Endpoints: []string{*endpoint}}))
-		must(clients[index].Get(background, "warm"))
-	}
-	var done sync.WaitGroup
-	start := time.Now()
-	for worker := 0; worker < workers; worker++ {
-		done.Add(1)
-		go func(worker int) {
-			defer done.Done()
-			work(worker, clients[worker%connections])
-		}(worker)
-	}
-	done.Wait()
-	return time.Since(start)
+	clients := connectMany(connections)
+	return timed(func() { together(workers, func(worker int) { work(worker, clients[worker%connections]) }) })
 }
 
 // transactions updates keys as Kubernetes does: each caller compares the revision of its key, and then puts it.
@@ -134,12 +124,30 @@ func handshakes(curve tls.CurveID) time.Duration {
 
 func main() {
 	flag.Parse()
-	loads := map[string]func() time.Duration{"transactions": transactions, "grants": grants, "renewals": renewals}
-	if curve, isCurve := curves[flag.Arg(0)]; isCurve {
-		fmt.Println(handshakes(curve).Seconds())
-	} else if load := loads[flag.Arg(0)]; load != nil {
-		fmt.Println(load().Seconds())
-	} else {
-		log.Fatalf("%q is not a load: use transactions, grants, renewals, X25519, P-256 or P-384", flag.Arg(0))
+	switch load := flag.Arg(0); load {
+	case "transactions":
+		fmt.Println(transactions().Seconds())
+	case "grants":
+		fmt.Println(grants().Seconds())
+	case "renewals":
+		fmt.Println(renewals().Seconds())
+	case "fill":
+		fmt.Println(fill().Seconds())
+	case "X25519", "P-256", "P-384":
+		fmt.Println(handshakes(curves[load]).Seconds())
+	case "rows":
+		printRows(must(regexp.Compile(flag.Arg(1))))
+	case "proxy":
+		// A goroutine in nanosleep keeps its processor for a while, and must not delay the others.
+		runtime.GOMAXPROCS(32)
+		proxy(flag.Args()[1:])
+	case "watch-burst", "watch-paced":
+		watchBurst(load == "watch-paced")
+	case "paused-reads":
+		pausedBurst(flag.Args()[1:], readTransaction)
+	case "paused-puts":
+		pausedBurst(flag.Args()[1:], mediumPut)
+	default:
+		log.Fatalf("%q is not a load: see main.go", load)
 	}
 }
