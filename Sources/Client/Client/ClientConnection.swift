@@ -112,6 +112,8 @@ final class ClientConnection: ChannelInboundHandler, GRPCClientDelegate {
         return receiver
     }
 
+    func limitMessages(of stream: StreamID, toBytes bytes: Int) { session.limitMessages(of: stream, toBytes: bytes) }
+
     func pause(_ stream: StreamID) { session.pause(stream) }
 
     func resume(_ stream: StreamID) {

@@ -75,6 +75,10 @@ final class StreamCall: CallReceiver {
         running.connection.send(running.stream, message, endsStream: endsStream)
     }
 
+    func limitMessages(toBytes bytes: Int) {
+        if let running { running.connection.limitMessages(of: running.stream, toBytes: bytes) }
+    }
+
     func pause() { if let running { running.connection.pause(running.stream) } }
     func resume() { if let running { running.connection.resume(running.stream) } }
 

@@ -138,6 +138,11 @@ final class Watcher: StreamSource, @unchecked Sendable {
     private var failures = 0
     /// Events of an answer whose last piece has not come: those of one revision, perhaps not all.
     private var pieces: [WatchEvent] = []
+    /// Set after a message was too large. etcd measures a whole fragment again for each event that it adds, so
+    /// fragments of 100,000 small events cost it most of a minute.
+    private var wantsFragments = false
+    /// Bounds the memory of a watch that is behind: etcd sends up to 1,000 revisions in one message.
+    private static let maxWholeBytes = 64 << 20
     /// The server answers requests for progress once it has sent what is due. See `ProgressProbe`.
     private var trustsAnswers = false
     /// Refusals that were not believed, since the last creation.
@@ -174,7 +179,10 @@ final class Watcher: StreamSource, @unchecked Sendable {
         pieces.removeAll()
         trustsAnswers = false
         cursor.connect()
-        call.onOpen = { [unowned self] in $0.send(encodedCreate()) }
+        call.onOpen = { [unowned self] in
+            if !wantsFragments { $0.limitMessages(toBytes: Watcher.maxWholeBytes) }
+            $0.send(encodedCreate())
+        }
         call.onMessage = { [unowned self] in received($0) }
         // Strong: the watcher lives as long as its call, even if the reader only holds an iterator.
         call.onEnd = { [self] in ended($0) }
@@ -221,6 +229,10 @@ final class Watcher: StreamSource, @unchecked Sendable {
         switch error {
         case .closed, .configuration: return fail(error!)
         case .service(let service):
+            if service.code == .resourceExhausted, service.message.contains("larger than max"), !wantsFragments {
+                wantsFragments = true
+                return tryAgain()
+            }
             if meet(service, token, hadOldToken) { return }
             guard service.isAccidentOfStream else { return fail(.service(service)) }
         default: break
@@ -282,7 +294,7 @@ final class Watcher: StreamSource, @unchecked Sendable {
             if query.skipsDeletes { filters.append(1) }
             w.writeField(5, filters)
             w.writeField(6, query.wantsPrevious)
-            w.writeField(8, true)
+            w.writeField(8, wantsFragments)
         }
         return writer.bytes
     }

@@ -127,6 +127,9 @@ public final class GRPCClientSession: HTTP2Session {
     /// is already under way (at most one stream window) still arrives.
     public func pause(_ stream: StreamID) { calls[stream]?.isPaused = true }
 
+    /// Lowers `maxReceiveMessageBytes` for one call.
+    package func limitMessages(of stream: StreamID, toBytes bytes: Int) { calls[stream]?.maxMessageBytes = bytes }
+
     /// Gives the window back again, with what piled up meanwhile.
     public func resume(_ stream: StreamID) {
         guard let call = calls[stream], call.isPaused else { return }
@@ -307,12 +310,13 @@ public final class GRPCClientSession: HTTP2Session {
         // What is not a gRPC answer (a proxy's error page, say) is not parsed.
         guard call.httpStatus == 200, call.isGRPC else { return }
         var offset = 0
+        let limit = min(maxReceiveMessageBytes, call.maxMessageBytes)
         while !call.isOver(in: self) {
             if let portions, let next = call.input.portion(bytes, &offset, leastBytes: portions.leastBytes) {
                 portions.receive(next.bytes, next.missing, stream)
                 continue
             }
-            switch call.input.step(bytes, &offset, limit: maxReceiveMessageBytes) {
+            switch call.input.step(bytes, &offset, limit: limit) {
             case .needsMore: return
             case .lent(let range):
                 delegate.session(self, received: UnsafeRawBufferPointer(rebasing: bytes[range]), on: stream)
@@ -322,7 +326,7 @@ public final class GRPCClientSession: HTTP2Session {
             case .fault(let fault):
                 let status = switch fault {
                 case .tooLarge(let size):
-                    CallStatus(.resourceExhausted, "grpc: received message larger than max (\(size) vs. \(maxReceiveMessageBytes))")
+                    CallStatus(.resourceExhausted, "grpc: received message larger than max (\(size) vs. \(limit))")
                 case .compressed: CallStatus(.internal, "grpc: compressed flag set with identity or empty encoding")
                 case .badFlag(let flag): CallStatus(.internal, "grpc: received unexpected payload format \(flag)")
                 }
@@ -368,6 +372,7 @@ private final class ClientCall {
     var input = MessageAssembler()
     var output = OutputQueue()
     var isPaused = false
+    var maxMessageBytes = Int.max
     /// Bytes of window kept back while paused.
     var unconsumed = 0
     var isDeferred = false

@@ -103,6 +103,28 @@ import Testing
         #expect(starts.withLockedValue { $0 } == [7, 7])
     }
 
+    @Test func fragmentsAreRequestedOnlyAfterAMessageWasTooLarge() async throws {
+        let asked = NIOLockedValueBox<[Bool]>([])
+        let server = ScriptedServer()
+        server.onWatch = { connection, stream, request, _ in
+            asked.withLockedValue { $0.append(request.fragment) }
+            connection.send(stream, watchCreated(6))
+            let events = ["a", "b"].map { putEvent(String(repeating: $0, count: 600), 7) }
+            guard request.fragment else { return connection.send(stream, watchEvents(events, at: 7)) }
+            connection.send(stream, watchEvents([events[0]], at: 7, fragment: true))
+            connection.send(stream, watchEvents([events[1]], at: 7))
+        }
+        try await server.start()
+        var configuration = quick(server.endpoint)
+        configuration.maximumAnswerBytes = 1_000
+        let client = try EtcdClient(configuration: configuration)
+        var iterator = client.watch(prefix: "").makeAsyncIterator()
+        #expect(try await iterator.next()?.events.count == 2)
+        #expect(asked.withLockedValue { $0 } == [false, true])
+        await client.close()
+        try await server.stop()
+    }
+
     @Test func compactionIsATypedEnd() async throws {
         try await run({ server in
             server.onWatch = { connection, stream, _, _ in
