@@ -89,7 +89,8 @@ extension EtcdClient {
 
     private func lock(_ name: String, lease: LeaseID, until end: ContinuousClock.Instant, options: CallOptions) async throws -> [UInt8] {
         // The keys of those who have the lock or wait for it, the first of which has it. The lease is part of a key's name.
-        let queue = RangeQuery(.prefix(Key(name + "/")), limit: 2, keysOnly: true)
+        // etcd 3.7 omits the leases from a keys-only response.
+        let queue = RangeQuery(.prefix(Key(name + "/")), limit: 2)
         func isTaken() async throws -> Bool { try await range(queue).kvs.contains { $0.lease != lease } }
         let rest = end - ContinuousClock.now
         if rest <= .zero, try await isTaken() { throw Taken() }

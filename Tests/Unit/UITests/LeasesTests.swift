@@ -84,6 +84,13 @@ import Testing
         #expect(lines.contains { $0.split(separator: " ").suffix(8) == ["30", "s", "7", "8", "every", "10", "s", "1"] }, "7 leases, 8 keys, 1 lease that is not renewed any more")
     }
 
+    @Test func aScanOfSomeKeysDoesNotSpeakForAll() {
+        var session = Self.play(.refused)
+        let source = LeaseList.Source.keys(scanned: 12, isComplete: false, refusal: "permission denied")
+        session.tell(.leases(.list(LeaseList(ids: [], count: 0, source: source))))
+        #expect(session.screen.contains("No lease on the 12 keys read"))
+    }
+
     // MARK: What it costs the cluster
 
     @Test func ofManyLeasesOnlyWhatIsSeenIsAsked() {

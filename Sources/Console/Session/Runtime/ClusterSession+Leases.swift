@@ -12,6 +12,7 @@ extension ClusterSession {
     private static let questionWidth = 8
     /// The number of keys that are searched for leases if the list of all leases is refused.
     private static let scanLimit: Int64 = 20_000
+    private static let scanBytes = 32 << 20
     /// The limit for the values that are kept to undo a revocation.
     private static let undoBytes = 64 << 20
     /// The number of keys in one transaction, which may have 128 operations: without values, and with values, which may be large.
@@ -69,11 +70,15 @@ extension ClusterSession {
             let (found, scanned, isComplete) = try await scope.within { access in
                 var found: Set<LeaseID> = []
                 var scanned: Int64 = 0
+                var bytes = 0
                 for part in access.parts(from: Key([]), to: nil) {
-                    for try await page in self.client.pages(RangeQuery(part.range, isSerializable: true, keysOnly: true), pageSize: 1_000) {
+                    // etcd 3.7 omits the leases from a keys-only response.
+                    let query = RangeQuery(part.range, isSerializable: true)
+                    for try await page in self.client.pages(query, pageSize: 100) {
+                        bytes += page.kvs.reduce(0) { $0 + $1.value.count }
                         for kv in page.kvs where kv.lease != .none { found.insert(kv.lease) }
                         scanned += Int64(page.kvs.count)
-                        if scanned >= Self.scanLimit { return (found, scanned, false) }
+                        if scanned >= Self.scanLimit || bytes >= Self.scanBytes { return (found, scanned, false) }
                     }
                 }
                 return (found, scanned, true)

@@ -162,8 +162,10 @@ extension KeysScreen {
     /// Aligned at the right. The value's panel has the same facts of the selected key.
     private func keyFacts(_ summary: KeySummary, _ row: KeyRow?, columns: Int) -> [Span] {
         var spans: [Span] = []
-        if summary.lease != 0 {
-            spans.append(Span(" ◷" + (leaseLeft(summary.lease).map { " " + LeaseText.age($0) } ?? ""), .learner))
+        // etcd 3.7 omits the leases from a keys-only response. The read of the value has them.
+        let read = state.listed[summary.key]?.key
+        if case let lease = read?.modRevision == summary.modRevision ? read?.lease ?? 0 : summary.lease, lease != 0 {
+            spans.append(Span(" ◷" + (leaseLeft(lease).map { " " + LeaseText.age($0) } ?? ""), .learner))
         }
         if let row, columns >= Self.wideTree { spans.insert(ageSpan(row), at: 0) }
         if state.search?.isBySize == true {

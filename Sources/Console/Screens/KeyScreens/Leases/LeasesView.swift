@@ -12,6 +12,10 @@ extension LeasesScreen {
             let silence = fact.silentSeconds(at: now).map { ", not renewed for \(LeaseText.age($0))" } ?? ""
             return Sentence(.warning, "Lease …\(LeaseText.short(id)) ends in \(left) s\(silence). \(keys).", "A lease ends in \(left) s. \(keys).", "\(keys) in \(left) s")
         }
+        if list.count == 0, case .keys(let scanned, _, _) = list.source {
+            let read = Format.plural(scanned, "key")
+            return Sentence(.neutral, "No lease on the \(read) read. This user may not list leases.", "No lease found.")
+        }
         if list.count == 0 { return Sentence(.neutral, "No key has a lease, so none is deleted by itself.", "No leases.") }
         if list.count == 1, let id = list.ids.first, state.facts[id]?.isGone == true { return Sentence(.neutral, "The only lease has ended.") }
         let count = "\(Format.plural(Int64(list.count), "lease"))."
