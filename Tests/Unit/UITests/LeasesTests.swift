@@ -132,9 +132,19 @@ import Testing
         #expect(session.model.leases.facts[lease]!.intervalSeconds.map { (9...21).contains($0) } == true)
     }
 
+    /// On a busy machine, the next read comes late.
+    @Test(arguments: [3_000, 12_000, 40_000]) func anOldSampleAccusesNoLease(milliseconds: Int64) {
+        var session = Self.play(.few)
+        session.wait(20_000)
+        var model = session.model
+        _ = update(&model, .tick, at: model.now.advanced(byMilliseconds: milliseconds))
+        let rows = view(model).lines.filter { $0.contains("/svc/api/") }
+        #expect(rows.count >= 6 && !rows.contains { $0.contains("silent ") || $0.contains(" 0 s  ") }, "\(rows)")
+    }
+
     @Test func theOneThatWentSilentIsNamedAndOthersAreNot() {
         let session = Self.play(.few)
-        let silent = session.model.leases.rows.filter { id in session.model.leases.facts[id].map { session.model.leases.isSilent($0, at: session.model.now) } ?? false }
+        let silent = session.model.leases.rows.filter { id in session.model.leases.facts[id].map { session.model.leases.isSilent($0) } ?? false }
         #expect(silent == [session.cluster.entry(Key("/locks/build/7a31"))!.summary.lease])
         #expect(session.screen.contains("silent 2") && session.screen.contains("2 keys will be deleted"))
     }
@@ -148,7 +158,7 @@ import Testing
             return LeaseReading(id: LeaseID(Int64(id)), state: LeaseState(id: LeaseID(Int64(id)), grantedSeconds: 3_600, leftSeconds: left, sampledAt: now))
         }
         state.hear(readings, at: now)
-        #expect(state.facts.values.allSatisfy { !state.isSilent($0, at: now) })
+        #expect(state.facts.values.allSatisfy { !state.isSilent($0) })
     }
 
     @Test(arguments: ["0", "a2", "694d", "694d71ddacfda2", "694d71ddacfda200", "ff", "zz", "A2"])

@@ -267,6 +267,7 @@ package struct KeysScreen: Screen {
         if let due = state.previewDue, due <= now { loadPreview() }
         if let due = state.search?.askAt, due <= now { runSearch() }
         if let due = state.retry.due, due <= now { retry() }
+        refreshLease()
     }
 
     package var due: Moment? {

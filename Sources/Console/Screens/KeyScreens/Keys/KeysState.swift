@@ -84,6 +84,8 @@ package struct KeysState: Hashable, Sendable {
     var deletedInputCount = 0
     /// The value of the selected row is asked for when the selection has rested.
     var previewDue: Moment?
+    /// The last request for a lease.
+    var leaseAskedAt: [LeaseID: Moment] = [:]
 
     static let restMilliseconds: Int64 = 40
 

@@ -185,7 +185,7 @@ extension KeysScreen {
 
     func leaseLeft(_ id: LeaseID) -> Int64? {
         guard let lease = leases.first(where: { $0.id == id }), lease.leftSeconds >= 0 else { return nil }
-        return max(0, lease.leftSeconds - (now - lease.sampledAt) / 1_000)
+        return lease.secondsLeft(at: now)
     }
 
     private func name(_ row: KeyRow) -> String {

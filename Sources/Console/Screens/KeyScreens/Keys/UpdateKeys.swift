@@ -241,10 +241,19 @@ extension KeysScreen {
             state.directory?.receive([preview])
         }
         if state.point == .now { state.editor?.heard([KeyChange(summary: value.summary, isDelete: false)]) }
-        if value.summary.lease != 0, leases.first(where: { $0.id == value.summary.lease }).map({ now - $0.sampledAt > 5_000 }) ?? true {
-            ask(.loadLease(value.summary.lease))
-        }
+        refreshLease()
         if state.history.key != key || state.history.versions.first?.revision != value.summary.modRevision { loadHistory() }
+    }
+
+    /// Reads the lease of the selected key again before its sample runs out.
+    mutating func refreshLease() {
+        guard let id = state.value.current?.lease, id != 0, case .revision = state.point else { return }
+        let known = leases.first { $0.id == id }
+        let interval = known.map { $0.leftSeconds < 0 ? 60_000 : min(5_000, $0.halfLifeMilliseconds) } ?? 5_000
+        let last = [known?.sampledAt, state.leaseAskedAt[id]].compactMap(\.self).max()
+        guard last.map({ abs(now - $0) >= interval }) ?? true else { return }
+        state.leaseAskedAt = [id: now]
+        ask(.loadLease(id))
     }
 
     private mutating func loadHistory() {

@@ -16,7 +16,7 @@ package struct LeaseFacts: Hashable, Sendable {
 
     package var isGone: Bool { state.map { $0.leftSeconds < 0 } ?? false }
 
-    func leftSeconds(at now: Moment) -> Int64? { state.map { max(0, $0.leftSeconds - max(0, now - $0.sampledAt) / 1_000) } }
+    func leftSeconds(at now: Moment) -> Int64? { state?.secondsLeft(at: now) }
 
     /// Since it was granted or renewed. A new leader starts the time of all leases anew, which looks the same.
     func silentSeconds(at now: Moment) -> Int64? { renewedAt.map { max(0, now - $0) / 1_000 } }
@@ -43,6 +43,17 @@ package struct LeaseFacts: Hashable, Sendable {
             keysAt = now
         }
     }
+}
+
+extension LeaseState {
+    /// Counts down from the sample. nil: the sample has run out, and only another read can show whether the lease has.
+    func secondsLeft(at now: Moment) -> Int64? {
+        let age = max(0, now - sampledAt) / 1_000
+        return age == 0 || age < leftSeconds ? max(0, leftSeconds - age) : nil
+    }
+
+    /// A read after this time comes before the sample runs out.
+    var halfLifeMilliseconds: Int64 { max(1_000, 500 * min(leftSeconds, 3_600)) }
 }
 
 enum LeaseOrder: Hashable, Sendable, CaseIterable {
@@ -161,9 +172,11 @@ package struct LeasesState: Hashable, Sendable {
         return max(usual, granted / 3)
     }
 
-    /// It was not renewed for longer than it used to be, or than others of its kind are.
-    func isSilent(_ fact: LeaseFacts, at now: Moment) -> Bool {
-        guard let silent = fact.silentSeconds(at: now), let expected = expectedSeconds(fact) else { return false }
+    /// It was not renewed for longer than it used to be, or than others of its kind are. The time since the last
+    /// read does not count: its client may have renewed it meanwhile.
+    func isSilent(_ fact: LeaseFacts) -> Bool {
+        guard let at = fact.state?.sampledAt else { return false }
+        guard let silent = fact.silentSeconds(at: at), let expected = expectedSeconds(fact) else { return false }
         return silent > expected * 3 / 2 + 1
     }
 }

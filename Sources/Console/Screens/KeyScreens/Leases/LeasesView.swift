@@ -20,7 +20,7 @@ extension LeasesScreen {
         if list.count == 1, let id = list.ids.first, state.facts[id]?.isGone == true { return Sentence(.neutral, "The only lease has ended.") }
         let count = "\(Format.plural(Int64(list.count), "lease"))."
         guard state.order == .ends, !state.leases.isFiltered,
-            let next = state.rows.first(where: { state.facts[$0]?.isGone != true }).flatMap({ state.facts[$0]?.leftSeconds(at: now) })
+            let next = soonestEnd
         else {
             return Sentence(.neutral, count)
         }
@@ -28,10 +28,16 @@ extension LeasesScreen {
             .neutral, "\(count) The next one ends in \(LeaseText.seconds(next)) unless its client renews it.", "\(count) The next one ends in \(LeaseText.seconds(next)).", count)
     }
 
+    /// The rows were sorted when the list was read, and leases have been renewed since then.
+    private var soonestEnd: Int64? {
+        let first = state.rows.prefix(max(1, state.leases.visible)).compactMap { state.facts[$0] }
+        return first.filter { !$0.isGone }.compactMap { $0.leftSeconds(at: now) }.min()
+    }
+
     /// The first visible lease that ends within seconds, and should have been renewed.
     private var endangered: (id: LeaseID, leftSeconds: Int64)? {
         for id in state.rows.dropFirst(state.leases.top).prefix(state.leases.visible) {
-            guard let fact = state.facts[id], !fact.isGone, state.isSilent(fact, at: now), let left = fact.leftSeconds(at: now), left < 10 else { continue }
+            guard let fact = state.facts[id], !fact.isGone, state.isSilent(fact), let left = fact.leftSeconds(at: now), left < 10 else { continue }
             return (id, left)
         }
         return nil
@@ -97,7 +103,7 @@ extension LeasesScreen {
             guard let fact = state.facts[id] else { return .text("…", slot) }
             return text(fact).map { .text($0.0, $0.1) } ?? .text(fact.failure == nil ? "…" : "?", slot)
         }
-        func urgency(_ fact: LeaseFacts) -> Slot? { state.isSilent(fact, at: now) ? fact.leftSeconds(at: now) ?? 0 < 10 ? .bad : .warn : nil }
+        func urgency(_ fact: LeaseFacts) -> Slot? { state.isSilent(fact) ? fact.leftSeconds(at: now) ?? 0 < 10 ? .bad : .warn : nil }
         let idWidth = room >= 100 ? 16 : 8
         var columns: [Column<LeaseID>] = [
             Column("LEASE", idWidth, rank: 0) { .text(String(EtcdctlText.lease($0).leftPadded(16).suffix(idWidth)), state.facts[$0] == nil ? .dim : .text) },
@@ -169,7 +175,7 @@ extension LeasesScreen {
             var group = groups[granted] ?? Group(seconds: granted)
             group.leases += 1
             group.keys += fact.keys?.count ?? 0
-            if state.isSilent(fact, at: now) { group.silent += 1 }
+            if state.isSilent(fact) { group.silent += 1 }
             group.renewedEvery = state.expectedSeconds(fact) ?? group.renewedEvery
             groups[granted] = group
         }
@@ -198,9 +204,9 @@ extension LeasesScreen {
             return [[Span(state.facts[id]?.failure ?? "asking…", state.facts[id]?.failure == nil ? .faint : .bad)]]
         }
         if fact.isGone { return [[Span("this lease has ended", .warn)], [Span("its keys are deleted", .dim)]] }
-        let left = fact.leftSeconds(at: now) ?? 0
-        let isSilent = state.isSilent(fact, at: now)
-        var lines: [[Span]] = [[Span("\(LeaseText.seconds(left)) left", isSilent ? .warn : .text, .bold), Span(" of \(LeaseText.seconds(lease.grantedSeconds))", .dim)]]
+        let left = fact.leftSeconds(at: now).map(LeaseText.seconds) ?? "…"
+        let isSilent = state.isSilent(fact)
+        var lines: [[Span]] = [[Span("\(left) left", isSilent ? .warn : .text, .bold), Span(" of \(LeaseText.seconds(lease.grantedSeconds))", .dim)]]
         if state.renewing.contains(id) {
             lines.append([Span("renewed by this console", .accent)])
         } else if let silent = fact.silentSeconds(at: now) {

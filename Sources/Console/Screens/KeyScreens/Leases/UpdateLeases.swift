@@ -63,8 +63,9 @@ extension LeasesScreen {
             let wait = place == selection ? Self.selectedMilliseconds : first..<end ~= place ? Self.visibleMilliseconds : Self.nearMilliseconds
             guard let fact = state.facts[id] else { return (id, Moment(milliseconds: 0)) }
             var due = fact.heardAt.advanced(byMilliseconds: fact.isGone ? Self.nearMilliseconds : wait)
-            // Whether it was renewed shows when it should end.
-            if !fact.isGone, let end = fact.endsAt { due = min(due, max(end, fact.heardAt.advanced(byMilliseconds: 1_000))) }
+            if !fact.isGone, let lease = fact.state {
+                due = min(due, fact.heardAt.advanced(byMilliseconds: lease.halfLifeMilliseconds))
+            }
             return (id, due)
         }
     }
