@@ -84,6 +84,24 @@ extension Integration.StoredDataTests {
         for name in ["n1", "n2", "n3"] { try await run(quarterdeck, "check", directory + "/" + name, in: scratch) }
     }
 
+    @Test func aPlaygroundWithALayoutOpensWhole() async throws {
+        let scratch = try Scratch()
+        let file = Checkout.fixtures + "/StoredData/playground-d0e494ca.tar.xz"
+        try await run("tar", "-xJf", file, "-C", scratch.path, in: scratch)
+        let script = """
+            for port in 21700 21710 21720 21730 21740; do
+                export ETCDCTL_ENDPOINTS=127.0.0.1:$port
+                etcdctl --command-timeout 60s get '' --prefix --count-only -w fields | grep -E 'Revision|Count'
+                etcdctl endpoint hashkv -w fields | grep '"Hash"'
+            done
+            """
+        try await eventually("the members' ports are free") { (21_700...21_742).allSatisfy(LoopbackPort.isFree) }
+        let (status, process) = try await scratch.runQuarterdeck(
+            ["playground", "--data-dir", scratch.file("playground"), "--", "sh", "-ec", script])
+        let members = String(repeating: "\"Revision\" : 31\n\"Count\" : 30\n\"Hash\" : 48177504\n", count: 5)
+        #expect(status == 0 && process.output == members, "\(process.output)\(process.errors)")
+    }
+
     private func run(_ command: String..., in scratch: Scratch) async throws {
         let process = try ChildProcess(command, in: scratch)
         try await eventually("the end of \(command)", seconds: 120) { process.status != nil }

@@ -36,6 +36,20 @@ import Testing
         #expect(lists[2].contains { $0.hasPrefix("WARN ") })
     }
 
+    @Test func aRecordersDirectoryOfFormat4HasItsCause() throws {
+        let document = try lastIncident(of: RecordingFolder(path: place + "/recorder-d0e494ca").history())
+        #expect(document.cause == "process-ended" && document.member == "n3")
+    }
+
+    @Test func aRecordingHasItsFrames() throws {
+        let path = place + "/recording-d0e494ca.rec"
+        let recording = try Recording(path: path)
+        let events = try recording.events()
+        #expect(events.count == recording.lines.count)
+        #expect(events.contains { if case .frames = $0.event { true } else { false } })
+        #expect(try lastIncident(of: RecordingScan(path: path).history()).summary.contains("n2 replaced n3"))
+    }
+
     @Test func theRecordingOfATestHasItsClients() throws {
         let recording = try Recording(path: place + "/test-23e62f2e.gz")
         let events = try recording.events()
