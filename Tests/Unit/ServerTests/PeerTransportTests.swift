@@ -127,6 +127,22 @@ import Testing
         try await bed.end()
     }
 
+    @Test func restartedPeerIsDialledWhenItConnects() async throws {
+        let bed = try await Bed()
+        let transport = bed.transport
+        try await transport.loop.submit { transport.minRetryDelay = .hours(1) }.get()
+        let incoming = try await bed.connectAsPeer()
+        try await bed.listener!.close().get()
+        bed.resetAccepted()
+        try await eventually("the loss") { bed.lost > 0 }
+        try await incoming.close().get()
+        try await eventually("the refusal") { bed.gone > 0 }
+        try await bed.listen()
+        _ = try await bed.connectAsPeer()
+        try await bed.isConnected(2)
+        try await bed.end()
+    }
+
     @Test func connectionThatBreaksAndIsMadeAgainIsNoEnd() async throws {
         let bed = try await Bed()
         for round in 1...5 {
