@@ -22,6 +22,8 @@ public struct WatchQuery: Hashable, Sendable {
     public var reportsMemberBehind = false
     /// Report when no member has the watch for a while, and when one has it again.
     var reportsConnection = false
+    /// Report each time that a member takes the watch: see `WatchBatch.isAccepted`.
+    package var reportsAcceptance = false
     /// Set what is not among the parameters afterwards.
     public init(_ range: KeyRange, startRevision: Revision = .zero, wantsPrevious: Bool = false, wantsProgress: Bool = false) {
         self.range = range
@@ -70,6 +72,8 @@ public struct WatchBatch: Hashable, Sendable {
     /// `WatchQuery.reportsMemberBehind`. A member that lags catches up. A restored cluster uses its revisions again,
     /// and the watch misses those changes. The revision of a linearizable read shows which it is.
     public internal(set) var isMemberBehind = false
+    /// The member in `header` has taken the watch. The batch has no events, and is not a progress report.
+    package internal(set) var isAccepted = false
 }
 
 /// The changes of a range of keys, each exactly once and in order, for as long as somebody reads.
@@ -323,6 +327,9 @@ final class Watcher: StreamSource, @unchecked Sendable {
         if query.reportsMemberBehind, answer.header.revision != .zero, answer.header.revision < cursor.reported {
             let news = WatchBatch(header: answer.header, events: [], nextRevision: cursor.resume, isMemberBehind: true)
             push(news, bytes: 0)
+        }
+        if query.reportsAcceptance {
+            push(WatchBatch(header: answer.header, events: [], nextRevision: cursor.resume, isAccepted: true), bytes: 0)
         }
         if isOutageReported { report(isConnected: true) }
         started.succeed(answer.header.revision)

@@ -189,6 +189,8 @@ public enum DataEvent: Sendable {
     case access(KeyAccess)
     /// The stream of changes missed some (it started late, or its revision was compacted). Listed keys have to be read again.
     case keysStale
+    /// The store was restored or replaced, and is at this revision. The earlier revisions mean nothing in it.
+    case newHistory(reason: String, revision: Revision)
     case watch(WatchID, WatchUpdate)
     case clusters(ClusterNews)
     /// Sent whenever the alerts change.

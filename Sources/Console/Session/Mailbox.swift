@@ -17,6 +17,7 @@ package final class Mailbox: Sendable {
     }
 
     private let state = Mutex(State())
+    private let takenHistories = Atomic(0)
     private let taps = Mutex<[(name: String, listener: @Sendable (DataEvent) -> Void)]>([])
     private let subscribers = Mutex<[@Sendable (SessionNews) -> Void]>([])
     /// Readable while posts are waiting.
@@ -76,6 +77,8 @@ package final class Mailbox: Sendable {
                 }
                 state.clusterIndex = state.events.count
             }
+            // A later state must not take the place of one before this event.
+            if case .newHistory = event { state.clusterIndex = nil }
             if case .watch(_, .events(let events)) = event {
                 state.weightBytes = events.reduce(state.weightBytes) { $0 + $1.weightBytes }
             }
@@ -86,12 +89,16 @@ package final class Mailbox: Sendable {
         if mustWake { wake() }
     }
 
+    /// The `HistoryGuard.number` that the console's thread knows of.
+    var shownHistory: Int { takenHistories.load(ordering: .relaxed) }
+
     /// All posts since the last call, in order.
     package func take() -> [DataEvent] {
         var buffer = (UInt64(0), UInt64(0))
         _ = withUnsafeMutableBytes(of: &buffer) { read(descriptor, $0.baseAddress, $0.count) }
         return state.withLock { state in
             defer { state = State() }
+            for case .newHistory in state.events { takenHistories.add(1, ordering: .relaxed) }
             return state.events
         }
     }

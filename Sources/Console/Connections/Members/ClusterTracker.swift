@@ -50,6 +50,8 @@ package struct ClusterTracker: Sendable {
         case event(ClusterEvent.Kind)
         case outage(OutageNews)
         case revision(Revision)
+        /// The store was restored or replaced, and is at this revision.
+        case newHistory(Revision)
     }
 
     package private(set) var state: ClusterState
@@ -145,6 +147,9 @@ package struct ClusterTracker: Sendable {
         case .event(let kind): note(kind, at: now)
         case .outage(let news): receive(news)
         case .revision(let revision): sawRevision(revision)
+        case .newHistory(let revision):
+            (state.revision, state.compactRevision, state.keyCount) = (nil, nil, nil)
+            sawRevision(revision)
         }
     }
 

@@ -24,6 +24,11 @@ extension Observer {
 
     mutating func takeStatus(_ outcome: Outcome<MemberStatus>, from endpoint: Endpoint) {
         let isForeign = outcome.value.map { contact.identity.isForeign($0.header) } ?? false
+        if let status = outcome.value, status.leader == status.header.memberID,
+            !isForeign || directory.given.contains(endpoint)
+        {
+            output.leaderHeader = status.header
+        }
         directory.setStatus(outcome, at: endpoint, isForeign: isForeign, askedAt: schedule.askedAt(.status(endpoint)))
         reportVisit(at: endpoint)
         updateConnection(hasHeard: directory[endpoint].map { $0.silence == nil } ?? false)

@@ -53,6 +53,8 @@ package struct Observer: Sendable {
         package var state: ClusterState?
         /// Members that have begun to refuse connections.
         package var lost: [MemberID] = []
+        /// The header of a leader's Status response, also if it is of another cluster.
+        package var leaderHeader: ResponseHeader?
     }
 
     /// The screen gets the figures of a beat together, after each member has had this time to answer.

@@ -32,7 +32,7 @@ package struct ClientBook: Sendable {
     private var findings: [CallID: WriteFinding] = [:]
     /// In the order of their first calls.
     package private(set) var programs: [ClientProgram] = []
-    package private(set) var authors: [Revision: WriteAuthor] = [:]
+    package var authors: [Revision: WriteAuthor] = [:]
     /// Why there is no ledger. nil: there is one, or it is not known yet.
     package private(set) var absence: (reason: String, isRefused: Bool)?
     package private(set) var outside = OutsideClients()

@@ -21,6 +21,8 @@ package struct Console: Sendable {
     package var sheet = LessonSheet()
     package var pending: [PendingRequest] = []
     package var undo = UndoHistory()
+    /// An open form or editor may hold keys of an earlier history. Its write must read them again, and show the review.
+    package var hasOldDraft = false
     /// Passwords and private keys in values are drawn. Otherwise they are covered.
     package var showsSecrets = false
     package var typeAhead: TypeAhead?

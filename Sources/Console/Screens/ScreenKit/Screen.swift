@@ -58,7 +58,7 @@ package protocol Screen: ConsoleUser, Sendable {
     mutating func enter()
     mutating func leave()
     mutating func hear(_ event: DataEvent)
-    /// A recording begins again: the screen drops the data that it received from it.
+    /// A recording begins again, or the store has another history. The screen drops the data that it has received.
     mutating func forget()
     /// What time alone brings about.
     mutating func advance()

@@ -59,6 +59,11 @@ package struct UndoHistory: Sendable {
     /// Takes the entry out without undoing it.
     package mutating func passOver(_ id: RequestID) { entries.removeAll { $0.id == id } }
 
+    /// None of the writes so far can be undone.
+    package mutating func invalidate(because obstacle: String) {
+        for index in entries.indices { (entries[index].reversal, entries[index].obstacle) = (nil, obstacle) }
+    }
+
     /// For a write whose reversal only its screen knows.
     package mutating func amend(_ id: RequestID, _ change: (inout UndoEntry) -> Void) {
         if let index = entries.lastIndex(where: { $0.id == id }) { change(&entries[index]) }

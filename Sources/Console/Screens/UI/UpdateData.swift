@@ -53,6 +53,9 @@ extension Model {
         case .finished(let result): receive(result)
         case .progress(let id, let keyCount): receive(progress: id, keyCount: keyCount)
         case .unanswered(let id, let reason): receive(unanswered: id, reason)
+        case .newHistory(let reason, let revision):
+            forgetHistory(reason, revision)
+            for screen in Screens.all where screen.hears(event) { screen.hear(event, in: &self) }
         case .notice(let text, let isBad): say(text, isBad ? .bad : .dim)
         default:
             if case .changes(_, let revision) = event {
@@ -61,6 +64,18 @@ extension Model {
             }
             for screen in Screens.all where screen.hears(event) { screen.hear(event, in: &self) }
         }
+    }
+
+    /// Drops the facts of the old history that all screens share, and the writes that were planned on them.
+    private mutating func forgetHistory(_ reason: String, _ revision: Revision) {
+        (world.cluster.revision, world.leases, world.clients.authors) = (revision, [], [:])
+        world.rates.forgetRevision()
+        console.undo.invalidate(because: "The cluster was restored or replaced after it.")
+        for screen in keyScreens { screen.forget(in: &self) }
+        let hadQuestion = overlay?.isQuestion == true
+        if hadQuestion { overlay = nil }
+        console.hasOldDraft = true
+        say(reason + (hadQuestion ? ": the open question is cancelled" : ""), .warn)
     }
 
     /// A recorder keeps a state every few seconds. The writes between two of them are spread over that time.

@@ -19,6 +19,7 @@ final class ClusterMonitor: Sendable {
     }
 
     let observer: LiveObserver
+    let history = HistoryGuard()
     private let client: EtcdClient
     private let mailbox: Mailbox
     private let feed: ObserverFeed
@@ -78,6 +79,9 @@ final class ClusterMonitor: Sendable {
         case .changes(_, let revision):
             state.withLock { $0.revisions.saw(revision, at: Clock.now()) }
             observer.send(.report(.revision(revision)))
+        case .newHistory(_, let revision):
+            observer.send(.report(.newHistory(revision)))
+            state.withLock { $0.revisions = RevisionClock() }
         // `quarterdeck apply` on this machine restarts members on purpose.
         case .members(.deployment(_?)): for member in cluster.members { excuse(member.id, seconds: 60) }
         default: break
@@ -108,6 +112,7 @@ final class ClusterMonitor: Sendable {
         if !output.events.isEmpty { mailbox.post(.events(output.events)) }
         if !output.samples.isEmpty { mailbox.post(.metrics(output.samples)) }
         if !output.reads.isEmpty { mailbox.post(.timings(output.reads)) }
+        if let header = output.leaderHeader { history.polled(header) }
         guard let cluster = output.state else { return }
         let refusal: String? = if case .refused(_, let reason) = cluster.connection { reason } else { nil }
         let wasRefused = state.withLock { state in
@@ -133,6 +138,7 @@ final class ClusterMonitor: Sendable {
 
     private func lose(_ member: MemberID, at moment: Moment) {
         state.withLock { $0.lostAt[member] = moment }
+        history.contactWasLost()
         mailbox.publish(.memberLost(member))
     }
 

@@ -5,7 +5,7 @@ import QuarterdeckSystem
 extension ClusterSession {
     /// A kind of work of which only one runs at a time.
     enum Slot: Hashable {
-        case authors
+        case authors, history
         case search, comparison, following, registry, accounts, snapshot, transfer
         case watch(WatchID)
         /// The reads before a write.

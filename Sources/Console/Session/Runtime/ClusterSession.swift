@@ -139,6 +139,7 @@ package final class ClusterSession: CommandRunner {
             if case .memberLost(let member) = news { self?.memberLost(member) }
         }
         scope.onChange { [weak self] access in self?.accessChanged(access) }
+        observeHistory()
         if let host {
             mailbox.post(.faultSupport(host.faultSupport))
             observeTime(of: host)
@@ -399,6 +400,17 @@ package final class ClusterSession: CommandRunner {
         end(.watch(id))
     }
 
+    /// Opens all watches again, in a new history.
+    func restartWatches(after revision: Revision) {
+        for (id, pump) in state.withLock({ $0.watches }) { openWatch(id, pump.target, revision + 1) }
+        restartFollowing()
+    }
+
+    private func restartFollowing() {
+        guard slots.withLock({ $0[.following] != nil }) else { return }
+        replace(.following) { await self.followKeys() }
+    }
+
     private func memberLost(_ member: MemberID) {
         for pump in state.withLock({ Array($0.watches.values) }) { pump.memberLost(member) }
     }
@@ -410,8 +422,7 @@ package final class ClusterSession: CommandRunner {
     /// Reloads the key tree and its watches for the new readable part.
     private func accessChanged(_ access: KeyAccess) {
         mailbox.post(.access(access))
-        guard slots.withLock({ $0[.following] != nil }) else { return }
-        replace(.following) { await self.followKeys() }
+        restartFollowing()
     }
 
     /// Uses this login for everything in this session.

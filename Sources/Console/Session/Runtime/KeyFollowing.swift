@@ -66,7 +66,7 @@ extension ClusterSession {
             mailbox.post(.changes(changes, revision: revision))
         }
         let watches = followed.enumerated().map { index, keys in
-            LastingWatch(client: client, range: keys.range, retries: retries) { news in
+            LastingWatch(client: client, range: keys.range, retries: retries, history: monitor.history) { news in
                 batcher.flush()
                 board.receive(index, news)
                 // The user has lost a permission. The scope finds the readable ranges, and the watches start again.

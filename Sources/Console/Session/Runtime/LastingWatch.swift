@@ -7,7 +7,8 @@ import Synchronization
 /// A watch that continues until it is stopped. The client library handles lost members. After other ends (a refusal, a compaction), this class opens the watch
 /// again after the last received revision, with increasing pauses.
 ///
-/// Each interruption has one final report: either nothing was missed, or which revisions were.
+/// Each interruption has one final report: either nothing was missed, or which revisions were. The watch ends when
+/// the store has another history, and the session opens a new one.
 final class LastingWatch: Sendable {
     enum News: Sendable {
         /// A server has accepted the watch. Changes after `revision` will be reported.
@@ -37,6 +38,8 @@ final class LastingWatch: Sendable {
         var isDelivering = false
         /// The number of progress reports since a read found a compaction that the watch has not reported.
         var doubts = 0
+        /// The last put that was reported. A store with the same history has it too.
+        var lastPut: KeyValue?
     }
 
     private static let askMilliseconds: Int64 = 2_000
@@ -50,6 +53,8 @@ final class LastingWatch: Sendable {
     private let wantsPrevious: Bool
     /// Ends the pause before the next attempt. All watches share it, for a person who does not want to wait.
     private let retries: SleepGroup
+    private let history: HistoryGuard
+    private let historyNumber: Int
     /// The time at which a member was lost, to compute the length of an interruption.
     private let lostAt: @Sendable (MemberID) -> Moment?
     private let report: @Sendable (News) -> Void
@@ -60,13 +65,14 @@ final class LastingWatch: Sendable {
     /// - Parameter from: the first revision to report. nil: start with the next change.
     init(
         client: EtcdClient, range: KeyRange, from: Revision? = nil, wantsPrevious: Bool = false, retries: SleepGroup,
-        lostAt: @escaping @Sendable (MemberID) -> Moment? = { _ in nil },
+        history: HistoryGuard, lostAt: @escaping @Sendable (MemberID) -> Moment? = { _ in nil },
         report: @escaping @Sendable (News) -> Void, deliver: @escaping @Sendable (WatchBatch) async -> Void
     ) {
         self.client = client
         self.range = range
         self.wantsPrevious = wantsPrevious
         self.retries = retries
+        (self.history, historyNumber) = (history, history.number)
         self.lostAt = lostAt
         self.report = report
         self.deliver = deliver
@@ -124,12 +130,45 @@ final class LastingWatch: Sendable {
 
     private func follow() async throws {
         let start = state.withLock { $0.next }
-        let stream = client.watch(WatchQuery(range, startRevision: start, wantsPrevious: wantsPrevious, wantsProgress: true))
+        var query = WatchQuery(range, startRevision: start, wantsPrevious: wantsPrevious, wantsProgress: true)
+        query.reportsAcceptance = true
+        let stream = client.watch(query)
+        defer { stream.cancel() }
         state.withLock { state in
             state.stream = stream
             state.isAnswering = false
         }
-        let revision = try await stream.started()
+        var isFirst = true
+        for try await batch in stream {
+            if batch.isAccepted { try await checkHistory(of: batch.header, isResumed: start != 0 || !isFirst) }
+            guard history.number == historyNumber else { return }
+            history.saw(batch.header, in: historyNumber)
+            if exchange(&isFirst, with: false) { began(at: batch.header.revision) }
+            if batch.isAccepted {
+                // A member without later revisions owes no event. Otherwise its events or its progress will follow.
+                guard state.withLock({ batch.header.revision < $0.next }) else { continue }
+                stream.requestProgress()
+            }
+            await received(batch)
+        }
+    }
+
+    private func checkHistory(of header: ResponseHeader, isResumed: Bool) async throws {
+        guard isResumed else { return }
+        if history.isSuspicious(header) { try await history.verify(reading: range.start, with: client) }
+        // A wiped cluster keeps its ID, and may have passed the old revision by now.
+        guard history.number == historyNumber, let put = state.withLock({ $0.lastPut }) else { return }
+        do {
+            let query = RangeQuery(.single(put.path), revision: put.modRevision, isSerializable: true)
+            let found = try await client.range(query)
+            guard found.kvs != [put] else { return }
+            history.end(historyNumber, at: found.header, "the cluster has other data at the same revisions")
+        } catch let error as EtcdError where error.isService(.compacted) || error.isService(.futureRev) {
+            // This member cannot show that revision, which proves nothing.
+        }
+    }
+
+    private func began(at revision: Revision) {
         let lost = state.withLock { state -> (after: Revision, through: Revision)? in
             if state.next == 0 { state.next = revision + 1 }
             state.lastMessageAt = Clock.monotonicNanoseconds()
@@ -143,16 +182,13 @@ final class LastingWatch: Sendable {
         }
         report(.live(revision: revision))
         if let lost { report(.lost(after: lost.after, through: lost.through)) }
-        // The answer shows which member serves the watch before there is any event. If the watch starts in the past, events come first.
-        if start == 0 || start > revision { stream.requestProgress() }
-        for try await batch in stream { await received(batch) }
     }
 
     private func received(_ batch: WatchBatch) async {
         let member = batch.header.memberID
         let (interruption, last) = state.withLock { state -> (Moment?, Revision) in
             state.isDelivering = true
-            if batch.isProgress { state.isAnswering = true }
+            if batch.isProgress, !batch.isAccepted { state.isAnswering = true }
             let moved = state.member.flatMap { $0 == member ? nil : lostAt($0) ?? Clock.now() }
             return (state.interruptedAt ?? moved, state.next - 1)
         }
@@ -175,6 +211,7 @@ final class LastingWatch: Sendable {
         await deliver(batch)
         state.withLock { state in
             state.member = member
+            state.lastPut = batch.events.last { $0.kind == .put }?.kv ?? state.lastPut
             state.next = max(state.next, (batch.events.last?.kv.modRevision ?? batch.header.revision) + 1)
             state.lastMessageAt = Clock.monotonicNanoseconds()
             state.isDelivering = false
@@ -203,8 +240,39 @@ final class LastingWatch: Sendable {
                 (state.stream, state.isAnswering && !state.isDelivering && Clock.monotonicNanoseconds() - state.lastMessageAt > LastingWatch.silenceNanoseconds)
             }
             stream?.requestProgress()
-            if isSilent { interrupt("no answer") }
+            if isSilent { await checkSilence() }
         }
+    }
+
+    /// A server ignores progress requests while a watch starts after its revision. So only a read can show whether
+    /// events are missing.
+    private func checkSilence() async {
+        let (heardAt, isInterrupted) = state.withLock { ($0.lastMessageAt, $0.interruptedAt != nil) }
+        if isInterrupted { await pulse.sleep(milliseconds: LastingWatch.askMilliseconds) }
+        do {
+            let revision = try await history.verify(reading: range.start, with: client)
+            guard history.number == historyNumber else { return }
+            if state.withLock({ revision < $0.next }) { return confirm() }
+            // That revision may be only a moment old.
+            state.withLock { $0.stream }?.requestProgress()
+            await pulse.sleep(milliseconds: LastingWatch.askMilliseconds)
+        } catch {
+            // The cluster does not answer a read either.
+        }
+        let isStillSilent = state.withLock { $0.lastMessageAt == heardAt && !$0.isDelivering }
+        if isStillSilent, !Task.isCancelled { interrupt("no answer") }
+    }
+
+    /// The watch has reported every revision that the cluster has.
+    private func confirm() {
+        let resumed = state.withLock { state -> News? in
+            state.lastMessageAt = Clock.monotonicNanoseconds()
+            guard state.stream != nil, let member = state.member, let since = state.interruptedAt.take() else {
+                return nil
+            }
+            return .resumed(after: state.next - 1, member: member, milliseconds: max(0, Clock.now() - since))
+        }
+        if let resumed { report(resumed) }
     }
 
     /// Called when a member is lost. If this watch uses it, requests progress from the next member, and does not wait for an event.

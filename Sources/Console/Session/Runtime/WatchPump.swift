@@ -8,6 +8,7 @@ import QuarterdeckTransfer
 
 /// One watch of the Watch view. It reports events once a frame, and changes of its own state.
 final class WatchPump: Sendable {
+    let target: WatchTarget
     private let watch: LastingWatch
     private let monitor: ClusterMonitor
 
@@ -15,7 +16,7 @@ final class WatchPump: Sendable {
         id: WatchID, target: WatchTarget, fromRevision: Revision?, client: EtcdClient, mailbox: Mailbox,
         monitor: ClusterMonitor, retries: SleepGroup, tasks: TaskTree
     ) {
-        self.monitor = monitor
+        (self.target, self.monitor) = (target, monitor)
         let range: KeyRange =
             switch target {
             case .key(let key): .single(key)
@@ -25,7 +26,7 @@ final class WatchPump: Sendable {
         let examiner = EventExaminer(client: client)
         watch = LastingWatch(
             client: client, range: range, from: fromRevision, wantsPrevious: true, retries: retries,
-            lostAt: { monitor.lostAt($0) }
+            history: monitor.history, lostAt: { monitor.lostAt($0) }
         ) { news in
             // Show earlier events first.
             batcher.flush()

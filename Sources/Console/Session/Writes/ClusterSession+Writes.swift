@@ -15,7 +15,8 @@ extension ClusterSession {
             read(id) { [self] in $0.changeSet = try await Planner(client: client, keys: keys).plan(intent) }
         case .write(let id, let set):
             runningWrites.withLock { _ = $0.insert(id) }
-            tasks.add { await self.write(id, set) }
+            let history = mailbox.shownHistory
+            tasks.add { await self.write(id, set, in: history) }
         case .stop(let id):
             // A write is not cancelled: the result of its present transaction would be unknown.
             runningWrites.withLock { _ = $0.remove(id) }
@@ -37,12 +38,12 @@ extension ClusterSession {
         }
     }
 
-    private func write(_ id: RequestID, _ set: ChangeSet) async {
+    private func write(_ id: RequestID, _ set: ChangeSet, in history: Int) async {
         let start = Clock.monotonicNanoseconds()
         var written = WrittenKeys()
         let outcome: CommandResult.Outcome
         do {
-            outcome = try await write(id, set, noting: &written)
+            outcome = try await write(id, set, in: history, noting: &written)
         } catch let error as EtcdError where error.isService(.leaseNotFound) {
             outcome = .conflict
         } catch let error as EtcdError where error.isService(.noSpace) && set.edits.allSatisfy({ $0.value == nil }) {
@@ -58,9 +59,11 @@ extension ClusterSession {
     }
 
     private func write(
-        _ id: RequestID, _ set: ChangeSet, noting written: inout WrittenKeys
+        _ id: RequestID, _ set: ChangeSet, in history: Int, noting written: inout WrittenKeys
     ) async throws -> CommandResult.Outcome {
         var set = set
+        let key = set.edits.first?.key ?? set.directory.map { KeyRange.prefix($0.prefix).start }
+        try await requireHistory(history, reading: key)
         set.nameNewLease(Self.newLeaseID())
         if let grant = set.grant {
             do {
@@ -73,12 +76,14 @@ extension ClusterSession {
         for (index, step) in set.steps.enumerated() {
             if index > 0 {
                 guard runningWrites.withLock({ $0.contains(id) }) else { return .failed("you stopped it") }
+                try await requireHistory(history, reading: key)
                 mailbox.post(.progress(id, keyCount: written.count))
             }
             let result =
                 set.isUnguarded ? try await unguarded(id, step.transaction) : try await txn(id, step.transaction)
             guard result.succeeded else { return .conflict }
             revision = result.header.revision
+            monitor.history.saw(result.header, in: history)
             if let directory = set.directory, directory.isDeleted, case .delete(let deletion)? = result.outcomes.first {
                 await note(deletion, of: directory, set.edits[step.edits], at: result.header.revision, in: &written)
             } else {

@@ -44,6 +44,17 @@ extension KeysScreen {
         state.wanted = nil
     }
 
+    /// Reads everything again. The editor keeps its text.
+    mutating func forgetHistory() {
+        endComparison()
+        closeSearch()
+        (state.past, state.keptFrom, state.following) = (nil, nil, nil)
+        reload()
+        // The selected key may not exist any more, and that is not worth a message.
+        state.isRevealOptional = true
+        (state.value, state.history) = (ValuePane(), HistoryPane())
+    }
+
     /// Repeats failed reads at once when there is a leader again.
     package mutating func leaderIsBack() {
         if state.tree.isOld {

@@ -220,7 +220,7 @@ package struct KeysScreen: Screen {
     package static func hears(_ event: DataEvent) -> Bool {
         switch event {
         case .directory, .preview, .value, .decoded, .history, .searchResults, .changes, .following, .access,
-            .keysStale, .editorClosed, .past, .differences, .bookmarks:
+            .keysStale, .editorClosed, .past, .differences, .bookmarks, .newHistory:
             true
         default: false
         }
@@ -256,6 +256,7 @@ package struct KeysScreen: Screen {
         case .changes(let changes, _): receive(changes)
         case .following(let following): state.following = following
         case .access(let access): receive(access)
+        case .newHistory: forgetHistory()
         case .keysStale: if screen == .keys || state.isFollowing { reload() }
         case .editorClosed(let request, let content, let message):
             if !receiveEditedKeys(request, content, message) { receiveEditor(request, content, message) }

@@ -75,8 +75,9 @@ package struct KeysState: Hashable, Sendable {
     var bookmarks: [Key] = []
     /// A key that is being opened directory by directory.
     var reveal: Key? {
-        didSet { if reveal != oldValue { missingSince = nil } }
+        didSet { if reveal != oldValue { (missingSince, isRevealOptional) = (nil, false) } }
     }
+    var isRevealOptional = false
     /// The key was not found at its place since then. A write of our own can be acknowledged before the watch reports it.
     var missingSince: Moment?
     /// Looks for the former versions of a key that was not found.

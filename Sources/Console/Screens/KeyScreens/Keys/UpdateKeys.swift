@@ -82,6 +82,7 @@ extension KeysScreen {
         state.value.fit(columns: panels(in: bodyRect).value.content.columns)
         settleListedValues()
         findAuthors(of: state.history.versions.map(\.revision))
+        if overlay == nil, state.editor == nil, state.external == nil { console.hasOldDraft = false }
         settleEditor()
         fitOverlay()
     }
@@ -127,6 +128,7 @@ extension KeysScreen {
             // Not loaded yet: is it in a gap?
             let place = state.tree.position(of: path, rank: 2) - 1
             guard place >= 0, case .gap(let gap) = state.tree.rows[place].kind, gap.prefix == prefix, gap.before.map({ path < $0 }) ?? true else {
+                guard !state.isRevealOptional else { return state.reveal = nil }
                 let since = state.missingSince ?? now
                 state.missingSince = since
                 if now - since > 1_000 {

@@ -10,7 +10,7 @@ extension WatchScreen {
 
     package static func hears(_ event: DataEvent) -> Bool {
         switch event {
-        case .watch, .directory: true
+        case .watch, .directory, .newHistory: true
         default: false
         }
     }
@@ -20,6 +20,8 @@ extension WatchScreen {
         case .watch(let id, let update):
             guard let index = state.sessions.firstIndex(where: { $0.id == id }) else { return }
             state.sessions[index].receive(update, at: now)
+        case .newHistory(let reason, let revision):
+            for index in state.sessions.indices { state.sessions[index].beginHistory(reason, at: revision, now) }
         case .directory(let page): if let next = state.offers.receive(page) { ask(.loadDirectory(next)) }
         default: break
         }

@@ -79,7 +79,8 @@ extension ChangeSet {
 extension Model {
     /// Writes a small change at once. With a doubt, in ASK mode and in a small window, the review comes first.
     mutating func start(_ write: KeyWrite, seeing source: [KeyValue] = []) {
-        guard mode != .ask, !isSmall, let set = write.draft(from: source), !write.hasDoubt(set) else {
+        guard mode != .ask, !isSmall, !console.hasOldDraft, let set = write.draft(from: source), !write.hasDoubt(set)
+        else {
             // An undo may be old, so its review shows the keys as they are now.
             return review(write, seeing: write.undoneEntry == nil ? source : nil)
         }
@@ -90,6 +91,7 @@ extension Model {
     /// - Parameter source: with these keys, the review needs no read.
     mutating func review(_ write: KeyWrite, seeing source: [KeyValue]? = nil) {
         var review = Review(write)
+        let source = console.hasOldDraft ? nil : source
         if let set = source.flatMap(write.draft) { review.show(set) } else { review.read(in: &self) }
         (overlay, console.toast) = (review, nil)
     }

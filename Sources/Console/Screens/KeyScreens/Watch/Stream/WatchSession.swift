@@ -45,6 +45,8 @@ package struct WatchSession: Sendable {
     private(set) var past: Revision = 0
     /// Changes were compacted before the server could send them.
     var hasGap = false
+    /// The store was restored or replaced while the watch was open.
+    private(set) var hasNewHistory = false
     /// All events of other programs, and those of the console's canary and workload.
     private(set) var total = 0
     private(set) var ownTotal = 0
@@ -100,6 +102,13 @@ package struct WatchSession: Sendable {
         if state == .opening, fromRevision != nil { past = revision }
         state = .live
         self.revision = max(revision, self.revision ?? revision)
+    }
+
+    /// The session opens the watch again after `revision`.
+    mutating func beginHistory(_ reason: String, at revision: Revision, _ now: Moment) {
+        (hasGap, hasNewHistory, isLookingBack) = (true, true, false)
+        (state, self.revision, past) = (.resuming(since: now), revision, 0)
+        note("\(reason): watching after rev \(Format.count(revision))", at: now, isBad: true)
     }
 
     /// - Parameter events: whole revisions, in their order.

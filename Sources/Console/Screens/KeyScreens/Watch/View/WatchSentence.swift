@@ -77,7 +77,8 @@ extension WatchScreen {
             let lag = "\(Format.count(newest.since(own))) revisions behind"
             return Sentence(.warning, "The watch on \(name) is \(lag). A smaller prefix can keep up.", "It is \(lag).")
         }
-        let missed = session.hasGap ? Span("some were compacted and are lost", .warn) : Span("none missed", .ok)
+        let gap = session.hasNewHistory ? "the store was replaced" : "some were compacted and are lost"
+        let missed = session.hasGap ? Span(gap, .warn) : Span("none missed", .ok)
         let speed = Span("\(Format.rate(rate)) events/s · ", .dim)
         let texts = latest(in: session) + ["\(total) on \(name).", "\(total)."]
         return Sentence(
