@@ -28,7 +28,7 @@ def compare_event_latency(systems: Systems, rates: list[int], rounds: int) -> No
         for _ in range(rounds):
             for name, command in systems.items():
                 with Cluster(command, 1) as cluster:
-                    output = go_load.run(cluster.clients[0], f"-rate={rate}", "watch-paced")
+                    output = go_load.run(cluster.clients[0], f"-rate={rate}", "watch-burst")
                 results[name].append(list(map(float, output.split())))
         (_, _, p50, p99), (_, _, etcd_p50, etcd_p99) = (
             map(statistics.median, zip(*runs, strict=True)) for runs in results.values()

@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -32,45 +31,33 @@ const (
 // watchBurst lets each connection write to a prefix that all watch, and then stops all writes. It prints the watchers
 // that lack events, the puts, and the median and p99 from a put to its event in milliseconds.
 //
-// With isPaced, each put starts when it is due, so every server gets the same writes. Without it, a connection has one
-// put under way, and a slow server gets fewer.
-func watchBurst(isPaced bool) {
-	prefix := fmt.Sprintf("/watched/%d/", os.Getpid())
+// Each put starts when it is due, so every server gets the same writes.
+func watchBurst() {
+	const prefix = "/watched/"
 	clients := connectMany(watchConnections)
 	origin := time.Now()
 	watchers := make([]watcher, watchConnections*watchersPerStream)
 	for n := range watchers {
 		go watchers[n].read(watch(clients[n%watchConnections], prefix), origin)
 	}
-	var puts atomic.Int64
-	write := func(connection int, due time.Time) {
-		time.Sleep(time.Until(due))
-		value := fmt.Sprintf("%0*d", eventBytes, time.Since(origin))
-		must(clients[connection].Put(background, fmt.Sprint(prefix, connection), value))
-		puts.Add(1)
-	}
 	interval := time.Second / time.Duration(*rate)
+	puts := int64(burstTime / interval)
 	start := time.Now()
-	if isPaced {
-		together(int(burstTime/interval), func(n int) {
-			write(n%watchConnections, start.Add(time.Duration(n)*interval))
-		})
-	} else {
-		together(watchConnections, func(n int) {
-			for due := start; time.Since(start) < burstTime; due = due.Add(interval * watchConnections) {
-				write(n, due)
-			}
-		})
-	}
-	if stalled := awaitEvents(watchers, puts.Load()); stalled > 0 {
-		fmt.Println(stalled, puts.Load(), "inf inf")
+	together(int(puts), func(n int) {
+		time.Sleep(time.Until(start.Add(time.Duration(n) * interval)))
+		// With events of one size, a response often ends exactly at the end of the window.
+		key, value := fmt.Sprintf("%s%06d", prefix, n), fmt.Sprintf("%0*d", eventBytes, time.Since(origin))
+		must(clients[n%watchConnections].Put(background, key, value))
+	})
+	if stalled := awaitEvents(watchers, puts); stalled > 0 {
+		fmt.Println(stalled, puts, "inf inf")
 		return
 	}
 	var latencies []time.Duration
 	for n := range watchers {
 		latencies = append(latencies, watchers[n].latencies...)
 	}
-	fmt.Println(0, puts.Load(), milliseconds(percentile(latencies, 50)), milliseconds(percentile(latencies, 99)))
+	fmt.Println(0, puts, milliseconds(percentile(latencies, 50)), milliseconds(percentile(latencies, 99)))
 }
 
 type watcher struct {

@@ -141,8 +141,8 @@ func main() {
 		// A goroutine in nanosleep keeps its processor for a while, and must not delay the others.
 		runtime.GOMAXPROCS(32)
 		proxy(flag.Args()[1:])
-	case "watch-burst", "watch-paced":
-		watchBurst(load == "watch-paced")
+	case "watch-burst":
+		watchBurst()
 	case "paused-reads":
 		pausedBurst(flag.Args()[1:], readTransaction)
 	case "paused-puts":
