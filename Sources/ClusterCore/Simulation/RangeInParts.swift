@@ -56,6 +56,7 @@ extension ClientWorld {
             }
         } catch {
             // Later ones may find that a compaction was faster.
+            if !parts.isFirst, error == .compacted { simulation.statistics.compactedStreams += 1 }
             answer(client, parts.isFirst ? .refused(error.message) : .unknown, simulation)
         }
     }

@@ -23,6 +23,8 @@ public struct Statistics: Sendable {
     public var calls = 0
     public var acknowledged = 0
     public var unknown = 0
+    /// Of one run: the unknown calls that were RangeStreams, and that a compaction has ended.
+    public var compactedStreams = 0
     public var refused = 0
     /// Of those refused, for want of a right.
     public var denied = 0

@@ -27,7 +27,9 @@ import Testing
         for seed in UInt64(1)...3 {
             let result = Simulation.run(seed: seed, profile: .clean, simulated: .seconds(6))
             #expect(result.failure == nil)
-            #expect(result.statistics.acknowledged > 100 && result.statistics.unknown == 0, "\(result.dials)")
+            #expect(result.statistics.acknowledged > 100, "\(result.dials)")
+            // Each run ends with a compaction.
+            #expect(result.statistics.unknown == result.statistics.compactedStreams, "\(result.dials)")
             #expect(result.statistics.deaths == 0)
         }
     }
