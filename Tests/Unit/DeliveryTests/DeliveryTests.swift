@@ -15,6 +15,8 @@ import Testing
         }
     }
 
+    @Test func aSkippedSortLeavesItsTurnToTheNext() throws { try DeliveryRun(seed: 6_973).run() }
+
     @Test func aSeedRepeatsItsRun() throws {
         for seed in 1...15 as ClosedRange<UInt64> {
             let runs = [try DeliveryRun(seed: seed), try DeliveryRun(seed: seed)]

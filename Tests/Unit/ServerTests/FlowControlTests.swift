@@ -117,6 +117,24 @@ import Testing
         }
     }
 
+    @Test func unreadResponsesLeaveTheirPlacesToOneThatIsRead() async throws {
+        var bounds = ClientBounds()
+        bounds.maxBufferedResponseBytes = 100_000
+        try await TestBed.run(bounds: bounds) { bed in
+            let client = try await bed.client()
+            for number in 0..<3 { _ = await client.call(.put, putRequest("k\(number)", Self.megabyte)) }
+            let paused = (0..<12).map { _ in client.start(.range) }
+            for call in paused {
+                call.pause()
+                call.send(rangeRequest("k", end: "l"))
+                call.halfClose()
+            }
+            #expect(await client.call(.range, rangeRequest("k", end: "l"), timeout: .seconds(120)).status.code == .ok)
+            for call in paused { call.resume() }
+            for call in paused { #expect(await call.end().status.code == .ok) }
+        }
+    }
+
     @Test func socketsThatStandStillHoldOnlyTheirShare() async throws {
         var bounds = small
         bounds.stalledTimeout = .seconds(1)

@@ -158,6 +158,8 @@ extension ClientLoop {
                 let work = answer.work.take()
             else {
                 answer.lane = nil
+                // Another answer of its connection may have waited for this turn.
+                if lane == .whole, let connection = find(answer.token.slot).flatMap(connection) { touch(connection) }
                 continue
             }
             flow.lanes[lane.rawValue].isRunning = true

@@ -27,6 +27,8 @@ extension ClientLoop {
         weak var list: MemoryBudget.Reservation?
     }
 
+    /// An answer without progress for this many looks is unread.
+    private static let unreadLooks = 2
     /// An answer that holds back a compaction is given up after this many looks without progress: 30 s. A slow socket
     /// takes bytes in bursts that are seconds apart.
     private static let patientLooks = 6 * stalledLooks
@@ -73,6 +75,7 @@ extension ClientLoop {
             // Calls may end while they wait behind answers that are not read.
             connection.answers.pending.removeAll { find($0.token.slot) == nil }
             for answer in connection.answers.active { notePace(of: answer, connection) }
+            countUnread(on: connection)
             // Those that wait for a place are as idle as those that have one.
             let idleLooks = connection.answers.active.map(\.idleLooks).min() ?? 0
             for answer in connection.answers.pending { answer.idleLooks = idleLooks }
@@ -94,6 +97,17 @@ extension ClientLoop {
             bytes -= cost
             pinned.resize(to: bytes)
         }
+    }
+
+    /// A client that reads its connection may leave some responses unread. Its other calls must not wait for those.
+    private func countUnread(on connection: GRPCConnection) {
+        let unread = connection.answers.active.count { $0.idleLooks >= ClientLoop.unreadLooks }
+        let mayGrow = connection.isWritable && !budget.isHalfFull(.answers) && !budget.isHalfFull(.slowClients)
+        connection.answers.unread = min(unread, mayGrow ? AnswerQueue.maxUnread : connection.answers.unread)
+        guard unread > 0 else { return }
+        touch(connection)
+        guard unread == connection.answers.active.count, connection.answers.freePlaces <= 0 else { return }
+        logLimit("large responses wait", remote: connection.remoteAddress, "the client leaves \(unread) of them unread")
     }
 
     private func notePace(of answer: LongAnswer, _ connection: GRPCConnection) {

@@ -3,7 +3,7 @@ import NIOCore
 import QuarterdeckGRPC
 import Store
 
-// Takes memory back from clients that stand still. A client that reads and sends never needs this timer.
+// Takes memory back from clients that stand still. A client that reads all its streams never needs this timer.
 extension ClientLoop {
     /// `ClientBounds.stalledTimeout` is this many looks.
     static let stalledLooks = 16

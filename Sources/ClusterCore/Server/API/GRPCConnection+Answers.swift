@@ -8,6 +8,8 @@ import Store
 struct AnswerQueue {
     /// The answers that are made side by side.
     static let maxActive = 8
+    /// The answers that a client may leave unread besides. Each flush looks at all of them.
+    static let maxUnread = 248
 
     /// The resource that a read waits for.
     enum Need: Int, CaseIterable {
@@ -32,7 +34,11 @@ struct AnswerQueue {
     /// Its place in `ClientLoop.Flow.answering`.
     var placeInLoop: Int?
 
-    var hasPlace: Bool { active.count < AnswerQueue.maxActive && pending.isEmpty }
+    /// The active answers that the client does not read, as of the last look. They leave their places to others.
+    var unread = 0
+
+    var freePlaces: Int { AnswerQueue.maxActive + unread - active.count }
+    var hasPlace: Bool { freePlaces > 0 && pending.isEmpty }
     var isEmpty: Bool { active.isEmpty && deferred.allSatisfy(\.isEmpty) }
 }
 
@@ -91,7 +97,7 @@ extension GRPCConnection {
         guard !answers.deferred[need.rawValue].isEmpty else { return }
         var count =
             switch need {
-            case .place: AnswerQueue.maxActive - answers.active.count
+            case .place: answers.freePlaces
             case .message: takesWholeMessage ? AnswerQueue.maxActive : 0
             case .list: takesList ? Int.max : 0
             }
@@ -109,6 +115,7 @@ extension GRPCConnection {
         guard !answers.isEmpty else { return false }
         var hasSent = false
         var at = 0
+        while answers.freePlaces > 0, let next = answers.pending.popFirst() { answers.active.append(next) }
         while at < answers.active.count {
             let answer = answers.active[at]
             if let place = loop.find(answer.token.slot), send(answer, place) { hasSent = true }
@@ -120,8 +127,11 @@ extension GRPCConnection {
                 (answer.work, answer.ahead, answer.list, answer.decoded) = (nil, nil, nil, nil)
                 recount()
                 if let next = answers.pending.popFirst() { answers.active.append(next) }
+                // An earlier answer may have waited for the sort of this one.
+                if answer.lane == .whole { at = 0 }
             }
         }
+        answers.unread = min(answers.unread, answers.active.count)
         if answers.active.isEmpty { loop.removeAnswering(self) }
         for need in AnswerQueue.Need.allCases { resumeReads(need) }
         return hasSent

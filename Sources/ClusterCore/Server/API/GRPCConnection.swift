@@ -91,7 +91,7 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
     private static let socketStepBytes = 32 << 10
     var answers = AnswerQueue()
     var requests = RequestFlow()
-    /// The uses of the budget in whose queue it stands, one bit each.
+    /// The uses of the budget that it waits for, one bit each.
     var awaitedUses = 0
     /// A password was right on this connection.
     var hasLoggedIn = false
@@ -283,7 +283,7 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
     private func logGoAway(_ frame: UnsafeRawBufferPointer) {
         guard frame.count >= 17, frame[16] != 0 else { return }
         let text = frame.count > 17 ? String(decoding: frame[17...], as: UTF8.self) : "such as the rate of resets"
-        loop.logLimit("client connection closed", remote: remoteAddress,
+        loop.logLimit("client connection takes no new calls", remote: remoteAddress,
                       "it broke a rule or limit of HTTP/2 (error \(frame[16]), \(text))")
     }
 
