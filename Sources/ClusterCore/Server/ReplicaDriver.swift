@@ -142,17 +142,19 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     }
 
     func pacedTurn() {
-        guard pace.mustLookAtSockets(at: SystemClock().now()) else { return turn() }
-        loop.scheduleTask(in: TurnPace.pause) { self.turn() }
+        guard pace.mustLookAtSockets(at: SystemClock().now()) else { return turn(isScheduled: true) }
+        loop.scheduleTask(in: TurnPace.pause) { self.turn(isScheduled: true) }
     }
 
     /// One batch: everything that waits goes in, everything that came of it goes out.
-    private func turn() {
+    /// - Parameter isScheduled: the mailbox has asked for this turn. Only then may it ask for another one. Two series
+    ///   of turns would fill each other's pauses, and the loop would not read its sockets.
+    private func turn(isScheduled: Bool = false) {
         var returned: [(stream: WatchStreamID, responses: ReturnedResponses)] = []
         var hasJobRun = false
         var hasSideJobRun = false
         let (events, arrivals) = mailbox.content.withLockedValue { box in
-            box.isTurnDue = false
+            if isScheduled { box.isTurnDue = false }
             if isPaused || isStopped { return ([ReplicaEvent](), [RequestArrival]()) }
             let batch = (box.events, box.arrivals)
             box.events = spareEvents

@@ -33,6 +33,11 @@ final class ReplicaMailbox: @unchecked Sendable {
             change(&content)
             return !exchange(&content.isTurnDue, with: true)
         }
-        if wakes { loop.execute { self.driver?.pacedTurn() } }
+        if wakes { loop.execute { self.wake() } }
+    }
+
+    private func wake() {
+        guard let driver else { return content.withLockedValue { $0.isTurnDue = false } }
+        driver.pacedTurn()
     }
 }
