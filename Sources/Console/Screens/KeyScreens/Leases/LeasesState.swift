@@ -173,7 +173,7 @@ package struct LeasesState: Hashable, Sendable {
     }
 
     /// It was not renewed for longer than it used to be, or than others of its kind are. The time since the last
-    /// read does not count: its client may have renewed it meanwhile.
+    /// read does not count: its client may have renewed it since.
     func isSilent(_ fact: LeaseFacts) -> Bool {
         guard let at = fact.state?.sampledAt else { return false }
         guard let silent = fact.silentSeconds(at: at), let expected = expectedSeconds(fact) else { return false }
