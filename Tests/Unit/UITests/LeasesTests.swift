@@ -144,7 +144,9 @@ import Testing
 
     @Test func theOneThatWentSilentIsNamedAndOthersAreNot() {
         let session = Self.play(.few)
-        let silent = session.model.leases.rows.filter { id in session.model.leases.facts[id].map { session.model.leases.isSilent($0) } ?? false }
+        let silent = session.model.leases.rows.filter { id in
+            session.model.leases.facts[id].map { session.model.leases.isSilent($0) } ?? false
+        }
         #expect(silent == [session.cluster.entry(Key("/locks/build/7a31"))!.summary.lease])
         #expect(session.screen.contains("silent 2") && session.screen.contains("2 keys will be deleted"))
     }

@@ -44,7 +44,9 @@ extension GRPCConnection {
             return try decoded { () throws(DecodingFault) in try NameFields.decode(&reader) }
         }
         func query(_ query: AuthQuery) throws(CallFault) { ask(method, stream, head, .read, .authQuery(query)) }
-        func change(_ kind: Command.Kind, _ body: [UInt8]) throws(CallFault) { ask(method, stream, head, .propose(kind, body: body, cost: 0)) }
+        func change(_ kind: Command.Kind, _ body: [UInt8]) throws(CallFault) {
+            ask(method, stream, head, .propose(kind, body: body, cost: 0))
+        }
 
         switch method {
         case .authStatus: try query(.status)
@@ -74,7 +76,9 @@ extension GRPCConnection {
         case .userChangePassword:
             let request = try decoded { () throws(DecodingFault) in try PasswordRequest.decode(raw, hashField: 3) }
             guard request.password.isEmpty else {
-                return ask(method, stream, head, .permission(.root), .admission(.changePassword(request.user, request.password)))
+                return ask(
+                    method, stream, head,
+                    .permission(.root), .admission(.changePassword(request.user, request.password)))
             }
             guard let hash = Data(base64Encoded: Data(request.hash)) else {
                 return ask(method, stream, head, .permission(.root), .admission(.refusal(.passwordForNoPasswordUser)))

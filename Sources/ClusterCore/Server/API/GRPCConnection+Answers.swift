@@ -8,7 +8,7 @@ import Store
 struct AnswerQueue {
     /// The answers that are made side by side.
     static let maxActive = 8
-    /// The answers that a client may leave unread besides. Each flush looks at all of them.
+    /// A client may also leave this many answers unread. Each flush looks at all of them.
     static let maxUnread = 248
 
     /// The resource that a read waits for.

@@ -149,14 +149,18 @@ extension GRPCConnection {
         case .leaseGrant:
             let fields = try numbers(raw)
             let ttl = Int64(bitPattern: fields.first)
-            guard ttl <= GRPCConnection.maxLeaseTTLSeconds else { return ask(method, stream, head, .permission(.user), .admission(.refusal(.leaseTTLTooLarge))) }
+            guard ttl <= GRPCConnection.maxLeaseTTLSeconds else {
+                return ask(method, stream, head, .permission(.user), .admission(.refusal(.leaseTTLTooLarge)))
+            }
             ask(method, stream, head, .leaseGrant(lease: LeaseID(Int64(bitPattern: fields.second)), ttlSeconds: ttl))
         case .leaseRevoke:
             _ = try numbers(raw)
             ask(method, stream, head, .propose(.leaseRevoke, body: [UInt8](raw), cost: 0))
         case .leaseTimeToLive:
             let fields = try numbers(raw)
-            ask(method, stream, head, .leaseTimeToLive(LeaseID(Int64(bitPattern: fields.first)), wantsKeys: fields.second != 0))
+            ask(
+                method, stream, head,
+                .leaseTimeToLive(LeaseID(Int64(bitPattern: fields.first)), wantsKeys: fields.second != 0))
         case .leaseLeases:
             try ignored(raw)
             ask(method, stream, head, .leases)
@@ -169,7 +173,9 @@ extension GRPCConnection {
             guard let urls = PeerURL.list(request.peerUrls) else { throw .service(.memberBadURLs) }
             // etcd's: what makes the id new is the second in which it was asked for.
             let id = Identifiers.member(peerURLs: urls, token: String(SystemClock().wall().milliseconds / 1_000))
-            ask(method, stream, head, .changeMembership(.add(Member(id: id, peerURLs: urls, isLearner: request.isLearner))))
+            ask(
+                method, stream, head,
+                .changeMembership(.add(Member(id: id, peerURLs: urls, isLearner: request.isLearner))))
         case .memberRemove:
             ask(method, stream, head, .changeMembership(.remove(MemberID(try numbers(raw).first))))
         case .memberPromote:
@@ -179,7 +185,9 @@ extension GRPCConnection {
             let request = try decoded { () throws(DecodingFault) in try PBMemberUpdateRequest(decoding: raw) }
             guard PeerURL.list(request.peerUrls) != nil else {
                 let isMember = loop.port.published?.membership.member(MemberID(request.id)) != nil
-                return ask(method, stream, head, .permission(.root), .admission(.refusal(isMember ? .memberBadURLs : .memberNotFound)))
+                return ask(
+                    method, stream, head,
+                    .permission(.root), .admission(.refusal(isMember ? .memberBadURLs : .memberNotFound)))
             }
             ask(method, stream, head, .changeMembership(.update(MemberID(request.id), peerURLs: request.peerUrls)))
 
@@ -194,7 +202,9 @@ extension GRPCConnection {
             guard let action = AlarmAction(rawValue: UInt32(truncatingIfNeeded: fields.first)) else {
                 return ask(method, stream, head, .permission(.root), .admission(.header))
             }
-            ask(method, stream, head, .alarm(action, member: MemberID(fields.second), kind: UInt32(truncatingIfNeeded: fields.third)))
+            ask(
+                method, stream, head,
+                .alarm(action, member: MemberID(fields.second), kind: UInt32(truncatingIfNeeded: fields.third)))
         case .hash:
             try ignored(raw)
             ask(method, stream, head, .durableRead, .hash)
@@ -212,7 +222,11 @@ extension GRPCConnection {
             ask(method, stream, head, .durableRead, .snapshot(SnapshotCall()))
         case .downgrade:
             // Who may not, hears that first.
-            ask(method, stream, head, .permission(.root), .admission(.downgrade(try decoded { () throws(DecodingFault) in try PBDowngradeRequest(decoding: raw) })))
+            ask(
+                method, stream, head,
+                .permission(.root),
+                .admission(
+                    .downgrade(try decoded { () throws(DecodingFault) in try PBDowngradeRequest(decoding: raw) })))
 
         case .authStatus, .authenticate, .authEnable, .authDisable, .userAdd, .userGet, .userList, .userDelete, .userChangePassword,
              .userGrantRole, .userRevokeRole, .roleAdd, .roleGet, .roleList, .roleDelete, .roleGrantPermission, .roleRevokePermission:

@@ -37,7 +37,9 @@ extension LeasesScreen {
     /// The first visible lease that ends within seconds, and should have been renewed.
     private var endangered: (id: LeaseID, leftSeconds: Int64)? {
         for id in state.rows.dropFirst(state.leases.top).prefix(state.leases.visible) {
-            guard let fact = state.facts[id], !fact.isGone, state.isSilent(fact), let left = fact.leftSeconds(at: now), left < 10 else { continue }
+            guard let fact = state.facts[id], !fact.isGone, state.isSilent(fact),
+                let left = fact.leftSeconds(at: now), left < 10
+            else { continue }
             return (id, left)
         }
         return nil
@@ -103,7 +105,9 @@ extension LeasesScreen {
             guard let fact = state.facts[id] else { return .text("…", slot) }
             return text(fact).map { .text($0.0, $0.1) } ?? .text(fact.failure == nil ? "…" : "?", slot)
         }
-        func urgency(_ fact: LeaseFacts) -> Slot? { state.isSilent(fact) ? fact.leftSeconds(at: now) ?? 0 < 10 ? .bad : .warn : nil }
+        func urgency(_ fact: LeaseFacts) -> Slot? {
+            state.isSilent(fact) ? fact.leftSeconds(at: now) ?? 0 < 10 ? .bad : .warn : nil
+        }
         let idWidth = room >= 100 ? 16 : 8
         var columns: [Column<LeaseID>] = [
             Column("LEASE", idWidth, rank: 0) { .text(String(EtcdctlText.lease($0).leftPadded(16).suffix(idWidth)), state.facts[$0] == nil ? .dim : .text) },
@@ -206,7 +210,12 @@ extension LeasesScreen {
         if fact.isGone { return [[Span("this lease has ended", .warn)], [Span("its keys are deleted", .dim)]] }
         let left = fact.leftSeconds(at: now).map(LeaseText.seconds) ?? "…"
         let isSilent = state.isSilent(fact)
-        var lines: [[Span]] = [[Span("\(left) left", isSilent ? .warn : .text, .bold), Span(" of \(LeaseText.seconds(lease.grantedSeconds))", .dim)]]
+        var lines: [[Span]] = [
+            [
+                Span("\(left) left", isSilent ? .warn : .text, .bold),
+                Span(" of \(LeaseText.seconds(lease.grantedSeconds))", .dim),
+            ]
+        ]
         if state.renewing.contains(id) {
             lines.append([Span("renewed by this console", .accent)])
         } else if let silent = fact.silentSeconds(at: now) {
