@@ -8,7 +8,7 @@ import subprocess
 import sys
 import time
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import go_load
 from ports import free_ports
@@ -45,9 +45,17 @@ def calls(command: list[str], round_trip_ms: float, pattern: str) -> Times:
     return times
 
 
-def local_revision(port: int) -> int:
+def wait_for(what: str, condition: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + CATCH_UP_TIMEOUT_SECONDS
+    while not condition():
+        if time.monotonic() > deadline:
+            sys.exit(f"{what} took more than {CATCH_UP_TIMEOUT_SECONDS} s")
+        time.sleep(0.01)
+
+
+def read_revision(port: int, serializable: bool = True) -> int:
     """0 if the member does not answer."""
-    request = b'{"key": "YQ==", "serializable": true}'
+    request = json.dumps({"key": "YQ==", "serializable": serializable}).encode()
     try:
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/v3/kv/range", request, timeout=10) as response:
             return int(json.load(response)["header"]["revision"])
@@ -70,18 +78,18 @@ def catch_up(command: list[str], round_trip_ms: float, by_snapshot: bool) -> flo
         cluster.processes[follower].wait()
         # Both systems keep 5,000 entries for a follower.
         go_load.run(cluster.clients[cluster.leader], f"-calls={8000 if by_snapshot else 4000}", "fill")
-        revision = local_revision(cluster.clients[cluster.leader])
+        revision = read_revision(cluster.clients[cluster.leader])
         start = time.monotonic()
         cluster.restart(follower)
-        while local_revision(cluster.clients[follower]) < revision:
-            if time.monotonic() - start > CATCH_UP_TIMEOUT_SECONDS:
-                sys.exit(f"{command[0]}: the follower did not catch up in {CATCH_UP_TIMEOUT_SECONDS} s")
-            time.sleep(0.01)
+        port, leader_port = cluster.clients[follower], cluster.clients[cluster.leader]
+        wait_for(f"{command[0]}: the follower's catch-up", lambda: read_revision(port) >= revision)
         elapsed = time.monotonic() - start
-        # The leader counts a snapshot when it has the follower's response.
-        time.sleep(0.2 + round_trip_ms / 1000)
-        if has_sent_snapshot(cluster.clients[cluster.leader]) != by_snapshot:
-            sys.exit(f"{command[0]}: the follower did not catch up from {'a snapshot' if by_snapshot else 'the log'}")
+        # The leader counts a snapshot when it has the follower's response. This read goes to the leader after it.
+        wait_for(f"{command[0]}: a linearizable read", lambda: read_revision(port, serializable=False) >= revision)
+        if by_snapshot:
+            wait_for(f"{command[0]}: the leader's count of a snapshot", lambda: has_sent_snapshot(leader_port))
+        elif has_sent_snapshot(leader_port):
+            sys.exit(f"{command[0]}: the follower did not catch up from the log")
         return elapsed * 1000
 
 
