@@ -1,24 +1,19 @@
 import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckSystem
 
-/// The clocks. Everything that the UI sees is wall-clock time; pacing uses the monotonic one.
+/// The console's only way to clocks and timers, so that a test can inject a `TimeSource`. Screens show wall-clock
+/// time, and intervals use the monotonic clock.
 package enum Clock {
-    package static func now() -> Moment {
-        var time = timespec()
-        clock_gettime(CLOCK_REALTIME, &time)
-        return Moment(milliseconds: Int64(time.tv_sec) * 1_000 + Int64(time.tv_nsec) / 1_000_000)
-    }
+    package static func now() -> Moment { Moment(milliseconds: nowMicroseconds() / 1_000) }
+    package static func nowMicroseconds() -> Int64 { currentTimeSource.get().wallMicroseconds }
+    package static func monotonicNanoseconds() -> Int64 { currentTimeSource.get().monotonicNanoseconds }
+    /// The monotonic clock. Only differences have a meaning.
+    package static var uptime: Duration { .nanoseconds(monotonicNanoseconds()) }
 
-    package static func nowMicroseconds() -> Int64 {
-        var time = timespec()
-        clock_gettime(CLOCK_REALTIME, &time)
-        return Int64(time.tv_sec) * 1_000_000 + Int64(time.tv_nsec) / 1_000
-    }
-
-    package static func monotonicNanoseconds() -> Int64 {
-        var time = timespec()
-        clock_gettime(CLOCK_MONOTONIC, &time)
-        return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
+    /// - Throws: `CancellationError`.
+    package static func sleep(for duration: Duration, tolerance: Duration? = nil) async throws {
+        try await currentTimeSource.get().sleep(for: duration, tolerance: tolerance)
     }
 
     package static func microseconds(since start: Int64) -> Int { Int((monotonicNanoseconds() - start) / 1_000) }

@@ -107,7 +107,7 @@ package final class Mailbox: Sendable {
     package func room() async {
         while state.withLock({ $0.events.count > Self.backlogLimit || $0.weightBytes > Self.backlogLimitBytes }) {
             if Task.isCancelled { return }
-            try? await Task.sleep(for: .milliseconds(10))
+            try? await Clock.sleep(for: .milliseconds(10))
         }
     }
 

@@ -83,7 +83,7 @@ package final class NamedClusterMonitor: Sendable {
             } catch {
                 // The node may come back.
                 update(name, round) { $0.silence = ClusterSilence(since: $0.silence?.since ?? Clock.now(), reason: "\(error)") }
-                do { try await Task.sleep(for: .milliseconds(NamedClusterMonitor.tunnelPauseMilliseconds)) } catch { return }
+                do { try await Clock.sleep(for: .milliseconds(NamedClusterMonitor.tunnelPauseMilliseconds)) } catch { return }
             }
         }
         var probe: ClusterProbe
@@ -115,7 +115,7 @@ package final class NamedClusterMonitor: Sendable {
             }
             // Wait until the console's thread has taken the last update.
             await mailbox.room()
-            try? await Task.sleep(for: .milliseconds(NamedClusterMonitor.periodMilliseconds), tolerance: .milliseconds(500))
+            try? await Clock.sleep(for: .milliseconds(NamedClusterMonitor.periodMilliseconds), tolerance: .milliseconds(500))
         }
         await probe.close()
     }

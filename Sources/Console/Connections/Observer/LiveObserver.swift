@@ -91,7 +91,7 @@ package final class LiveObserver: Sendable {
     }
 
     private func ring(_ deadline: Moment, after milliseconds: Int64) async {
-        do { try await Task.sleep(for: .milliseconds(milliseconds), tolerance: .milliseconds(1)) } catch { return }
+        do { try await Clock.sleep(for: .milliseconds(milliseconds), tolerance: .milliseconds(1)) } catch { return }
         // An earlier deadline may have replaced this one.
         let isCurrent = state.withLock { $0.alarm == deadline && $0.alarm.take() != nil }
         if isCurrent { send(.time) }

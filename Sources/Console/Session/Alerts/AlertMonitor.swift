@@ -41,7 +41,7 @@ package final class AlertMonitor: Sendable {
     func run() async {
         async let _ = runCommands()
         while !Task.isCancelled {
-            try? await Task.sleep(for: .milliseconds(AlertMonitor.rowMilliseconds), tolerance: .seconds(1))
+            try? await Clock.sleep(for: .milliseconds(AlertMonitor.rowMilliseconds), tolerance: .seconds(1))
             guard !Task.isCancelled else { return }
             look()
         }

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckConnections
 import QuarterdeckLedger
 import QuarterdeckModel
 import QuarterdeckSystem
@@ -31,7 +32,7 @@ package struct OutsideReader: Sendable {
                     (facts.locks, facts.locksRemark) = (found.locks, found.locksRemark)
                     if !Task.isCancelled { post(facts) }
                 }
-                try? await Task.sleep(for: .seconds(5))
+                try? await Clock.sleep(for: .seconds(5))
             }
         }
     }

@@ -97,7 +97,7 @@ final class WriteSearch: Sendable {
         defer { stream.cancel() }
         return try await alongside({
             _ = try? await stream.started()
-            guard (try? await Task.sleep(for: .milliseconds(last == nil ? 500 : 2_000))) != nil else { return }
+            guard (try? await Clock.sleep(for: .milliseconds(last == nil ? 500 : 2_000))) != nil else { return }
             stream.cancel()
         }) {
             var events: [WatchEvent] = []

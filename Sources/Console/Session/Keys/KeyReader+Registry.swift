@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckConnections
 import QuarterdeckKubernetes
 import QuarterdeckModel
 
@@ -36,9 +37,9 @@ extension KeyReader {
 
     private func count(_ part: KeyBounds, _ census: inout RegistryCensus) async throws {
         var next = part, limit: Int64 = 50
-        var toldAt = ContinuousClock.now
+        var toldAt = Clock.uptime
         while true {
-            let start = ContinuousClock.now
+            let start = Clock.uptime
             let page = try await source.range(RangeQuery(next.range, limit: limit, isSerializable: true))
             var bytes = 0
             for kv in page.kvs {
@@ -48,11 +49,11 @@ extension KeyReader {
             guard page.more, let last = page.kvs.last else { return }
             next.start = last.key + [0]
             limit = Int64(Self.pageBytes / max(1, bytes / page.kvs.count)).clamped(to: 10...1_000)
-            if ContinuousClock.now - toldAt > Self.newsInterval {
+            if Clock.uptime - toldAt > Self.newsInterval {
                 mailbox.post(.registry(census.count))
-                toldAt = .now
+                toldAt = Clock.uptime
             }
-            try await Task.sleep(for: ContinuousClock.now - start)
+            try await Clock.sleep(for: Clock.uptime - start)
         }
     }
 }

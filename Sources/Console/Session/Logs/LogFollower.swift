@@ -81,8 +81,8 @@ final class LogFollower: Sendable {
         let reader = Mutex(SourceLineReader(name: source.name))
         var pause = Backoff()
         // Lines contain member IDs. Wait a moment for the names, but not for long, since the log is most important when the cluster does not answer.
-        let patience = ContinuousClock.now + .seconds(1)
-        while names().isEmpty, ContinuousClock.now < patience, !Task.isCancelled { try? await Task.sleep(for: .milliseconds(20)) }
+        let patience = Clock.uptime + .seconds(1)
+        while names().isEmpty, Clock.uptime < patience, !Task.isCancelled { try? await Clock.sleep(for: .milliseconds(20)) }
         while !Task.isCancelled {
             let start = Clock.monotonicNanoseconds()
             let end: String

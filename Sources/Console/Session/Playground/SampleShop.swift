@@ -76,7 +76,7 @@ package final class SampleShop: PlaygroundCompanion {
     private func restart(
         around work: @Sendable () async throws -> String, _ access: PlaygroundAccess, _ client: EtcdClient
     ) async throws -> String {
-        while !takeSwitch() { try await Task.sleep(for: .milliseconds(20)) }
+        while !takeSwitch() { try await Clock.sleep(for: .milliseconds(20)) }
         defer { state.withLock { $0.isSwitching = false } }
         state.withLock { $0.isResting = $0.isOpen }
         await close()
@@ -107,13 +107,13 @@ package final class SampleShop: PlaygroundCompanion {
         var connection = access.connection
         (connection.user, connection.password) = (client.configuration.user, client.configuration.password)
         let runID = String(UInt32.random(in: 0x10_0000...0xff_ffff), radix: 16)
-        let deadline = ContinuousClock.now + Self.startLimit
+        let deadline = Clock.uptime + Self.startLimit
         state.withLock { $0.isOpen = true }
         do {
             // One after another, so that the mailer is the first row of Clients, also in a small window.
             for service in Shop.Service.allCases where state.withLock(\.isOpen) {
                 let isReady = try await start(ShopProcess(service: service, runID: runID, connection: connection))
-                await isReady.wait(within: max(.zero, deadline - .now))
+                await isReady.wait(within: max(.zero, deadline - Clock.uptime))
                 try Task.checkCancellation()
             }
         } catch {

@@ -45,6 +45,6 @@ final class PauseDetector: Sendable {
 enum Beat {
     static func wait(periodMilliseconds: Int64) async {
         let rest = periodMilliseconds - Clock.monotonicNanoseconds() / 1_000_000 % periodMilliseconds
-        try? await Task.sleep(for: .milliseconds(rest), tolerance: .milliseconds(5))
+        try? await Clock.sleep(for: .milliseconds(rest), tolerance: .milliseconds(5))
     }
 }

@@ -58,7 +58,7 @@ struct ReadCheck: Sendable {
                     return read
                 }
             } catch {
-                try? await Task.sleep(for: Self.loginPause)
+                try? await Clock.sleep(for: Self.loginPause)
                 continue
             }
             if let read, !Task.isCancelled {

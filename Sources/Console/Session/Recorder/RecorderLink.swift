@@ -64,7 +64,7 @@ final class RecorderLink: Sendable {
     func run(cluster: @Sendable () -> ClusterState) async {
         let start = Clock.now()
         // The members identify a cluster.
-        for _ in 0..<40 where given == nil && cluster().members.isEmpty && cluster().connection == .connecting { try? await Task.sleep(for: .milliseconds(50)) }
+        for _ in 0..<40 where given == nil && cluster().members.isEmpty && cluster().connection == .connecting { try? await Clock.sleep(for: .milliseconds(50)) }
         var isFirst = true
         while !Task.isCancelled {
             if folder == nil, let folder = given ?? RecordingPlaces.find(cluster()) {
@@ -74,7 +74,7 @@ final class RecorderLink: Sendable {
             }
             reports?.list()
             isFirst = false
-            try? await Task.sleep(for: RecorderLink.period, tolerance: .seconds(5))
+            try? await Clock.sleep(for: RecorderLink.period, tolerance: .seconds(5))
         }
     }
 

@@ -88,7 +88,7 @@ struct WriteSampler: Sendable {
                 sample.failure = "they cannot be read (\(ClusterSession.text(of: error)))"
             }
             if !Task.isCancelled, sample != WriteSample() { post(sample) }
-            try? await Task.sleep(for: period, tolerance: period / 10)
+            try? await Clock.sleep(for: period, tolerance: period / 10)
         }
     }
 
@@ -122,7 +122,7 @@ struct WriteSampler: Sendable {
         let streams = access.keys.intervals.prefix(WriteSampler.rangeLimit).map { client.watch(WatchQuery($0.range, startRevision: revisions.lowerBound)) }
         // The last revision may have changed no key of a range, so only the time ends its watch.
         async let _ = {
-            guard (try? await Task.sleep(for: WriteSampler.patience)) != nil else { return }
+            guard (try? await Clock.sleep(for: WriteSampler.patience)) != nil else { return }
             for stream in streams { stream.cancel() }
         }()
         defer { for stream in streams { stream.cancel() } }

@@ -150,7 +150,7 @@ final class Canary: Sendable {
                     tell()
                 }
                 let wait = due - Clock.monotonicNanoseconds()
-                if wait > 0 { try? await Task.sleep(for: .nanoseconds(wait), tolerance: .milliseconds(1)) }
+                if wait > 0 { try? await Clock.sleep(for: .nanoseconds(wait), tolerance: .milliseconds(1)) }
             }
             if Task.isCancelled { group.cancelAll() }
         }
@@ -160,7 +160,7 @@ final class Canary: Sendable {
             // The watch receives the last write, or makes no more progress without a quorum.
             let limit = Clock.monotonicNanoseconds() + 2 * Canary.timeoutNanoseconds
             while !state.withLock({ $0.ledger.isComplete }), Clock.monotonicNanoseconds() < limit, !Task.isCancelled {
-                try? await Task.sleep(for: .milliseconds(20))
+                try? await Clock.sleep(for: .milliseconds(20))
             }
             tell()
             _ = try? await client.delete(DeleteCommand(.single(Key(key))), options: CallOptions(timeout: .seconds(5)))
@@ -172,7 +172,7 @@ final class Canary: Sendable {
         tell()
         state.withLock { $0.firstWrite += exchange(&$0.writes, with: []).count }
         outages.leave()
-        while isResting, !Task.isCancelled { try? await Task.sleep(for: .milliseconds(100)) }
+        while isResting, !Task.isCancelled { try? await Clock.sleep(for: .milliseconds(100)) }
         outages.join()
     }
 

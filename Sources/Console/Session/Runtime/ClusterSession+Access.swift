@@ -116,7 +116,7 @@ extension ClusterSession {
                 return some
             }
             let left = Self.questionsMilliseconds - Int64(Clock.microseconds(since: start) / 1_000)
-            if left > 0, answers.count < names.count { try await Task.sleep(for: .milliseconds(left)) }
+            if left > 0, answers.count < names.count { try await Clock.sleep(for: .milliseconds(left)) }
         }
         return answers
     }
@@ -255,7 +255,7 @@ extension ClusterSession {
             } catch {
                 if case EtcdError.service(let refusal) = error, refusal.code != .unavailable, refusal.message != ServiceError.authNotEnabled.message { return refusal.message }
                 if Task.isCancelled || Clock.monotonicNanoseconds() > end { return Self.text(of: error) }
-                try? await Task.sleep(for: .milliseconds(250))
+                try? await Clock.sleep(for: .milliseconds(250))
             }
         }
     }

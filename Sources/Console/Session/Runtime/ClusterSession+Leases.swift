@@ -170,12 +170,12 @@ extension ClusterSession {
 
     /// Throws `leaseExpired` if there is no such lease.
     private func renewOnce(_ id: RequestID, _ lease: LeaseID) async throws -> Int64 {
-        let start = ContinuousClock.now, target = lease
+        let start = Clock.uptime, target = lease
         let seconds = try await write(id, { try await client.keepLeaseAliveOnce(target).ttlSeconds }) {
             let info = try await client.lease(target)
             if info.remainingSeconds < 0 { throw EtcdError.leaseExpired(target) }
             // The lease was renewed after this began, since the missing time is shorter than the elapsed time.
-            return info.grantedSeconds - info.remainingSeconds <= (ContinuousClock.now - start).components.seconds + 1 ? .done(info.remainingSeconds) : .unchanged
+            return info.grantedSeconds - info.remainingSeconds <= (Clock.uptime - start).components.seconds + 1 ? .done(info.remainingSeconds) : .unchanged
         }
         tell(.readings([LeaseReading(id: lease, state: LeaseState(id: lease, grantedSeconds: seconds, leftSeconds: seconds, sampledAt: Clock.now()))]))
         return seconds

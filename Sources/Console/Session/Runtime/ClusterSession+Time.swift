@@ -73,7 +73,7 @@ extension ClusterSession {
         func now() -> Int64 { Clock.monotonicNanoseconds() - host.timeLag.nanoseconds }
         let end = now() + span.nanoseconds
         while now() < end, !Task.isCancelled {
-            try? await Task.sleep(for: .nanoseconds(max(end - now(), 20_000_000)))
+            try? await Clock.sleep(for: .nanoseconds(max(end - now(), 20_000_000)))
         }
     }
 }

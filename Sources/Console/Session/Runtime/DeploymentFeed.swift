@@ -27,7 +27,7 @@ struct DeploymentFeed: Sendable {
                 reported = progress
                 mailbox.post(.members(.deployment(progress)))
             }
-            try? await Task.sleep(for: DeploymentFeed.period)
+            try? await Clock.sleep(for: DeploymentFeed.period)
         }
     }
 

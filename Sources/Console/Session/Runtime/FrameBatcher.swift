@@ -40,7 +40,7 @@ final class FrameBatcher<Item: Sendable>: Sendable {
         guard let wait else { return }
         if wait == 0 { return flush() }
         tasks.add {
-            if (try? await Task.sleep(for: .nanoseconds(wait))) != nil { self.flush() }
+            if (try? await Clock.sleep(for: .nanoseconds(wait))) != nil { self.flush() }
         }
     }
 

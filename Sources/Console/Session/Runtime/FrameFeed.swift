@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckSystem
 import Synchronization
@@ -44,7 +45,7 @@ final class FrameFeed: Sendable {
                 continue
             } catch {}
             wantsKeys = true
-            try? await Task.sleep(for: wait)
+            try? await Clock.sleep(for: wait)
             wait = min(wait * 2, Self.waits.longest)
         }
     }
@@ -63,7 +64,7 @@ final class FrameFeed: Sendable {
         }
         guard isFirst else { return }
         tasks.add {
-            guard (try? await Task.sleep(for: Self.batchInterval)) != nil else { return }
+            guard (try? await Clock.sleep(for: Self.batchInterval)) != nil else { return }
             self.mailbox.post(.frames(self.pending.withLock { exchange(&$0, with: []) }))
         }
     }

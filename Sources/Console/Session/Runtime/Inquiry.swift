@@ -1,4 +1,5 @@
 import Client
+import QuarterdeckConnections
 import QuarterdeckTransfer
 
 /// Finds the result of a write without an answer, by polling the cluster until it shows.
@@ -27,11 +28,11 @@ struct Inquiry: Sendable {
     ///   - look: reads the state from the cluster. It may throw while the cluster cannot be reached.
     /// - Throws: `UnansweredWrite` if the write was not carried out, or if the result cannot be found.
     func answer<Answer: Sendable>(after error: EtcdError, _ look: () async throws -> Finding<Answer>) async throws -> Answer {
-        let start = ContinuousClock.now
-        var unchangedSince: ContinuousClock.Instant?
+        let start = Clock.uptime
+        var unchangedSince: Duration?
         var looks = 0
         while true {
-            let began = ContinuousClock.now
+            let began = Clock.uptime
             do {
                 switch try await look() {
                 case .done(let answer): return answer
@@ -40,7 +41,7 @@ struct Inquiry: Sendable {
                     let since = unchangedSince ?? began
                     unchangedSince = since
                     looks += 1
-                    if looks >= Inquiry.leastLooks, ContinuousClock.now - since >= settling {
+                    if looks >= Inquiry.leastLooks, Clock.uptime - since >= settling {
                         throw UnansweredWrite(isOpen: false, reason: "no answer (\(error)), and nothing has changed")
                     }
                 }
@@ -49,7 +50,7 @@ struct Inquiry: Sendable {
                 (unchangedSince, looks) = (nil, 0)
                 if began - start >= patience { throw UnansweredWrite(isOpen: true, reason: "no answer (\(error)), and none since: \(failure)") }
             }
-            try await Task.sleep(for: pause)
+            try await Clock.sleep(for: pause)
         }
     }
 }

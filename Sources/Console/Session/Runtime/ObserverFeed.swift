@@ -65,7 +65,7 @@ final class ObserverFeed: Sendable {
                 observer.send(.report(.streamEnded(member, isUnsupported: isUnsupported)))
                 if isUnsupported { return }
             }
-            try? await Task.sleep(for: .milliseconds(wait))
+            try? await Clock.sleep(for: .milliseconds(wait))
             wait = min(wait * 2, ObserverFeed.longestWaitMilliseconds)
         }
     }
@@ -111,7 +111,7 @@ final class ObserverFeed: Sendable {
         guard mustWait else { return }
         tasks.add {
             let pause = Duration.milliseconds(ObserverFeed.sampleIntervalMilliseconds)
-            guard (try? await Task.sleep(for: pause)) != nil else { return }
+            guard (try? await Clock.sleep(for: pause)) != nil else { return }
             self.pending.withLock { $0.isFlushDue = false }
             self.flush()
         }

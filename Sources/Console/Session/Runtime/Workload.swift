@@ -150,7 +150,7 @@ final class Workload: Sendable {
     private func holdLease() async {
         guard let lease = try? await client.grantLease(ttlSeconds: Workload.leaseSeconds).id else { return }
         state.withLock { $0.lease = lease }
-        while (try? await Task.sleep(for: .seconds(Workload.renewalSeconds))) != nil {
+        while (try? await Clock.sleep(for: .seconds(Workload.renewalSeconds))) != nil {
             _ = try? await client.keepLeaseAliveOnce(lease)
         }
     }
@@ -179,7 +179,7 @@ final class Workload: Sendable {
 
     private func sleep(until due: Int64) async {
         let wait = min(due - Clock.monotonicNanoseconds(), Workload.longestSleepNanoseconds)
-        if wait > 0 { try? await Task.sleep(for: .nanoseconds(wait), tolerance: .milliseconds(1)) }
+        if wait > 0 { try? await Clock.sleep(for: .nanoseconds(wait), tolerance: .milliseconds(1)) }
     }
 
     /// Microseconds since the start of the run, for the checker.
@@ -283,7 +283,7 @@ final class Workload: Sendable {
                 guard endpoint != nil, turn.isPut ? Workload.wasNeverSent(error) : Workload.isWorthRepeating(error),
                     Clock.monotonicNanoseconds() + 20_000_000 < deadline, !Task.isCancelled
                 else { throw error }
-                try await Task.sleep(for: .milliseconds(20))
+                try await Clock.sleep(for: .milliseconds(20))
             }
         }
     }

@@ -67,7 +67,7 @@ package final class SessionStage: ScenarioStage {
                 // The canary stops by itself after some time without trouble.
                 if count % 50 == 0, leader != nil || count > 0 { self.armCanary() }
                 count += leader != nil || count > 0 ? 1 : 0
-                try? await Task.sleep(for: pause)
+                try? await Clock.sleep(for: pause)
             }
         }
         state.withLock { $0.tasks = [task] }
@@ -110,7 +110,7 @@ package final class SessionStage: ScenarioStage {
         let limit = Clock.monotonicNanoseconds() + SessionStage.loadEndMilliseconds * 1_000_000
         while log.facts.endedLoads == before {
             guard Clock.monotonicNanoseconds() < limit else { throw NodeHostError("the load's keys were not read back within \(SessionStage.loadEndMilliseconds / 1_000) s") }
-            try await Task.sleep(for: .milliseconds(10))
+            try await Clock.sleep(for: .milliseconds(10))
         }
     }
 

@@ -34,7 +34,8 @@ package final class Latch: Sendable {
 
     /// Also returns when the time is over.
     package func wait(within limit: Duration) async {
-        await race({ await self.wait() }, against: { try? await Task.sleep(for: limit) })
+        let time = currentTimeSource.get()
+        await race({ await self.wait() }, against: { try? await time.sleep(for: limit, tolerance: nil) })
     }
 
     /// Returns only when the latch is open. Clean-up code uses it in a task that is cancelled already.

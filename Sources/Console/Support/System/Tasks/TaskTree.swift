@@ -16,7 +16,10 @@ package final class TaskTree: Sendable {
     package static func started() -> TaskTree {
         let tree = TaskTree()
         let stream = tree.queue.stream
-        tree.root.withLock { $0 = Task.detached { await TaskTree.run(stream) } }
+        let time = currentTimeSource.get()
+        tree.root.withLock { root in
+            root = Task.detached { await currentTimeSource.withValue(time) { await TaskTree.run(stream) } }
+        }
         return tree
     }
 
