@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckSystem
 import Server
 
 /// The nodes that the console itself started. Their data reach the console through the client library, as for any cluster. This protocol adds the abilities of
@@ -65,6 +66,8 @@ package protocol NodeHost: AnyObject, Sendable {
     /// Returns at once, with a line for the person. A step ends later, with a report.
     @discardableResult
     func changeTime(_ command: TimeCommand) throws -> String
+    /// Returns when the handler of `observeTime` has the reports of all earlier changes.
+    func flushTimeReports() async
 
     /// Stops all nodes cleanly, and removes the data directory if it is temporary. Takes about 200 ms at most. Never throws.
     func shutDown() async
@@ -82,6 +85,7 @@ extension NodeHost {
     package func restore(from snapshot: String) async throws { throw NodeHostError("these nodes cannot be restored") }
     package var time: ClusterTime? { nil }
     package var timeLag: TimeSpan { .zero }
+    package func flushTimeReports() async {}
     package func observeTime(_ handler: @escaping @Sendable (ClusterTime) -> Void) {}
     package func changeTime(_ command: TimeCommand) throws -> String { throw NodeHostError.noSlowMotion }
 
@@ -153,6 +157,8 @@ package struct PlaygroundOptions: Hashable, Sendable {
     package var failsLikeEtcd = false
     /// Scenarios may have `run` steps.
     package var mayRunCommands = false
+    /// The program that runs nodes as processes, and restores snapshots.
+    package var executable = OwnExecutable.path
 
     /// The passwords are random, so the quickest hash is enough.
     static let bcryptCost = 4

@@ -38,9 +38,11 @@ package enum PlaygroundLauncher {
         try site.addProxies(for: options, tap: tap)
         let program: any NodeProgram
         switch options.engine {
-        case .embedded: return EmbeddedNodeHost(cluster: embedded(options, at: site, logs: funnel), site: site)
-        case .process: program = ServeProgram(executable: OwnExecutable.path, options: options, site: site)
-        case .etcd: program = try EtcdProgram(etcd!, wrapper: OwnExecutable.path, options: options, site: site)
+        case .embedded:
+            let cluster = embedded(options, at: site, logs: funnel)
+            return EmbeddedNodeHost(cluster: cluster, site: site, executable: options.executable)
+        case .process: program = ServeProgram(executable: options.executable, options: options, site: site)
+        case .etcd: program = try EtcdProgram(etcd!, wrapper: options.executable, options: options, site: site)
         }
         return ProcessNodeHost(program: program, site: site, funnel: funnel)
     }

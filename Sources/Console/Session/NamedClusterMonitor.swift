@@ -83,7 +83,7 @@ package final class NamedClusterMonitor: Sendable {
             } catch {
                 // The node may come back.
                 update(name, round) { $0.silence = ClusterSilence(since: $0.silence?.since ?? Clock.now(), reason: "\(error)") }
-                do { try await Clock.sleep(for: .milliseconds(NamedClusterMonitor.tunnelPauseMilliseconds)) } catch { return }
+                do { try await Clock.sleep(for: .milliseconds(Self.tunnelPauseMilliseconds)) } catch { return }
             }
         }
         var probe: ClusterProbe
@@ -115,7 +115,7 @@ package final class NamedClusterMonitor: Sendable {
             }
             // Wait until the console's thread has taken the last update.
             await mailbox.room()
-            try? await Clock.sleep(for: .milliseconds(NamedClusterMonitor.periodMilliseconds), tolerance: .milliseconds(500))
+            try? await Clock.sleep(for: .milliseconds(Self.periodMilliseconds), tolerance: .milliseconds(500))
         }
         await probe.close()
     }
@@ -147,7 +147,7 @@ package final class NamedClusterMonitor: Sendable {
             state.withLock { $0.opened = opened }
             mailbox.post(.finished(CommandResult(request: id, outcome: .done(revision: nil, detail: nil))))
         } catch {
-            mailbox.post(.finished(CommandResult(request: id, outcome: .failed(ClusterSession.text(of: error)))))
+            mailbox.post(.finished(CommandResult(request: id, outcome: .failed(errorText(error)))))
         }
     }
 

@@ -118,17 +118,11 @@ final class PlaygroundSession {
     func change(_ command: TimeCommand) async throws { try await perform { .time($0, command) } }
     func add(_ fault: Fault) async throws { try await perform { .addFault($0, fault, milliseconds: nil) } }
 
-    /// The canary rests from the first report on, which may follow the command's answer.
-    func slowDown() async throws {
-        try await change(.slow)
-        try await wait("the report of slow motion") { time.mode != .normal }
-    }
-
     /// Holds the time, with equal logs and only heartbeats on their way. The observer's last write may have been under
     /// way, and a later heartbeat shows that a node has received it.
     func hold() async throws {
         try await change(.hold)
-        try await wait("the hold") { time.mode == .held }
+        #expect(time.mode == .held)
         let start = time.atMicroseconds
         let running = host.statuses().filter { $0.process == .running }.map(\.id)
         try await step(until: "a round of heartbeats") {

@@ -67,7 +67,7 @@ import Testing
             try await session.add(.isolate(old))
             let write = session.begin { .writeThrough($0, old) }
             func entry(on id: MemberID) -> FrameEntry? {
-                session[id]?.entries.first { $0.key == ClusterSession.entryKey }
+                session[id]?.entries.first { $0.key == TimeCommands.entryKey }
             }
             try await session.wait("the entry with its caller") { entry(on: old)?.program == FrameEntry.consoleName }
             let lonely = try #require(entry(on: old))
@@ -92,7 +92,7 @@ import Testing
             #expect(session[old]?.term(at: lonely.index) == session[heir]?.term)
             if case .unknown? = session.results[write] {} else { Issue.record("\(session.results)") }
             let client = try session.client(of: old)
-            let stored = try await client.get(ClusterSession.entryKey)
+            let stored = try await client.get(TimeCommands.entryKey)
             await client.close()
             #expect(stored == nil)
         }
@@ -144,7 +144,7 @@ import Testing
     @Test func aSlowFailoverWaitsForTheTimersAndRaisesNoAlarm() async throws {
         try await PlaygroundSession.run(electionMilliseconds: 600) { session in
             try await session.perform { .setCanary($0, isOn: true) }
-            try await session.slowDown()
+            try await session.change(.slow)
             let slowed = Clock.nowMicroseconds()
             try await session.settle()
             let (old, survivors) = (session.leader, session.followers)

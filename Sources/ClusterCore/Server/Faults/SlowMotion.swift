@@ -66,6 +66,16 @@ package final class SlowMotion: Sendable {
         queue.async { self.advance() }
     }
 
+    /// Returns when the listener has the reports of all earlier changes.
+    package func flushReports() async {
+        await withCheckedContinuation { (done: CheckedContinuation<Void, Never>) in
+            queue.async {
+                self.advance(reportsAtOnce: true)
+                done.resume()
+            }
+        }
+    }
+
     /// - Returns: whether any message was lost.
     @discardableResult
     func drop(where isLost: (_ id: UInt64, Message) -> Bool) -> Bool {

@@ -24,10 +24,10 @@ extension Observer {
 
     mutating func takeStatus(_ outcome: Outcome<MemberStatus>, from endpoint: Endpoint) {
         let isForeign = outcome.value.map { contact.identity.isForeign($0.header) } ?? false
-        if let status = outcome.value, status.leader == status.header.memberID,
+        if let status = outcome.value, status.leader == status.header.memberID, mismatch == nil,
             !isForeign || directory.given.contains(endpoint)
         {
-            output.leaderHeader = status.header
+            output.leader = (status, endpoint)
         }
         directory.setStatus(outcome, at: endpoint, isForeign: isForeign, askedAt: schedule.askedAt(.status(endpoint)))
         reportVisit(at: endpoint)

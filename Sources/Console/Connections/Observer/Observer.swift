@@ -53,8 +53,8 @@ package struct Observer: Sendable {
         package var state: ClusterState?
         /// Members that have begun to refuse connections.
         package var lost: [MemberID] = []
-        /// The header of a leader's Status response, also if it is of another cluster.
-        package var leaderHeader: ResponseHeader?
+        /// A leader's Status response, also if it is of another cluster. nil while the endpoints lead to two.
+        package var leader: (status: MemberStatus, endpoint: Endpoint)?
     }
 
     /// The screen gets the figures of a beat together, after each member has had this time to answer.

@@ -23,8 +23,10 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
     private let lives: NIOLockedValueBox<[MemberID: Life]>
     private let plan = NIOLockedValueBox(FaultPlan())
     private let handler = NIOLockedValueBox<(@Sendable (NodeEvent) -> Void)?>(nil)
+    private let executable: String
 
-    init(cluster: EmbeddedCluster, site: PlaygroundSite) {
+    init(cluster: EmbeddedCluster, site: PlaygroundSite, executable: String) {
+        self.executable = executable
         self.cluster = cluster
         self.site = site
         clients = site.proxy?.monitor ?? ClientMonitor(isPlayground: true)
@@ -162,7 +164,7 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
     func restore(from snapshot: String) async throws {
         guard nodes.allSatisfy({ cluster.node($0.id) == nil }) else { throw NodeHostError("a node runs") }
         for node in nodes { await cluster.filesClosed(node.id) }
-        try await site.restore(from: snapshot, with: [OwnExecutable.path])
+        try await site.restore(from: snapshot, with: [executable])
     }
 
     var faultSupport: FaultSupport { FaultSupport() }
@@ -183,6 +185,8 @@ final class EmbeddedNodeHost: NodeHost, @unchecked Sendable {
     var timeLag: TimeSpan { cluster.slowMotion.lag }
 
     func observeTime(_ handler: @escaping @Sendable (ClusterTime) -> Void) { cluster.slowMotion.observe(handler) }
+
+    func flushTimeReports() async { await cluster.slowMotion.flushReports() }
 
     func changeTime(_ command: TimeCommand) throws -> String {
         let motion = cluster.slowMotion

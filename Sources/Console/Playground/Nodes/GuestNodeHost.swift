@@ -1,5 +1,6 @@
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckSystem
 import Server
 import Synchronization
 
@@ -14,6 +15,8 @@ package final class GuestNodeHost: NodeHost {
     package let dataDirectory = ""
     package let isTemporary = false
     private let latest: Mutex<[NodeStatus]>
+    /// Opens at the end of the next poll that begins.
+    private let poll = Mutex(Latch())
     private let handler = Mutex<(@Sendable (NodeEvent) -> Void)?>(nil)
 
     package init(_ control: FaultClient) async throws {
@@ -32,7 +35,10 @@ package final class GuestNodeHost: NodeHost {
     /// - Parameter report: gets the active faults after each change.
     package func follow(_ report: ([ActiveFault]) -> Void) async {
         var faults: [ActiveFault] = []
+        defer { poll.withLock { $0 }.open() }
         repeat {
+            let polled = poll.withLock { exchange(&$0, with: Latch()) }
+            defer { polled.open() }
             do {
                 let view = try await control.guestView()
                 take(view.statuses)
@@ -44,8 +50,11 @@ package final class GuestNodeHost: NodeHost {
             } catch {
                 // The owner may be stopped. The monitor then shows that its nodes do not answer.
             }
-        } while (try? await Task.sleep(for: Self.pollPeriod)) != nil
+        } while (try? await Clock.sleep(for: Self.pollPeriod)) != nil
     }
+
+    /// Returns when `follow` has reported a state from after this call.
+    package func nextPoll() async { await poll.withLock { $0 }.wait() }
 
     private func take(_ statuses: [NodeStatus]) {
         let before = latest.withLock { exchange(&$0, with: statuses) }

@@ -74,7 +74,7 @@ package struct OutsideReader: Sendable {
                     + "queues may lack keys"
             }
         } catch {
-            result.locksRemark = "they cannot be read (\(ClusterSession.text(of: error)))"
+            result.locksRemark = "they cannot be read (\(errorText(error)))"
             queues = [:]
         }
         result.locks = queues.sorted { $0.key < $1.key }.map { name, queue in

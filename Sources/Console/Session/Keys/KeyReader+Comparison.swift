@@ -89,7 +89,8 @@ extension KeyReader {
         } catch is CancellationError {
             return
         } catch {
-            post(DifferenceNews(found: [], counts: DifferenceCounts(), scanned: 0, isFinished: true, failure: ClusterSession.text(of: error)))
+            let failure = errorText(error)
+            post(DifferenceNews(found: [], counts: DifferenceCounts(), scanned: 0, isFinished: true, failure: failure))
         }
     }
 

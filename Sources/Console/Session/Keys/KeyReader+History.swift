@@ -42,7 +42,10 @@ extension KeyReader {
         } catch is CancellationError {
             return
         } catch {
-            mailbox.post(.history(id, key: key, versions: versions, isComplete: false, compactRevision: compacted, failure: ClusterSession.text(of: error)))
+            mailbox.post(
+                .history(
+                    id, key: key, versions: versions, isComplete: false, compactRevision: compacted,
+                    failure: errorText(error)))
         }
     }
 

@@ -30,7 +30,7 @@ extension KeyReader {
             return
         } catch {
             var count = RegistryCount()
-            count.failure = ClusterSession.text(of: error)
+            count.failure = errorText(error)
             mailbox.post(.registry(count))
         }
     }

@@ -53,7 +53,7 @@ final class KeyReader: Sendable {
         } catch is CancellationError {
             return nil
         } catch {
-            page.failure = ClusterSession.text(of: error)
+            page.failure = errorText(error)
         }
         return page
     }
@@ -251,7 +251,7 @@ final class KeyReader: Sendable {
         } catch is CancellationError {
             return
         } catch {
-            mailbox.post(.value(id, key: key, value: nil, failure: ClusterSession.text(of: error)))
+            mailbox.post(.value(id, key: key, value: nil, failure: errorText(error)))
         }
     }
 
@@ -296,7 +296,7 @@ final class KeyReader: Sendable {
         } catch is CancellationError {
             return
         } catch {
-            mailbox.post(.searchResults(id, keys: [], scanned: 0, isFinished: true, failure: ClusterSession.text(of: error)))
+            mailbox.post(.searchResults(id, keys: [], scanned: 0, isFinished: true, failure: errorText(error)))
         }
     }
 }

@@ -82,7 +82,9 @@ final class LogFollower: Sendable {
         var pause = Backoff()
         // Lines contain member IDs. Wait a moment for the names, but not for long, since the log is most important when the cluster does not answer.
         let patience = Clock.uptime + .seconds(1)
-        while names().isEmpty, Clock.uptime < patience, !Task.isCancelled { try? await Clock.sleep(for: .milliseconds(20)) }
+        while names().isEmpty, Clock.uptime < patience, !Task.isCancelled {
+            try? await Clock.sleep(for: .milliseconds(20))
+        }
         while !Task.isCancelled {
             let start = Clock.monotonicNanoseconds()
             let end: String

@@ -156,21 +156,3 @@ package final class SampleShop: PlaygroundCompanion {
         }
     }
 }
-
-extension ClusterSession {
-    /// - Parameter start: nil: this console has not started the nodes.
-    func setShop(_ id: RequestID, isOpen: Bool, start: PlaygroundStart?) async {
-        let began = Clock.monotonicNanoseconds()
-        do {
-            guard let start, let shop, let host else {
-                throw NodeHostError("the shop runs only on nodes that this console started")
-            }
-            // The users and the keys of `--from` come first. If one node has not started, the others serve.
-            _ = try? await start.ready()
-            try await shop.setOpen(isOpen, host.access, client, faults?.data)
-            finish(id, .done(revision: nil, detail: nil), since: began)
-        } catch {
-            finish(id, .failed(Self.text(of: error)), since: began)
-        }
-    }
-}

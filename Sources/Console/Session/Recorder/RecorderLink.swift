@@ -64,7 +64,9 @@ final class RecorderLink: Sendable {
     func run(cluster: @Sendable () -> ClusterState) async {
         let start = Clock.now()
         // The members identify a cluster.
-        for _ in 0..<40 where given == nil && cluster().members.isEmpty && cluster().connection == .connecting { try? await Clock.sleep(for: .milliseconds(50)) }
+        for _ in 0..<40 where given == nil && cluster().members.isEmpty && cluster().connection == .connecting {
+            try? await Clock.sleep(for: .milliseconds(50))
+        }
         var isFirst = true
         while !Task.isCancelled {
             if folder == nil, let folder = given ?? RecordingPlaces.find(cluster()) {

@@ -85,7 +85,7 @@ struct WriteSampler: Sendable {
                 }
                 if !access.isAll { sample.failure = "this user may read only \(Format.list(access.keys.intervals.prefix(3).map(\.text)))" }
             } catch {
-                sample.failure = "they cannot be read (\(ClusterSession.text(of: error)))"
+                sample.failure = "they cannot be read (\(errorText(error)))"
             }
             if !Task.isCancelled, sample != WriteSample() { post(sample) }
             try? await Clock.sleep(for: period, tolerance: period / 10)

@@ -19,7 +19,7 @@ final class ClusterMonitor: Sendable {
     }
 
     let observer: LiveObserver
-    let history = HistoryGuard()
+    private let history: HistoryGuard?
     private let client: EtcdClient
     private let mailbox: Mailbox
     private let feed: ObserverFeed
@@ -32,10 +32,11 @@ final class ClusterMonitor: Sendable {
     ///   - isUnattended: no person looks at the figures, so a busy cluster is polled no more often than a quiet one.
     init(
         client: EtcdClient, cluster: ClusterState, host: (any NodeHost)?, mailbox: Mailbox,
-        metricsEndpoints: [Endpoint] = [], isUnattended: Bool = false
+        history: HistoryGuard? = nil, metricsEndpoints: [Endpoint] = [], isUnattended: Bool = false
     ) {
         self.client = client
         self.mailbox = mailbox
+        self.history = history
         var cluster = cluster
         cluster.tls = client.configuration.filesOfTLS
         var options = Observer.Options(isUnattended ? .recorder : .console, metricsEndpoints: metricsEndpoints)
@@ -70,7 +71,7 @@ final class ClusterMonitor: Sendable {
             observer.send(.report(.process(event)))
             guard event.process != .running, event.process != .starting else { return }
             lose(event.node, at: Moment(milliseconds: event.atMilliseconds))
-        case .memberLost: break
+        case .memberLost, .newHistory, .loggedIn: break
         }
     }
 
@@ -112,7 +113,7 @@ final class ClusterMonitor: Sendable {
         if !output.events.isEmpty { mailbox.post(.events(output.events)) }
         if !output.samples.isEmpty { mailbox.post(.metrics(output.samples)) }
         if !output.reads.isEmpty { mailbox.post(.timings(output.reads)) }
-        if let header = output.leaderHeader { history.polled(header) }
+        if let (status, endpoint) = output.leader { history?.polled(status, at: endpoint) }
         guard let cluster = output.state else { return }
         let refusal: String? = if case .refused(_, let reason) = cluster.connection { reason } else { nil }
         let wasRefused = state.withLock { state in
@@ -138,7 +139,7 @@ final class ClusterMonitor: Sendable {
 
     private func lose(_ member: MemberID, at moment: Moment) {
         state.withLock { $0.lostAt[member] = moment }
-        history.contactWasLost()
+        history?.contactWasLost()
         mailbox.publish(.memberLost(member))
     }
 

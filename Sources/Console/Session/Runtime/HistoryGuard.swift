@@ -1,92 +1,158 @@
 import Base
 import Client
+import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckSystem
+import QuarterdeckTransfer
 import Synchronization
 
-/// Decides when the store behind the endpoints has another history: it was restored, wiped or replaced.
+/// Decides when the store behind the endpoints has another history: it was restored, wiped or replaced. It then
+/// publishes `SessionNews.newHistory`.
 ///
-/// Polls and watches raise a suspicion. Only a linearizable read confirms it, because a member may merely lag.
+/// Polls, watches and lost connections raise a suspicion. A linearizable read decides, because a member may merely lag.
 final class HistoryGuard: Sendable {
     private struct State {
         /// Counts the changes. Evidence from an earlier history is ignored.
         var number = 0
-        var cluster: ClusterID?
-        /// The highest revision of this history that any response has shown.
-        var revision = Revision.zero
-        /// The revision of the last poll. A watch may be ahead of a poll, so polls are compared with each other.
-        var polled = Revision.zero
-        var isInDoubt = false
-        var onSuspicion: @Sendable () -> Void = {}
-        var onChange: @Sendable (String, Revision) -> Void = { _, _ in }
+        /// The highest values that any response has shown.
+        var known = HistoryPosition()
+        /// The same for polls alone. A watch may be ahead of a poll.
+        var polled = HistoryPosition()
+        var leader: (endpoint: Endpoint, position: HistoryPosition)?
+        /// All polls since then were behind `polled`.
+        var behindSince: Duration?
+        /// Of the watch that has seen the newest key.
+        var witness: HistoryWitness?
+        /// A check clears only the suspicions from before its start.
+        var suspicions = (raised: 0, cleared: 0)
+        var isChecking = false
+
+        var isInDoubt: Bool { suspicions.raised > suspicions.cleared }
     }
 
+    /// A deposed leader reports itself for up to two election timeouts.
+    private static let deposedLeaderLimit = Duration.seconds(10)
+    static let otherData = "the cluster has other data at the same revisions"
+
+    private let client: EtcdClient
+    private let scope: KeyScope
+    private let mailbox: Mailbox
+    private let tasks: TaskTree
     private let state = Mutex(State())
 
+    init(client: EtcdClient, scope: KeyScope, mailbox: Mailbox, in tasks: TaskTree) {
+        (self.client, self.scope, self.mailbox, self.tasks) = (client, scope, mailbox, tasks)
+    }
+
     var number: Int { state.withLock { $0.number } }
-    /// The history may have changed unnoticed. A write must call `verify` first.
-    var isInDoubt: Bool { state.withLock { $0.isInDoubt } }
 
-    /// - Parameter suspicion: starts a task that calls `verify`. It runs under the observer's lock.
-    /// - Parameter change: gets the reason and the new revision, once for each change.
-    func observe(suspicion: @escaping @Sendable () -> Void, change: @escaping @Sendable (String, Revision) -> Void) {
-        state.withLock { ($0.onSuspicion, $0.onChange) = (suspicion, change) }
-    }
+    // MARK: Evidence
 
-    /// Takes the header of a leader's Status response.
-    func polled(_ header: ResponseHeader) {
-        let onSuspicion = state.withLock { state -> (@Sendable () -> Void)? in
-            // After a lost contact, no watch can be ahead.
-            let least = state.isInDoubt ? state.revision : state.polled
-            state.isInDoubt = header.clusterID != state.cluster ?? header.clusterID || header.revision < least
-            guard !state.isInDoubt else { return state.onSuspicion }
-            (state.cluster, state.polled) = (header.clusterID, header.revision)
-            state.revision = max(state.revision, header.revision)
-            return nil
+    /// Takes a leader's Status response, and starts a check if one is due.
+    func polled(_ status: MemberStatus, at endpoint: Endpoint) {
+        let position = HistoryPosition(status.header, index: status.raftIndex.rawValue)
+        let isDue = state.withLock { state in
+            state.leader = (endpoint, position)
+            if position.regression(from: state.polled) == nil {
+                state.behindSince = nil
+                state.polled.raise(to: position)
+                state.known.raise(to: position)
+            } else {
+                state.behindSince = state.behindSince ?? Clock.uptime
+                state.suspicions.raised += 1
+            }
+            return state.isInDoubt && !exchange(&state.isChecking, with: true)
         }
-        onSuspicion?()
+        guard isDue else { return }
+        tasks.add { [self] in
+            // The observer reports reads that fail. The suspicion stays: it stops writes, and the next poll retries.
+            _ = try? await verify()
+            state.withLock { $0.isChecking = false }
+        }
     }
 
-    func contactWasLost() { state.withLock { $0.isInDoubt = true } }
+    func contactWasLost() { state.withLock { $0.suspicions.raised += 1 } }
 
     /// Takes the header of a watch response or of a write.
-    func saw(_ header: ResponseHeader, in number: Int) {
+    func saw(_ header: ResponseHeader, witness: HistoryWitness? = nil, in number: Int) {
         state.withLock { state in
-            guard state.number == number, header.clusterID == state.cluster ?? header.clusterID else { return }
-            (state.cluster, state.revision) = (header.clusterID, max(state.revision, header.revision))
+            guard state.number == number, header.clusterID == state.known.cluster ?? header.clusterID else { return }
+            // The term may be that of a candidate that never wins.
+            state.known.raise(to: HistoryPosition(cluster: header.clusterID, revision: header.revision))
+            guard let witness else { return }
+            let isNewer = witness.key?.modRevision ?? 0 >= state.witness?.key?.modRevision ?? 0
+            if isNewer || witness.range == state.witness?.range { state.witness = witness }
         }
     }
 
     /// Whether a member with this header lags, or has another history.
     func isSuspicious(_ header: ResponseHeader) -> Bool {
-        state.withLock { header.clusterID != $0.cluster ?? header.clusterID || header.revision < $0.revision }
+        state.withLock { HistoryPosition(header).regression(from: $0.known) != nil }
     }
 
-    /// Compares a linearizable read with what was known before it began.
-    /// - Parameter key: any key that the user may read.
+    // MARK: Decisions
+
+    /// Revisions and IDs are used again in a new history, so the conditions of a write could hold by accident.
+    /// - Parameter shown: the history that the screen showed when the user confirmed the write.
+    func require(_ shown: Int) async throws {
+        if state.withLock({ $0.isInDoubt }) { try await verify() }
+        guard number == shown else {
+            throw CommandFailure(description: "the cluster was restored or replaced: check its data again")
+        }
+    }
+
+    /// Compares the cluster with what was known before this call.
     /// - Returns: the cluster's revision.
     @discardableResult
-    func verify(reading key: Key, with client: EtcdClient) async throws -> Revision {
+    func verify() async throws -> Revision {
         let before = state.withLock { $0 }
-        let header = try await client.range(RangeQuery(.single(key), countOnly: true)).header
-        if header.clusterID != before.cluster ?? header.clusterID {
-            end(before.number, at: header, "another cluster answers")
-        } else if header.revision < before.revision {
-            let span = "from rev \(Format.count(before.revision)) to \(Format.count(header.revision))"
-            end(before.number, at: header, "the cluster went back \(span)")
-        } else {
-            state.withLock { $0.isInDoubt = false }
+        var position: HistoryPosition
+        var reason: String?
+        do {
+            position = try await readPosition()
+            reason = position.regression(from: before.known)
+            if reason == nil, before.isInDoubt, try await before.witness?.contradiction(in: client) != nil {
+                reason = Self.otherData
+            }
+        } catch let error as EtcdError where Self.refusals.contains(where: error.isService) {
+            // Without a read, only the leader's Status can decide.
+            let hasLasted = before.behindSince.map { Clock.uptime - $0 >= Self.deposedLeaderLimit } ?? true
+            guard let leader = before.leader, hasLasted else { throw error }
+            position = leader.position
+            reason = position.regression(from: before.polled)
         }
-        return header.revision
+        if let reason { end(before.number, at: position, reason) }
+        state.withLock { $0.suspicions.cleared = max($0.suspicions.cleared, before.suspicions.raised) }
+        return position.revision
+    }
+
+    private static let refusals: [ServiceError] = [.permissionDenied, .userEmpty, .authFailed, .corrupt]
+
+    private func readPosition() async throws -> HistoryPosition {
+        let header = try await scope.within { [client] access in
+            guard let key = access.keys.intervals.first?.range.start else { throw EtcdError.service(.permissionDenied) }
+            return try await client.range(RangeQuery(.single(key), countOnly: true)).header
+        }
+        // Only the leader of the read's term is sure to have committed all earlier entries.
+        let leader = state.withLock { $0.behindSince == nil ? nil : $0.leader }
+        guard let leader, leader.position.term == header.raftTerm else { return HistoryPosition(header) }
+        let status = try await client.status(of: leader.endpoint)
+        let stillLeads = status.leader == status.header.memberID && status.raftTerm == header.raftTerm
+        return HistoryPosition(header, index: stillLeads ? status.raftIndex.rawValue : 0)
     }
 
     /// Reports that the history with this number has ended, unless that is known.
-    func end(_ number: Int, at header: ResponseHeader, _ reason: String) {
-        let onChange = state.withLock { state -> (@Sendable (String, Revision) -> Void)? in
-            guard state.number == number else { return nil }
-            (state.number, state.cluster, state.isInDoubt) = (number + 1, header.clusterID, false)
-            (state.revision, state.polled) = (header.revision, header.revision)
-            return state.onChange
+    func end(_ number: Int, at position: HistoryPosition, _ reason: String) {
+        let isNews = state.withLock { state in
+            guard state.number == number else { return false }
+            let start = HistoryPosition(cluster: position.cluster, revision: position.revision)
+            (state.number, state.known, state.polled) = (number + 1, start, start)
+            (state.witness, state.behindSince, state.leader) = (nil, nil, nil)
+            return true
         }
-        onChange?(reason, header.revision.clamped(to: 0...Bounds.revision.upperBound))
+        guard isNews else { return }
+        let revision = position.revision.clamped(to: 0...Bounds.revision.upperBound)
+        scope.forget()
+        mailbox.publish(.newHistory(reason: reason, revision: revision))
     }
 }

@@ -13,4 +13,8 @@ enum SessionNews: Sendable {
     /// The member's process has ended, or it refuses connections.
     case memberLost(MemberID)
     case outage(OutageNews)
+    /// The store was restored or replaced.
+    case newHistory(reason: String, revision: Revision)
+    /// The user has logged in, and the password is right.
+    case loggedIn(user: String, password: Secret)
 }

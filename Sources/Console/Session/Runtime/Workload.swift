@@ -242,7 +242,7 @@ final class Workload: Sendable {
                 state.withLock {
                     $0.checker.endWrite(number, Workload.wasNeverSent(error) ? .refused : .unknown, at: now())
                 }
-                finish(turn, start, attempts: 1, failure: ClusterSession.text(of: error))
+                finish(turn, start, attempts: 1, failure: errorText(error))
             }
         } else {
             let isLinearizable = turn.settings.consistency == .linearizable
@@ -258,7 +258,7 @@ final class Workload: Sendable {
                 state.withLock { $0.checker.endRead(token, found, at: now()) }
                 finish(turn, start, attempts: attempts, failure: nil)
             } catch {
-                finish(turn, start, attempts: 1, failure: ClusterSession.text(of: error))
+                finish(turn, start, attempts: 1, failure: errorText(error))
             }
         }
     }

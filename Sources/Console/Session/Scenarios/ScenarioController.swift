@@ -163,24 +163,3 @@ package final class ScenarioController: Sendable {
 
     func takeSuccessor() -> OpenedCluster? { state.withLock { $0.successor.take() } }
 }
-
-extension ClusterSession {
-    package func takeSuccessor() -> OpenedCluster? { scenarios?.takeSuccessor() }
-
-    package func runScenario(_ id: RequestID, _ name: String) {
-        let start = Clock.monotonicNanoseconds()
-        guard let scenarios else { return finish(id, .failed("scenarios and faults need nodes that this console started"), since: start) }
-        do {
-            try scenarios.run(name, in: self)
-            finish(id, .done(revision: nil, detail: nil), since: start)
-        } catch {
-            finish(id, .failed("\(error)"), since: start)
-        }
-    }
-
-    package func stopScenario(_ id: RequestID) async {
-        let start = Clock.monotonicNanoseconds()
-        let hasStopped = await scenarios?.stop() ?? false
-        finish(id, hasStopped ? .done(revision: nil, detail: "stopped") : .failed("no scenario runs"), since: start)
-    }
-}

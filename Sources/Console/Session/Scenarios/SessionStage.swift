@@ -36,7 +36,9 @@ package final class SessionStage: ScenarioStage {
     private static let loadEndMilliseconds: Int64 = 20_000
 
     package init(_ session: ClusterSession, scenario: String, isOwner: Bool, isLesson: Bool = false) throws {
-        guard let host = session.host, let board = session.faults else { throw NodeHostError("scenarios and faults need nodes that this console started") }
+        guard let host = session.host, let board = session.faults.board else {
+            throw NodeHostError("scenarios and faults need nodes that this console started")
+        }
         self.session = session
         self.board = board
         self.host = host
@@ -53,7 +55,7 @@ package final class SessionStage: ScenarioStage {
 
     package func begin() async throws {
         guard await board.active.isEmpty else { throw NodeHostError("faults are on: heal all of them first") }
-        guard !session.isLoading else { throw NodeHostError("the workload runs: stop it first") }
+        guard !session.traffic.isLoading else { throw NodeHostError("the workload runs: stop it first") }
         log.receive(.cluster(session.monitor.cluster), at: Clock.now())
         session.mailbox.tap("scenario") { [log] in log.receive($0, at: Clock.now()) }
         let period = isLesson ? SessionStage.lessonLookMilliseconds : SessionStage.lookMilliseconds
@@ -78,7 +80,7 @@ package final class SessionStage: ScenarioStage {
 
     // MARK: Actions
 
-    private func armCanary() { if !isLesson { session.canary.arm() } }
+    private func armCanary() { if !isLesson { session.traffic.canary.arm() } }
 
     package func add(_ fault: Fault, milliseconds: Int64?) async throws -> String {
         armCanary()
@@ -97,7 +99,7 @@ package final class SessionStage: ScenarioStage {
 
     package func setLoad(_ settings: WorkloadSettings?) async throws {
         if let settings {
-            try session.startLoad(settings)
+            try session.traffic.startLoad(settings)
             state.withLock { $0.isLoading = true }
             return
         }
@@ -106,7 +108,7 @@ package final class SessionStage: ScenarioStage {
             return state.isLoading
         }) else { return }
         let before = log.facts.endedLoads
-        session.stopLoad()
+        session.traffic.stopLoad()
         let limit = Clock.monotonicNanoseconds() + SessionStage.loadEndMilliseconds * 1_000_000
         while log.facts.endedLoads == before {
             guard Clock.monotonicNanoseconds() < limit else { throw NodeHostError("the load's keys were not read back within \(SessionStage.loadEndMilliseconds / 1_000) s") }
@@ -165,7 +167,7 @@ package final class SessionStage: ScenarioStage {
         if timeMode ?? .normal != .normal { try? await changeTime(.normal) }
         if isLoading {
             state.withLock { $0.isLoading = false }
-            session.stopLoad()
+            session.traffic.stopLoad()
         }
         for fault in await faults().reversed() where !(isOwner && [.kill, .stop, .tornTail].contains(fault.kind)) { _ = try? await board.heal(fault) }
         if isOwner { return }

@@ -5,7 +5,9 @@ import QuarterdeckModel
 import Synchronization
 
 /// The watches of the key tree: one for each readable range, combined into one stream.
-extension ClusterSession {
+struct KeyFollowing: SessionPart {
+    let context: SessionContext
+
     /// The largest number of followed ranges. Each takes a stream to a server.
     private static let followLimit = 64
 
@@ -15,7 +17,8 @@ extension ClusterSession {
             /// nil: no report yet.
             var streams: [FollowState?]
             var reported: FollowState?
-            /// Reload the list when all streams are live: pages may be older than the start of the streams, or changes may have been lost.
+            /// Reload the list when all streams are live: pages may be older than the start of the streams, or changes
+            /// may have been lost.
             var isStale = true
         }
 
@@ -36,10 +39,14 @@ extension ClusterSession {
                 case .lost:
                     state.streams[index] = .live
                     state.isStale = true
-                case .interrupted(_, let reason): state.streams[index] = .stopped(since: since, reason: reason, nextTry: nil)
-                case .stopped(let reason, _, let nextTry): state.streams[index] = .stopped(since: since, reason: reason, nextTry: nextTry)
+                case .interrupted(_, let reason):
+                    state.streams[index] = .stopped(since: since, reason: reason, nextTry: nil)
+                case .stopped(let reason, _, let nextTry):
+                    state.streams[index] = .stopped(since: since, reason: reason, nextTry: nextTry)
                 }
-                let now = state.streams.first { if case .stopped? = $0 { true } else { false } } ?? (state.streams.contains(nil) ? nil : .live)
+                let now =
+                    state.streams.first { if case .stopped? = $0 { true } else { false } }
+                    ?? (state.streams.contains(nil) ? nil : .live)
                 let isStale = now == .live && state.isStale
                 if isStale { state.isStale = false }
                 guard now != state.reported else { return (nil, isStale) }
@@ -51,13 +58,16 @@ extension ClusterSession {
         }
     }
 
-    func followKeys() async {
+    func run() async {
         // Otherwise the first result would be a refusal.
         if scope.mayBeLimited { _ = try? await scope.learn(insteadOf: scope.access) }
         guard !Task.isCancelled else { return }
         let access = scope.access
-        let all = access.keys.intervals, followed = all.prefix(ClusterSession.followLimit)
-        if followed.count < all.count { mailbox.post(.notice("\(all.count) ranges may be read: changes are followed in \(followed.count)", isBad: true)) }
+        let all = access.keys.intervals, followed = all.prefix(Self.followLimit)
+        if followed.count < all.count {
+            mailbox.post(
+                .notice("\(all.count) ranges may be read: changes are followed in \(followed.count)", isBad: true))
+        }
         let mailbox = mailbox, scope = scope, tasks = tasks
         let board = Board(streams: followed.count, mailbox)
         let batcher = FrameBatcher<KeyChange>(in: tasks) { changes in
@@ -66,16 +76,20 @@ extension ClusterSession {
             mailbox.post(.changes(changes, revision: revision))
         }
         let watches = followed.enumerated().map { index, keys in
-            LastingWatch(client: client, range: keys.range, retries: retries, history: monitor.history) { news in
+            LastingWatch(context, range: keys.range) { news in
                 batcher.flush()
                 board.receive(index, news)
                 // The user has lost a permission. The scope finds the readable ranges, and the watches start again.
-                if case .stopped(_, isRefusal: true, _) = news { tasks.add { _ = try? await scope.learn(insteadOf: access) } }
+                if case .stopped(_, isRefusal: true, _) = news {
+                    tasks.add { _ = try? await scope.learn(insteadOf: access) }
+                }
             } deliver: { batch in
                 guard !batch.isProgress else { return }
                 batcher.add(
                     batch.events.map { event in
-                        KeyChange(summary: KeySummary(event.kv, valueSize: event.kv.value.count), isDelete: event.kind == .delete)
+                        KeyChange(
+                            summary: KeySummary(event.kv, valueSize: event.kv.value.count),
+                            isDelete: event.kind == .delete)
                     })
                 await mailbox.room()
             }

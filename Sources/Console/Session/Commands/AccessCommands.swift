@@ -8,9 +8,11 @@ import QuarterdeckPlayground
 
 /// Users, roles, permissions, and the switch for authentication.
 ///
-/// Each read of users and roles is an entry of etcd's log. So these reads have a limited rate, and are repeated only after the cluster's count of changes has
-/// moved.
-extension ClusterSession {
+/// Each read of users and roles is an entry of etcd's log. So these reads have a limited rate, and are repeated only
+/// after the cluster's count of changes has moved.
+struct AccessCommands: SessionPart {
+    let context: SessionContext
+
     /// The number of reads in a row, and the time that they take at least.
     private static let questionsAtOnce = 10
     private static let questionsMilliseconds: Int64 = 100
@@ -19,11 +21,11 @@ extension ClusterSession {
 
     func perform(_ command: AccessCommand) {
         switch command {
-        case .load(let revision): replace(.accounts) { await self.loadAccounts(unlessRevision: revision) }
-        case .logIn(let id, let user, let password): tasks.add { await self.logIn(id, user, password) }
-        case .change(let id, let steps): tasks.add { await self.changeAccess(id, steps) }
-        case .enable(let id, let password): tasks.add { await self.enableAuthentication(id, password) }
-        case .disable(let id): tasks.add { await self.disableAuthentication(id) }
+        case .load(let revision): commands.replace(.accounts) { await loadAccounts(unlessRevision: revision) }
+        case .logIn(let id, let user, let password): commands.run(id) { try await logIn(user, password) }
+        case .change(let id, let steps): change(id) { $0.outcome = await changeAccess(id, steps) }
+        case .enable(let id, let password): change(id) { $0.outcome = await enableAuthentication(id, password) }
+        case .disable(let id): change(id) { $0.outcome = try await disableAuthentication(id) }
         }
     }
 
@@ -50,7 +52,7 @@ extension ClusterSession {
             control.isComplete = true
         } catch {
             if Task.isCancelled || error is CancellationError { return }
-            control.failure = Self.text(of: error)
+            control.failure = errorText(error)
         }
         mailbox.post(.accounts(.read(control)))
     }
@@ -84,7 +86,9 @@ extension ClusterSession {
         for index in names.indices { control.users[index].roles = roles[index] }
         // If the list of roles is refused, the user's own roles can still be read.
         let own = Set(roles.compactMap { $0 }.joined()).subtracting(control.roles.map(\.name)).subtracting([.root])
-        if !control.refusals.isEmpty { control.roles = (control.roles + own.map { AccessControl.Role(name: $0) }).sorted { $0.name < $1.name } }
+        if !control.refusals.isEmpty {
+            control.roles = (control.roles + own.map { AccessControl.Role(name: $0) }).sorted { $0.name < $1.name }
+        }
     }
 
     private func readRoles(_ control: inout AccessControl) async throws {
@@ -95,7 +99,9 @@ extension ClusterSession {
     }
 
     /// Sends a request for each name, some in parallel, within the limited rate. nil: refused, or deleted since.
-    private func ask<Name: Sendable, Answer: Sendable>(_ names: [Name], _ question: @escaping @Sendable (Name) async throws -> Answer) async throws -> [Answer?] {
+    private func ask<Name: Sendable, Answer: Sendable>(
+        _ names: [Name], _ question: @escaping @Sendable (Name) async throws -> Answer
+    ) async throws -> [Answer?] {
         var answers: [Answer?] = []
         answers.reserveCapacity(names.count)
         for batch in names.chunks(ofCount: Self.questionsAtOnce) {
@@ -106,7 +112,10 @@ extension ClusterSession {
                         do {
                             let answer = try await question(name)
                             return (index, answer)
-                        } catch let error as EtcdError where Self.isAboutRights(error) || error.isService(.userNotFound) || error.isService(.roleNotFound) {
+                        } catch let error as EtcdError
+                            where Self.isAboutRights(error) || error.isService(.userNotFound)
+                            || error.isService(.roleNotFound)
+                        {
                             return (index, nil)
                         }
                     }
@@ -123,42 +132,40 @@ extension ClusterSession {
 
     // MARK: The console's user
 
-    private func logIn(_ id: RequestID, _ user: UserName, _ password: Secret) async {
-        let start = Clock.monotonicNanoseconds()
+    private func logIn(_ user: UserName, _ password: Secret) async throws -> CommandOutcome {
         do {
             try await client.authenticate(as: user.text, password: password.revealed)
-            logIn(as: user.text, password: password.revealed)
-            finish(id, .done(revision: nil, detail: "logged in as \(user)"), since: start)
+            mailbox.publish(.loggedIn(user: user.text, password: password))
+            return .succeeded("logged in as \(user)")
         } catch let error as EtcdError where error.isService(.authNotEnabled) {
-            finish(id, .failed("authentication is off: no login is needed"), since: start)
-        } catch {
-            finish(id, .failed(Self.text(of: error)), since: start)
+            return .failed("authentication is off: no login is needed")
         }
     }
 
     // MARK: Changes
 
-    private func changeAccess(_ id: RequestID, _ steps: [AccessStep]) async {
-        let start = Clock.monotonicNanoseconds()
+    private func changeAccess(_ id: RequestID, _ steps: [AccessStep]) async -> CommandOutcome {
+        // The user's readable keys may change.
+        defer { scope.forget() }
         var done = 0
         do {
             for step in steps {
                 try await carryOut(step, id)
                 done += 1
             }
-            finish(id, .done(revision: nil, detail: nil), since: start)
+            return .succeeded()
         } catch {
             let before = done == 0 ? "" : " (\(done) of \(steps.count) changes were made before)"
-            finish(id, Self.outcome(of: error, before), since: start)
+            return CommandOutcome(error, before)
         }
-        // The user's readable keys may have changed.
-        scope.forget()
     }
 
     private func carryOut(_ step: AccessStep, _ id: RequestID) async throws {
-        try await write(id, { try await perform(step) }) { try await isDone(step) ? .done(()) : .unchanged }
+        try await commands.write(id, { try await perform(step) }) { try await isDone(step) ? .done(()) : .unchanged }
         // The change has ended the tokens of the old password.
-        if case .setPassword(let user, let password) = step, client.configuration.user == user.text { logIn(as: user.text, password: password.revealed) }
+        if case .setPassword(let user, let password) = step, client.configuration.user == user.text {
+            mailbox.publish(.loggedIn(user: user.text, password: password))
+        }
     }
 
     private func perform(_ step: AccessStep) async throws {
@@ -181,23 +188,25 @@ extension ClusterSession {
         case .addUser(let user, _): return try await client.users().contains(user.text)
         case .deleteUser(let user): return try await !client.users().contains(user.text)
         case .setPassword(let user, let password):
-            do { try await client.authenticate(as: user.text, password: password.revealed) } catch let error as EtcdError where error.isService(.authFailed) { return false }
+            do { try await client.authenticate(as: user.text, password: password.revealed) } catch let error
+                as EtcdError where error.isService(.authFailed)
+            { return false }
             return true
         case .grantRole(let role, let user): return try await client.roles(of: user.text).contains(role.text)
         case .revokeRole(let role, let user): return try await !client.roles(of: user.text).contains(role.text)
         case .addRole(let role): return try await client.roles().contains(role.text)
         case .deleteRole(let role): return try await !client.roles().contains(role.text)
         case .grant(let right, let role): return try await client.permissions(of: role.text).contains(right)
-        case .revoke(let right, let role): return try await !client.permissions(of: role.text).contains { $0.range == right.range }
+        case .revoke(let right, let role):
+            return try await !client.permissions(of: role.text).contains { $0.range == right.range }
         }
     }
 
     // MARK: Enabling and disabling authentication
 
-    /// A password cannot be checked while authentication is disabled. A second administrator prevents that a wrong password locks out all users. It exists
-    /// until root has logged in, and only this function knows its password.
-    private func enableAuthentication(_ id: RequestID, _ password: Secret) async {
-        let start = Clock.monotonicNanoseconds()
+    /// A password cannot be checked while authentication is disabled. A second administrator prevents that a wrong
+    /// password locks out all users. It exists until root has logged in, and only this function knows its password.
+    private func enableAuthentication(_ id: RequestID, _ password: Secret) async -> CommandOutcome {
         let root = UserName.root.text
         let helper = "quarterdeck-" + String(UInt32.random(in: .min ... .max), radix: 16)
         let helperPassword = (0..<2).map { _ in String(UInt64.random(in: .min ... .max), radix: 36) }.joined()
@@ -220,18 +229,20 @@ extension ClusterSession {
             try await switchAuthentication(id, on: true)
         } catch {
             if hasHelper { try? await client.deleteUser(helper) }
-            return finish(id, Self.outcome(of: error), since: start)
+            return CommandOutcome(error)
         }
 
         let answer = await proof(of: root, password.revealed)
         guard let refusal = answer else {
-            logIn(as: root, password: password.revealed)
+            mailbox.publish(.loggedIn(user: root, password: password))
             if hasHelper {
-                do { try await client.deleteUser(helper) } catch { facts.append("user \(helper) is left over: delete it") }
+                do { try await client.deleteUser(helper) } catch {
+                    facts.append("user \(helper) is left over: delete it")
+                }
             }
-            return finish(id, .done(revision: nil, detail: (["authentication is on, logged in as root"] + facts).joined(separator: ", ")), since: start)
+            return .succeeded((["authentication is on, logged in as root"] + facts).joined(separator: ", "))
         }
-        guard hasHelper else { return finish(id, .failed("authentication is on, but root cannot log in: \(refusal)"), since: start) }
+        guard hasHelper else { return .failed("authentication is on, but root cannot log in: \(refusal)") }
         do {
             var configuration = client.configuration
             (configuration.user, configuration.password) = (helper, helperPassword)
@@ -239,9 +250,9 @@ extension ClusterSession {
             try await other.disableAuth()
             try await other.deleteUser(helper)
             await other.close()
-            finish(id, .failed("authentication is off again: root could not log in (\(refusal))"), since: start)
+            return .failed("authentication is off again: root could not log in (\(refusal))")
         } catch {
-            finish(id, .failed("authentication is on, but root cannot log in (\(refusal)): \(Self.text(of: error))"), since: start)
+            return .failed("authentication is on, but root cannot log in (\(refusal)): \(errorText(error))")
         }
     }
 
@@ -253,27 +264,30 @@ extension ClusterSession {
                 try await client.authenticate(as: user, password: password)
                 return nil
             } catch {
-                if case EtcdError.service(let refusal) = error, refusal.code != .unavailable, refusal.message != ServiceError.authNotEnabled.message { return refusal.message }
-                if Task.isCancelled || Clock.monotonicNanoseconds() > end { return Self.text(of: error) }
+                if case EtcdError.service(let refusal) = error, refusal.code != .unavailable,
+                    refusal.message != ServiceError.authNotEnabled.message
+                {
+                    return refusal.message
+                }
+                if Task.isCancelled || Clock.monotonicNanoseconds() > end { return errorText(error) }
                 try? await Clock.sleep(for: .milliseconds(250))
             }
         }
     }
 
-    private func disableAuthentication(_ id: RequestID) async {
-        let start = Clock.monotonicNanoseconds()
-        do {
-            try await switchAuthentication(id, on: false)
-            finish(id, .done(revision: nil, detail: "authentication is off: every client may read and write everything"), since: start)
-        } catch {
-            finish(id, Self.outcome(of: error), since: start)
-        }
-        scope.startAnew()
+    private func disableAuthentication(_ id: RequestID) async throws -> CommandOutcome {
+        defer { scope.startAnew() }
+        try await switchAuthentication(id, on: false)
+        return .succeeded("authentication is off: every client may read and write everything")
     }
 
     private func switchAuthentication(_ id: RequestID, on: Bool) async throws {
-        try await write(id, { if on { try await client.enableAuth() } else { try await client.disableAuth() } }) {
-            do { return try await client.authStatus().isEnabled == on ? .done(()) : .unchanged } catch let error as EtcdError where Self.isAboutRights(error) {
+        try await commands.write(
+            id, { if on { try await client.enableAuth() } else { try await client.disableAuth() } }
+        ) {
+            do { return try await client.authStatus().isEnabled == on ? .done(()) : .unchanged } catch let error
+                as EtcdError where Self.isAboutRights(error)
+            {
                 // Only a cluster with authentication refuses this request.
                 return on ? .done(()) : .unchanged
             }

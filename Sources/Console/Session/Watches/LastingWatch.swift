@@ -2,14 +2,15 @@ import Base
 import Client
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckTransfer
 import Synchronization
 
-/// A watch that continues until it is stopped. The client library handles lost members. After other ends (a refusal, a compaction), this class opens the watch
-/// again after the last received revision, with increasing pauses.
+/// A watch that continues until it is stopped. The client library handles lost members. After other ends (a refusal, a
+/// compaction), this class opens the watch again after the last received revision, with increasing pauses.
 ///
 /// Each interruption has one final report: either nothing was missed, or which revisions were. The watch ends when
 /// the store has another history, and the session opens a new one.
-final class LastingWatch: Sendable {
+final class LastingWatch: SessionPart {
     enum News: Sendable {
         /// A server has accepted the watch. Changes after `revision` will be reported.
         case live(revision: Revision)
@@ -38,25 +39,21 @@ final class LastingWatch: Sendable {
         var isDelivering = false
         /// The number of progress reports since a read found a compaction that the watch has not reported.
         var doubts = 0
-        /// The last put that was reported. A store with the same history has it too.
-        var lastPut: KeyValue?
+        /// Of the revision before `next`. nil: it has not been read yet.
+        var witness: HistoryWitness?
     }
 
     private static let askMilliseconds: Int64 = 2_000
     private static let askSoonMilliseconds: Int64 = 100
     private static let silenceNanoseconds: Int64 = 6_000_000_000
-    /// Servers report a compaction within about a tenth of a second. After that, the watch was further than the reports here.
+    /// Servers report a compaction within about a tenth of a second. After that, the watch was further than the reports
+    /// here.
     private static let doubtLimit = 50
 
-    private let client: EtcdClient
+    let context: SessionContext
     private let range: KeyRange
     private let wantsPrevious: Bool
-    /// Ends the pause before the next attempt. All watches share it, for a person who does not want to wait.
-    private let retries: SleepGroup
-    private let history: HistoryGuard
     private let historyNumber: Int
-    /// The time at which a member was lost, to compute the length of an interruption.
-    private let lostAt: @Sendable (MemberID) -> Moment?
     private let report: @Sendable (News) -> Void
     private let deliver: @Sendable (WatchBatch) async -> Void
     private let pulse = SleepGroup()
@@ -64,16 +61,13 @@ final class LastingWatch: Sendable {
 
     /// - Parameter from: the first revision to report. nil: start with the next change.
     init(
-        client: EtcdClient, range: KeyRange, from: Revision? = nil, wantsPrevious: Bool = false, retries: SleepGroup,
-        history: HistoryGuard, lostAt: @escaping @Sendable (MemberID) -> Moment? = { _ in nil },
+        _ context: SessionContext, range: KeyRange, from: Revision? = nil, wantsPrevious: Bool = false,
         report: @escaping @Sendable (News) -> Void, deliver: @escaping @Sendable (WatchBatch) async -> Void
     ) {
-        self.client = client
+        self.context = context
         self.range = range
         self.wantsPrevious = wantsPrevious
-        self.retries = retries
-        (self.history, historyNumber) = (history, history.number)
-        self.lostAt = lostAt
+        historyNumber = context.history.number
         self.report = report
         self.deliver = deliver
         state = Mutex(State(next: max(0, from ?? 0)))
@@ -94,10 +88,12 @@ final class LastingWatch: Sendable {
                     // At the compacted revision itself, deletions are lost, too.
                     state.withLock { state in
                         state.lost = (state.lost?.after ?? max(0, state.next - 1), revision)
-                        state.next = revision + 1
+                        (state.next, state.witness) = (revision + 1, nil)
                     }
                 } catch {
-                    guard !Task.isCancelled, !(error is CancellationError), error as? EtcdError != .closed else { return }
+                    guard !Task.isCancelled, !(error is CancellationError), error as? EtcdError != .closed else {
+                        return
+                    }
                     await rest(after: error, &pause, lasted: Int64(Clock.microseconds(since: opened) / 1_000))
                 }
             }
@@ -107,10 +103,11 @@ final class LastingWatch: Sendable {
     }
 
     private func rest(after error: any Error, _ pause: inout Backoff, lasted: Int64) async {
-        var reason = ClusterSession.text(of: error)
+        var reason = errorText(error)
         var isRefusal = false
         if (error as? EtcdError)?.isService(.permissionDenied) == true {
-            // A restarted member sends the same error for an unknown token. A read shows which it is, and gets a new token.
+            // A restarted member sends the same error for an unknown token. A read shows which it is, and gets a new
+            // token.
             do {
                 _ = try await client.range(RangeQuery(range, limit: 1, isSerializable: true, keysOnly: true))
                 reason = "the login was no longer known"
@@ -125,7 +122,7 @@ final class LastingWatch: Sendable {
             state.interruptedAt = state.interruptedAt ?? now
         }
         report(.stopped(reason: reason, isRefusal: isRefusal, nextTry: now.advanced(byMilliseconds: wait)))
-        await retries.sleep(milliseconds: wait)
+        await context.retries.sleep(milliseconds: wait)
     }
 
     private func follow() async throws {
@@ -140,7 +137,7 @@ final class LastingWatch: Sendable {
         }
         var isFirst = true
         for try await batch in stream {
-            if batch.isAccepted { try await checkHistory(of: batch.header, isResumed: start != 0 || !isFirst) }
+            if batch.isAccepted { try await checkHistory(of: batch.header) }
             guard history.number == historyNumber else { return }
             history.saw(batch.header, in: historyNumber)
             if exchange(&isFirst, with: false) { began(at: batch.header.revision) }
@@ -153,19 +150,16 @@ final class LastingWatch: Sendable {
         }
     }
 
-    private func checkHistory(of header: ResponseHeader, isResumed: Bool) async throws {
-        guard isResumed else { return }
-        if history.isSuspicious(header) { try await history.verify(reading: range.start, with: client) }
-        // A wiped cluster keeps its ID, and may have passed the old revision by now.
-        guard history.number == historyNumber, let put = state.withLock({ $0.lastPut }) else { return }
-        do {
-            let query = RangeQuery(.single(put.path), revision: put.modRevision, isSerializable: true)
-            let found = try await client.range(query)
-            guard found.kvs != [put] else { return }
-            history.end(historyNumber, at: found.header, "the cluster has other data at the same revisions")
-        } catch let error as EtcdError where error.isService(.compacted) || error.isService(.futureRev) {
-            // This member cannot show that revision, which proves nothing.
+    private func checkHistory(of header: ResponseHeader) async throws {
+        if history.isSuspicious(header) { try await history.verify() }
+        guard history.number == historyNumber else { return }
+        let (witness, next) = state.withLock { ($0.witness, $0.next) }
+        guard let witness else {
+            let first = try await HistoryWitness(of: range, at: next == 0 ? header.revision : next - 1, with: client)
+            return state.withLock { $0.witness = first }
         }
+        guard let found = try await witness.contradiction(in: client) else { return }
+        history.end(historyNumber, at: HistoryPosition(found), HistoryGuard.otherData)
     }
 
     private func began(at revision: Revision) {
@@ -189,11 +183,12 @@ final class LastingWatch: Sendable {
         let (interruption, last) = state.withLock { state -> (Moment?, Revision) in
             state.isDelivering = true
             if batch.isProgress, !batch.isAccepted { state.isAnswering = true }
-            let moved = state.member.flatMap { $0 == member ? nil : lostAt($0) ?? Clock.now() }
+            let moved = state.member.flatMap { $0 == member ? nil : monitor.lostAt($0) ?? Clock.now() }
             return (state.interruptedAt ?? moved, state.next - 1)
         }
         if let interruption {
-            // A server may accept a watch and report progress before it notices that the revisions are compacted. The stream then ends with that reason.
+            // A server may accept a watch and report progress before it notices that the revisions are compacted. The
+            // stream then ends with that reason.
             if batch.isProgress, await !isThere(last + 1) {
                 let isDoubtful = state.withLock { state in
                     state.doubts += 1
@@ -209,19 +204,23 @@ final class LastingWatch: Sendable {
             }
         }
         await deliver(batch)
-        state.withLock { state in
+        let witness = state.withLock { state in
             state.member = member
-            state.lastPut = batch.events.last { $0.kind == .put }?.kv ?? state.lastPut
             state.next = max(state.next, (batch.events.last?.kv.modRevision ?? batch.header.revision) + 1)
+            let revision = state.next - 1
+            state.witness?.advance(by: batch.events, to: revision)
             state.lastMessageAt = Clock.monotonicNanoseconds()
             state.isDelivering = false
+            return state.witness
         }
+        history.saw(batch.header, witness: witness, in: historyNumber)
     }
 
     /// Whether the changes from `revision` on can still be read.
     private func isThere(_ revision: Revision) async -> Bool {
         do {
-            _ = try await client.range(RangeQuery(.single(range.start), revision: revision, isSerializable: true, countOnly: true))
+            _ = try await client.range(
+                RangeQuery(.single(range.start), revision: revision, isSerializable: true, countOnly: true))
         } catch let error as EtcdError where error.isService(.compacted) {
             return false
         } catch {
@@ -235,9 +234,14 @@ final class LastingWatch: Sendable {
     private func keepAsking() async {
         while !Task.isCancelled {
             let isInterrupted = state.withLock { $0.interruptedAt != nil }
-            await pulse.sleep(milliseconds: isInterrupted ? LastingWatch.askSoonMilliseconds : LastingWatch.askMilliseconds)
+            await pulse.sleep(
+                milliseconds: isInterrupted ? LastingWatch.askSoonMilliseconds : LastingWatch.askMilliseconds)
             let (stream, isSilent) = state.withLock { state in
-                (state.stream, state.isAnswering && !state.isDelivering && Clock.monotonicNanoseconds() - state.lastMessageAt > LastingWatch.silenceNanoseconds)
+                (
+                    state.stream,
+                    state.isAnswering && !state.isDelivering
+                        && Clock.monotonicNanoseconds() - state.lastMessageAt > LastingWatch.silenceNanoseconds
+                )
             }
             stream?.requestProgress()
             if isSilent { await checkSilence() }
@@ -250,7 +254,7 @@ final class LastingWatch: Sendable {
         let (heardAt, isInterrupted) = state.withLock { ($0.lastMessageAt, $0.interruptedAt != nil) }
         if isInterrupted { await pulse.sleep(milliseconds: LastingWatch.askMilliseconds) }
         do {
-            let revision = try await history.verify(reading: range.start, with: client)
+            let revision = try await history.verify()
             guard history.number == historyNumber else { return }
             if state.withLock({ revision < $0.next }) { return confirm() }
             // That revision may be only a moment old.
@@ -275,7 +279,8 @@ final class LastingWatch: Sendable {
         if let resumed { report(resumed) }
     }
 
-    /// Called when a member is lost. If this watch uses it, requests progress from the next member, and does not wait for an event.
+    /// Called when a member is lost. If this watch uses it, requests progress from the next member, and does not wait
+    /// for an event.
     func memberLost(_ member: MemberID, _ name: String) {
         if state.withLock({ $0.member == member }) { interrupt("lost \(name)") }
     }

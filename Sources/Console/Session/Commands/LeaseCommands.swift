@@ -7,7 +7,10 @@ import QuarterdeckPlayground
 import QuarterdeckTransfer
 
 /// Leases: the list of all, the state of some, and changes by the person.
-extension ClusterSession {
+struct LeaseCommands: SessionPart {
+    let context: SessionContext
+    private let renewals = LeaseRenewals()
+
     /// The number of parallel reads of single leases.
     private static let questionWidth = 8
     /// The number of keys that are searched for leases if the list of all leases is refused.
@@ -15,19 +18,36 @@ extension ClusterSession {
     private static let scanBytes = 32 << 20
     /// The limit for the values that are kept to undo a revocation.
     private static let undoBytes = 64 << 20
-    /// The number of keys in one transaction, which may have 128 operations: without values, and with values, which may be large.
+    /// The number of keys in one transaction, which may have 128 operations: without values, and with values, which may
+    /// be large.
     private static let batchNames = 100
     private static let batchValues = 20
 
     func perform(_ command: LeaseCommand) {
         switch command {
-        case .list: tasks.add { await self.listLeases() }
-        case .read(let questions): tasks.add { await self.readLeases(questions) }
-        case .examine(let id, let lease): tasks.add { await self.examineLease(id, lease) }
-        case .grant(let id, let seconds): tasks.add { await self.grantLease(id, seconds) }
-        case .renew(let id, let lease): tasks.add { await self.renewLease(id, lease) }
-        case .keepRenewing(let id, let lease, let isOn): tasks.add { await self.keepRenewing(id, lease, isOn) }
-        case .revoke(let id, let lease, let undoLimit): tasks.add { await self.revokeLease(id, lease, undoLimit) }
+        case .list: commands.start { await listLeases() }
+        case .read(let questions): commands.start { await readLeases(questions) }
+        case .examine(let id, let lease): commands.start { await examineLease(id, lease) }
+        case .grant(let id, let seconds):
+            commands.run(id) {
+                let grant = try await grantLease(id, seconds, Self.newLeaseID())
+                return .succeeded("lease \(EtcdctlText.lease(grant.id)) granted for \(grant.grantedSeconds) s")
+            }
+        case .renew(let id, let lease):
+            commands.run(id) {
+                let seconds = try await renewOnce(id, lease)
+                return .succeeded("lease \(EtcdctlText.lease(lease)) has \(seconds) s again")
+            }
+        case .keepRenewing(let id, let lease, let isOn): commands.run(id) { try await keepRenewing(id, lease, isOn) }
+        case .revoke(let id, let lease, let undoLimit): change(id) { try await revokeLease(lease, undoLimit, &$0) }
+        }
+    }
+
+    /// Reads the lease of the selected key.
+    func load(_ id: LeaseID) {
+        commands.start {
+            // After a failure the screen shows the time as unknown, and requests it again.
+            if let state = await reading(LeaseQuestion(id: id, names: nil)).state { mailbox.post(.lease(state)) }
         }
     }
 
@@ -40,13 +60,17 @@ extension ClusterSession {
         do {
             let (ids, source) = try await allLeases()
             let list = Array(ids.prefix(LeaseList.limit))
-            tell(.list(LeaseList(ids: list, count: ids.count, source: source, tookMilliseconds: Int64(Clock.microseconds(since: start) / 1_000))))
+            tell(
+                .list(
+                    LeaseList(
+                        ids: list, count: ids.count, source: source,
+                        tookMilliseconds: Int64(Clock.microseconds(since: start) / 1_000))))
         } catch is CancellationError {
             return
         } catch let error as EtcdError where error.isService(.permissionDenied) {
             await listLeasesOfKeys(error.description, since: start)
         } catch {
-            tell(.list(LeaseList(ids: [], count: 0, source: .member, failure: Self.text(of: error))))
+            tell(.list(LeaseList(ids: [], count: 0, source: .member, failure: errorText(error))))
         }
     }
 
@@ -64,7 +88,8 @@ extension ClusterSession {
         return (leases, .member)
     }
 
-    /// Listing all leases needs the permission to read every key with a lease. Without it, the readable keys contain the IDs of their leases.
+    /// Listing all leases needs the permission to read every key with a lease. Without it, the readable keys contain
+    /// the IDs of their leases.
     private func listLeasesOfKeys(_ refusal: String, since start: Int64) async {
         do {
             let (found, scanned, isComplete) = try await scope.within { access in
@@ -84,12 +109,16 @@ extension ClusterSession {
                 return (found, scanned, true)
             }
             let source = LeaseList.Source.keys(scanned: scanned, isComplete: isComplete, refusal: refusal)
-            tell(.list(LeaseList(ids: found.sorted(), count: found.count, source: source, tookMilliseconds: Int64(Clock.microseconds(since: start) / 1_000))))
+            tell(
+                .list(
+                    LeaseList(
+                        ids: found.sorted(), count: found.count, source: source,
+                        tookMilliseconds: Int64(Clock.microseconds(since: start) / 1_000))))
         } catch is CancellationError {
             return
         } catch {
             let source = LeaseList.Source.keys(scanned: 0, isComplete: false, refusal: refusal)
-            tell(.list(LeaseList(ids: [], count: 0, source: source, failure: Self.text(of: error))))
+            tell(.list(LeaseList(ids: [], count: 0, source: source, failure: errorText(error))))
         }
     }
 
@@ -112,18 +141,23 @@ extension ClusterSession {
     private func reading(_ question: LeaseQuestion) async -> LeaseReading {
         let lease = question.id
         do {
-            guard let names = question.names else { return LeaseReading(id: question.id, state: LeaseState(try await client.lease(lease))) }
+            guard let names = question.names else {
+                return LeaseReading(id: question.id, state: LeaseState(try await client.lease(lease)))
+            }
             do {
                 let info = try await client.lease(lease, withKeys: true)
                 let first = info.keys.map { Key($0) }.min(count: names)
-                return LeaseReading(id: question.id, state: LeaseState(info), keys: LeaseKeys(count: info.keys.count, first: first))
+                return LeaseReading(
+                    id: question.id, state: LeaseState(info), keys: LeaseKeys(count: info.keys.count, first: first))
             } catch let error as EtcdError where error.isService(.permissionDenied) {
                 // The user may not read one of its keys. The remaining time may be readable without the keys.
                 let info = try await client.lease(lease)
-                return LeaseReading(id: question.id, state: LeaseState(info), keys: LeaseKeys(count: 0, first: [], refusal: error.description))
+                return LeaseReading(
+                    id: question.id, state: LeaseState(info),
+                    keys: LeaseKeys(count: 0, first: [], refusal: error.description))
             }
         } catch {
-            return LeaseReading(id: question.id, failure: Self.text(of: error))
+            return LeaseReading(id: question.id, failure: errorText(error))
         }
     }
 
@@ -135,121 +169,82 @@ extension ClusterSession {
                 for batch in keys.first.chunks(ofCount: Self.batchNames) {
                     _ = try await KeyLookup(client, keysOnly: true).existing(batch)
                 }
-            } catch { obstacle = Self.text(of: error) }
+            } catch { obstacle = errorText(error) }
         }
         tell(.examined(id, reading, obstacle: obstacle))
     }
 
     // MARK: Writes
 
-    private func grantLease(_ id: RequestID, _ seconds: Int64) async {
-        let start = Clock.monotonicNanoseconds()
-        do {
-            let grant = try await grant(id, seconds, Self.newLeaseID())
-            finish(id, .done(revision: nil, detail: "lease \(EtcdctlText.lease(grant.id)) granted for \(grant.grantedSeconds) s"), since: start)
-        } catch {
-            finish(id, Self.outcome(of: error), since: start)
-        }
-    }
-
     /// The console picks the ID, so that the lease can be found when the answer is lost.
     static func newLeaseID() -> LeaseID { LeaseID(Int64.random(in: 1 ... .max)) }
-
-    @discardableResult
-    func grant(_ id: RequestID, _ seconds: Int64, _ lease: LeaseID) async throws -> LeaseState {
-        let state = try await write(id) {
-            let grant = try await client.grantLease(ttlSeconds: seconds, id: lease)
-            return LeaseState(id: grant.id, grantedSeconds: grant.ttlSeconds, leftSeconds: grant.ttlSeconds, sampledAt: Clock.now())
-        } found: {
-            let info = try await client.lease(lease)
-            return info.remainingSeconds < 0 ? .unchanged : .done(LeaseState(info))
-        }
-        tell(.granted(state))
-        return state
-    }
 
     /// Throws `leaseExpired` if there is no such lease.
     private func renewOnce(_ id: RequestID, _ lease: LeaseID) async throws -> Int64 {
         let start = Clock.uptime, target = lease
-        let seconds = try await write(id, { try await client.keepLeaseAliveOnce(target).ttlSeconds }) {
+        let seconds = try await commands.write(id, { try await client.keepLeaseAliveOnce(target).ttlSeconds }) {
             let info = try await client.lease(target)
             if info.remainingSeconds < 0 { throw EtcdError.leaseExpired(target) }
             // The lease was renewed after this began, since the missing time is shorter than the elapsed time.
-            return info.grantedSeconds - info.remainingSeconds <= (Clock.uptime - start).components.seconds + 1 ? .done(info.remainingSeconds) : .unchanged
+            return info.grantedSeconds - info.remainingSeconds <= (Clock.uptime - start).components.seconds + 1
+                ? .done(info.remainingSeconds) : .unchanged
         }
-        tell(.readings([LeaseReading(id: lease, state: LeaseState(id: lease, grantedSeconds: seconds, leftSeconds: seconds, sampledAt: Clock.now()))]))
+        tell(
+            .readings([
+                LeaseReading(
+                    id: lease,
+                    state: LeaseState(id: lease, grantedSeconds: seconds, leftSeconds: seconds, sampledAt: Clock.now()))
+            ]))
         return seconds
     }
 
-    private func renewLease(_ id: RequestID, _ lease: LeaseID) async {
-        let start = Clock.monotonicNanoseconds()
-        do {
-            let seconds = try await renewOnce(id, lease)
-            finish(id, .done(revision: nil, detail: "lease \(EtcdctlText.lease(lease)) has \(seconds) s again"), since: start)
-        } catch {
-            finish(id, Self.outcome(of: error), since: start)
-        }
-    }
-
-    private func keepRenewing(_ id: RequestID, _ lease: LeaseID, _ isOn: Bool) async {
-        let start = Clock.monotonicNanoseconds()
+    private func keepRenewing(_ id: RequestID, _ lease: LeaseID, _ isOn: Bool) async throws -> CommandOutcome {
         let name = EtcdctlText.lease(lease)
-        do {
-            if isOn {
-                // The first renewal shows whether the lease exists, and whether this user may renew it.
-                _ = try await renewOnce(id, lease)
-                renewals.start(lease, client: client, in: tasks) { [weak self] error in
-                    guard let self, error as? EtcdError != .closed else { return }
-                    self.tell(.renewing(self.renewals.leases))
-                    self.mailbox.post(.notice("lease \(name) is no longer renewed: \(Self.text(of: error))", isBad: true))
-                }
-            } else {
-                renewals.stop(lease)
-            }
-            tell(.renewing(renewals.leases))
-            finish(id, .done(revision: nil, detail: isOn ? "lease \(name) is renewed until this console ends" : "lease \(name) is no longer renewed from here"), since: start)
-        } catch {
-            finish(id, Self.outcome(of: error), since: start)
+        defer { tell(.renewing(renewals.leases)) }
+        guard isOn else {
+            renewals.stop(lease)
+            return .succeeded("lease \(name) is no longer renewed from here")
         }
+        // The first renewal shows whether the lease exists, and whether this user may renew it.
+        _ = try await renewOnce(id, lease)
+        renewals.start(lease, client: client, in: tasks) { error in
+            guard error as? EtcdError != .closed else { return }
+            tell(.renewing(renewals.leases))
+            mailbox.post(.notice("lease \(name) is no longer renewed: \(errorText(error))", isBad: true))
+        }
+        return .succeeded("lease \(name) is renewed until this console ends")
     }
 
-    private func revokeLease(_ id: RequestID, _ lease: LeaseID, _ undoLimit: Int) async {
-        let start = Clock.monotonicNanoseconds()
-        do {
-            let keys = await reading(LeaseQuestion(id: lease, names: undoLimit)).keys
-            let revision = try await revoke(id, lease)
-            // The renewal would stop by itself, but report an expired lease.
-            if renewals.leases.contains(lease) {
-                renewals.stop(lease)
-                tell(.renewing(renewals.leases))
-            }
-            var written = WrittenKeys()
-            guard let keys, keys.count > 0 else {
-                let isKnown = keys != nil && keys?.refusal == nil
-                return finish(id, .done(revision: nil, detail: nil), since: start, written: isKnown ? written : nil)
-            }
-            var detail: String?
-            if keys.count > undoLimit {
-                detail = "too many to undo"
-            } else {
-                do {
-                    let removed = try await values(of: keys.first, under: lease, at: revision - 1)
-                    written.add(removed.map(KeyEdit.delete), at: revision)
-                } catch {
-                    detail = "cannot be undone, their values are not to be had: \(Self.text(of: error))"
-                }
-            }
-            if detail != nil { written.addUnlisted(keys.count) }
-            finish(id, .done(revision: revision, detail: detail), since: start, written: written)
-        } catch {
-            finish(id, Self.outcome(of: error), since: start)
+    private func revokeLease(_ lease: LeaseID, _ undoLimit: Int, _ result: inout CommandResult) async throws {
+        let keys = await reading(LeaseQuestion(id: lease, names: undoLimit)).keys
+        let revision = try await revoke(result.request, lease)
+        // The renewal would stop by itself, but report an expired lease.
+        if renewals.leases.contains(lease) {
+            renewals.stop(lease)
+            tell(.renewing(renewals.leases))
         }
+        guard let keys, keys.refusal == nil else { return }
+        result.written = WrittenKeys()
+        guard keys.count > 0 else { return }
+        var detail: String?
+        if keys.count > undoLimit {
+            detail = "too many to undo"
+        } else {
+            do {
+                let removed = try await values(of: keys.first, under: lease, at: revision - 1)
+                result.written?.add(removed.map(KeyEdit.delete), at: revision)
+            } catch {
+                detail = "cannot be undone, their values are not to be had: \(errorText(error))"
+            }
+        }
+        if detail != nil { result.written?.addUnlisted(keys.count) }
+        result.outcome = .done(revision: revision, detail: detail)
     }
 
     /// - Returns: the revision at which its keys were deleted. If the answer was lost, a later one.
     private func revoke(_ id: RequestID, _ lease: LeaseID) async throws -> Revision {
         let before = try await client.lease(lease).header.revision
-        return try await write(id, { try await client.revokeLease(lease).revision }) {
+        return try await commands.write(id, { try await client.revokeLease(lease).revision }) {
             // The values are read from the revision before the returned one.
             try await client.lease(lease).remainingSeconds < 0 ? .done(before + 1) : .unchanged
         }
@@ -267,6 +262,22 @@ extension ClusterSession {
             if bytes > Self.undoBytes { throw NodeHostError("they are larger than \(Self.undoBytes >> 20) MiB") }
         }
         return found
+    }
+}
+
+extension SessionPart {
+    @discardableResult
+    func grantLease(_ id: RequestID, _ seconds: Int64, _ lease: LeaseID) async throws -> LeaseState {
+        let state = try await commands.write(id) {
+            let grant = try await client.grantLease(ttlSeconds: seconds, id: lease)
+            return LeaseState(
+                id: grant.id, grantedSeconds: grant.ttlSeconds, leftSeconds: grant.ttlSeconds, sampledAt: Clock.now())
+        } found: {
+            let info = try await client.lease(lease)
+            return info.remainingSeconds < 0 ? .unchanged : .done(LeaseState(info))
+        }
+        mailbox.post(.leases(.granted(state)))
+        return state
     }
 }
 

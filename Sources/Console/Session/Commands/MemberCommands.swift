@@ -7,8 +7,11 @@ import QuarterdeckPlayground
 import QuarterdeckSystem
 
 /// The commands of the Members screen: changes of the membership, compaction, and the members' files.
-extension ClusterSession {
-    /// Compacting a long history and rewriting a large file take long. After this limit, the servers continue without the console.
+struct MemberCommands: SessionPart {
+    let context: SessionContext
+
+    /// Compacting a long history and rewriting a large file take long. After this limit, the servers continue without
+    /// the console.
     private static let longLimit = TimeSpan.seconds(3_600)
     private static let checksumLimit = TimeSpan.seconds(120)
     private static let progressNanoseconds: Int64 = 200_000_000
@@ -17,20 +20,36 @@ extension ClusterSession {
         switch command.act {
         case .saveSnapshot(let member, _, let path): saveSnapshot(command.request, of: member, to: path)
         case .stopSnapshot:
-            cancel(.snapshot)
-            finish(command.request, .done(revision: nil, detail: nil), since: Clock.monotonicNanoseconds())
-        default: tasks.add { await self.carryOut(command) }
+            commands.cancel(.snapshot)
+            commands.runNow(command.request) { .succeeded() }
+        // These lose data. The others are repairs, which must not wait for a read.
+        case .remove, .compact: change(command.request) { $0.outcome = try await carryOut(command) }
+        default: commands.run(command.request) { try await carryOut(command) }
         }
     }
 
-    private func carryOut(_ command: MemberCommand) async {
-        let start = Clock.monotonicNanoseconds()
+    func moveLeader(_ id: RequestID, to member: MemberID) {
+        commands.run(id) {
+            defer { monitor.refresh() }
+            mailbox.publish(.event(.transferRequested(from: monitor.leaderName(), to: monitor.name(of: member))))
+            guard let endpoint = monitor.leaderEndpoint() else { return .failed("no leader is known to ask") }
+            try await commands.write(id) {
+                try await client.moveLeader(to: member, options: CallOptions(endpoint: endpoint))
+            } found: {
+                try await client.status().leader == member ? .done(()) : .unchanged
+            }
+            await monitor.lookNow()
+            return .succeeded("\(monitor.name(of: member)) leads")
+        }
+    }
+
+    private func carryOut(_ command: MemberCommand) async throws -> CommandOutcome {
         do {
             let detail = try await result(of: command.act, command.request)
-            finish(command.request, .done(revision: nil, detail: detail), since: start)
+            return .succeeded(detail)
         } catch {
-            finish(command.request, Self.outcome(of: error), since: start)
             monitor.refresh()
+            throw error
         }
     }
 
@@ -76,13 +95,17 @@ extension ClusterSession {
                 $0.contains { $0.id == member && Set($0.peerURLs) == Set(urls) }
             }
         case .compact(let revision):
-            do { try await compact(id, revision) } catch let error as EtcdError where error.isService(.compacted) { return "it was compacted that far before" }
+            do { try await compact(id, revision) } catch let error as EtcdError where error.isService(.compacted) {
+                return "it was compacted that far before"
+            }
             await monitor.lookNow()
         case .defragment(let member, _): return try await defragment(member, id)
         case .disarm(let kind):
             let alarms = try await client.alarms().filter { $0.kind.name == kind }
             for alarm in alarms {
-                try await write(id, { _ = try await client.disarm(alarm) }) { try await client.alarms().contains(alarm) ? .unchanged : .done(()) }
+                try await commands.write(id, { _ = try await client.disarm(alarm) }) {
+                    try await client.alarms().contains(alarm) ? .unchanged : .done(())
+                }
             }
             await monitor.lookNow()
             if alarms.isEmpty { return "no such alarm was on" }
@@ -94,8 +117,10 @@ extension ClusterSession {
 
     /// Changes the list of members, and shows the new one on the screen.
     @discardableResult
-    private func changeMembers(_ id: RequestID, _ change: () async throws -> MemberList, isDone: ([Member]) -> Bool) async throws -> MemberList {
-        let list = try await write(id, change) {
+    private func changeMembers(_ id: RequestID, _ change: () async throws -> MemberList, isDone: ([Member]) -> Bool)
+        async throws -> MemberList
+    {
+        let list = try await commands.write(id, change) {
             let list = try await client.members()
             return isDone(list.members) ? .done(list) : .unchanged
         }
@@ -104,10 +129,15 @@ extension ClusterSession {
     }
 
     private func compact(_ id: RequestID, _ revision: Revision) async throws {
-        try await write(id, { _ = try await client.compact(revision, isPhysical: true, options: CallOptions(timeout: Self.longLimit)) }) {
+        try await commands.write(
+            id,
+            { _ = try await client.compact(revision, isPhysical: true, options: CallOptions(timeout: Self.longLimit)) }
+        ) {
             // A compaction keeps its own revision, but not the one before.
             let before = RangeQuery(.single(Key([0])), revision: revision - 1)
-            do { _ = try await client.range(before) } catch let error as EtcdError where error.isService(.compacted) { return .done(()) }
+            do { _ = try await client.range(before) } catch let error as EtcdError where error.isService(.compacted) {
+                return .done(())
+            }
             return .unchanged
         }
     }
@@ -115,12 +145,18 @@ extension ClusterSession {
     // MARK: Files
 
     private func defragment(_ member: MemberID, _ id: RequestID) async throws -> String? {
-        guard let endpoint = monitor.endpoint(of: member) else { throw NodeHostError("there is no way to \(monitor.name(of: member)) from here") }
-        func size() async -> Int64? { try? await client.status(of: endpoint, options: CallOptions(timeout: .seconds(5))).dbSizeBytes }
+        guard let endpoint = monitor.endpoint(of: member) else {
+            throw NodeHostError("there is no way to \(monitor.name(of: member)) from here")
+        }
+        func size() async -> Int64? {
+            try? await client.status(of: endpoint, options: CallOptions(timeout: .seconds(5))).dbSizeBytes
+        }
         let before = await size()
         monitor.excuse(member, seconds: Self.longLimit.nanoseconds / 1_000_000_000)
         defer { monitor.excuse(member, seconds: 5) }
-        try await write(id, { try await client.defragment(endpoint, options: CallOptions(timeout: Self.longLimit)) }) {
+        try await commands.write(
+            id, { try await client.defragment(endpoint, options: CallOptions(timeout: Self.longLimit)) }
+        ) {
             let size = try await client.status(of: endpoint, options: CallOptions(timeout: .seconds(5))).dbSizeBytes
             if let before, size < before { return .done(()) }
             return .hidden("its file has \(Format.bytes(Int(size))), as before")
@@ -132,31 +168,28 @@ extension ClusterSession {
     }
 
     private func saveSnapshot(_ id: RequestID, of member: MemberID, to path: String) {
-        let start = Clock.monotonicNanoseconds()
-        let full = Paths.expanded(path)
-        let isFree = startUnlessRunning(.snapshot) {
-            let outcome: CommandResult.Outcome
+        commands.run(id, in: .snapshot) {
             do {
-                outcome = .done(revision: nil, detail: try await self.receiveSnapshot(id, of: member, to: full))
+                let detail = try await receiveSnapshot(id, of: member, to: Paths.expanded(path))
+                return .succeeded(detail)
             } catch is CancellationError {
-                outcome = .failed("stopped: nothing was kept")
-            } catch {
-                outcome = .failed(Self.text(of: error))
+                return .failed("stopped: nothing was kept")
             }
-            self.release(.snapshot)
-            self.finish(id, outcome, since: start)
         }
-        if !isFree { finish(id, .failed("another snapshot is being saved"), since: start) }
     }
 
     private func receiveSnapshot(_ id: RequestID, of member: MemberID, to path: String) async throws -> String {
-        guard let endpoint = monitor.endpoint(of: member) else { throw NodeHostError("there is no way to \(monitor.name(of: member)) from here") }
+        guard let endpoint = monitor.endpoint(of: member) else {
+            throw NodeHostError("there is no way to \(monitor.name(of: member)) from here")
+        }
         var reportedAt: Int64 = 0
-        let size = try await SnapshotSave.run(client, of: endpoint, to: path, replaces: false, timeout: nil) { done, total in
+        let size = try await SnapshotSave.run(client, of: endpoint, to: path, replaces: false, timeout: nil) {
+            done, total in
             let now = Clock.monotonicNanoseconds()
             guard now - reportedAt >= Self.progressNanoseconds else { return }
             reportedAt = now
-            self.mailbox.post(.members(.snapshot(id, doneBytes: Int64(clamping: done), totalBytes: Int64(clamping: total))))
+            self.mailbox.post(
+                .members(.snapshot(id, doneBytes: Int64(clamping: done), totalBytes: Int64(clamping: total))))
         }
         return "saved \(Paths.abbreviated(path)), \(Format.bytes(Int(clamping: size))), checksum right"
     }

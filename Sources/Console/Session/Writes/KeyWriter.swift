@@ -4,70 +4,71 @@ import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckSystem
 import QuarterdeckTransfer
+import Synchronization
 
 /// Writes change sets. No other code of the console writes the user's keys.
-extension ClusterSession {
+final class KeyWriter: SessionPart {
+    let context: SessionContext
+    private let reader: KeyReader
+    /// The writes that may continue with their next transaction.
+    private let runningWrites = Mutex<Set<RequestID>>([])
+
+    init(_ context: SessionContext, reader: KeyReader) { (self.context, self.reader) = (context, reader) }
+
     func perform(_ command: WriteCommand) {
         switch command {
-        case .readText(let id, let choice):
-            read(id) { [self] in $0.keyText = try await Planner(client: client, keys: keys).text(of: choice) }
-        case .plan(let id, let intent):
-            read(id) { [self] in $0.changeSet = try await Planner(client: client, keys: keys).plan(intent) }
+        case .readText(let id, let choice): read(id) { $1.keyText = try await $0.text(of: choice) }
+        case .plan(let id, let intent): read(id) { $1.changeSet = try await $0.plan(intent) }
         case .write(let id, let set):
             runningWrites.withLock { _ = $0.insert(id) }
-            let history = mailbox.shownHistory
-            tasks.add { await self.write(id, set, in: history) }
+            let shown = mailbox.shownHistory
+            commands.run(id) { [self] (result: inout CommandResult) in
+                var written = WrittenKeys()
+                result.outcome = await outcome(id, set, in: shown, noting: &written)
+                result.written = written
+                runningWrites.withLock { _ = $0.remove(id) }
+            }
         case .stop(let id):
             // A write is not cancelled: the result of its present transaction would be unknown.
             runningWrites.withLock { _ = $0.remove(id) }
-            cancel(.read(id))
+            commands.cancel(.read(id))
         }
     }
 
-    private func read(_ id: RequestID, _ work: @escaping @Sendable (inout CommandResult) async throws -> Void) {
-        startUnlessRunning(.read(id)) { [self] in
-            var result = CommandResult(request: id, outcome: .done(revision: nil, detail: nil))
-            do {
-                if let mismatch = monitor.mismatch { throw CommandFailure(description: "\(mismatch)") }
-                try await work(&result)
-            } catch {
-                result.outcome = .failed(Self.text(of: error))
-            }
-            release(.read(id))
-            mailbox.post(.finished(result))
+    private func read(_ id: RequestID, _ work: @escaping @Sendable (Planner, inout CommandResult) async throws -> Void)
+    {
+        commands.run(id, in: .read(id)) { [self] (result: inout CommandResult) in
+            if let mismatch = monitor.mismatch { throw CommandFailure(description: "\(mismatch)") }
+            try await work(Planner(client: client, keys: reader), &result)
         }
     }
 
-    private func write(_ id: RequestID, _ set: ChangeSet, in history: Int) async {
-        let start = Clock.monotonicNanoseconds()
-        var written = WrittenKeys()
-        let outcome: CommandResult.Outcome
+    private func outcome(
+        _ id: RequestID, _ set: ChangeSet, in shown: Int, noting written: inout WrittenKeys
+    ) async -> CommandOutcome {
         do {
-            outcome = try await write(id, set, in: history, noting: &written)
+            return try await write(id, set, in: shown, noting: &written)
         } catch let error as EtcdError where error.isService(.leaseNotFound) {
-            outcome = .conflict
+            return .conflict
         } catch let error as EtcdError where error.isService(.noSpace) && set.edits.allSatisfy({ $0.value == nil }) {
             // etcd before 3.4.20 and 3.5.7 refuses even a transaction that only deletes.
-            outcome = set.grant == nil ? .noSpaceForGuard : Self.outcome(of: error)
+            return set.grant == nil ? .noSpaceForGuard : CommandOutcome(error)
         } catch {
             // The limit is the server's setting --max-request-bytes, so show its answer together with the size.
             let largest = set.edits.compactMap(\.value?.count).max() ?? 0
-            outcome = Self.outcome(of: error, Self.isAboutSize(error) ? " (the value has \(largest) bytes)" : "")
+            return CommandOutcome(error, Self.isAboutSize(error) ? " (the value has \(largest) bytes)" : "")
         }
-        runningWrites.withLock { _ = $0.remove(id) }
-        finish(id, outcome, since: start, written: written)
     }
 
     private func write(
-        _ id: RequestID, _ set: ChangeSet, in history: Int, noting written: inout WrittenKeys
+        _ id: RequestID, _ set: ChangeSet, in shown: Int, noting written: inout WrittenKeys
     ) async throws -> CommandResult.Outcome {
         var set = set
-        let key = set.edits.first?.key ?? set.directory.map { KeyRange.prefix($0.prefix).start }
-        try await requireHistory(history, reading: key)
-        set.nameNewLease(Self.newLeaseID())
+        try await history.require(shown)
+        set.nameNewLease(LeaseCommands.newLeaseID())
         if let grant = set.grant {
             do {
-                try await self.grant(id, grant.seconds, grant.id)
+                try await grantLease(id, grant.seconds, grant.id)
             } catch let error as EtcdError where error.isService(.leaseExist) {
                 // An earlier attempt or the lease's owner has granted it again.
             }
@@ -76,14 +77,14 @@ extension ClusterSession {
         for (index, step) in set.steps.enumerated() {
             if index > 0 {
                 guard runningWrites.withLock({ $0.contains(id) }) else { return .failed("you stopped it") }
-                try await requireHistory(history, reading: key)
+                try await history.require(shown)
                 mailbox.post(.progress(id, keyCount: written.count))
             }
             let result =
                 set.isUnguarded ? try await unguarded(id, step.transaction) : try await txn(id, step.transaction)
             guard result.succeeded else { return .conflict }
             revision = result.header.revision
-            monitor.history.saw(result.header, in: history)
+            history.saw(result.header, in: shown)
             if let directory = set.directory, directory.isDeleted, case .delete(let deletion)? = result.outcomes.first {
                 await note(deletion, of: directory, set.edits[step.edits], at: result.header.revision, in: &written)
             } else {
@@ -110,7 +111,7 @@ extension ClusterSession {
 
     private func txn(_ id: RequestID, _ transaction: Transaction) async throws -> TransactionResult {
         let trace = trace(of: transaction)
-        return try await write(id, { try await client.txn(transaction) }, found: { try await trace.look() })
+        return try await commands.write(id, { try await client.txn(transaction) }, found: { try await trace.look() })
     }
 
     /// Checks the one condition with a read, and then deletes. A write between the two calls is deleted, too.
@@ -126,7 +127,7 @@ extension ClusterSession {
             guard found == (condition.relation == .less ? nil : revision) else { return result }
         }
         let trace = trace(of: transaction)
-        return try await write(id) {
+        return try await commands.write(id) {
             let deletion = try await client.delete(command)
             (result.succeeded, result.header, result.outcomes) = (true, deletion.header, [.delete(deletion)])
             return result

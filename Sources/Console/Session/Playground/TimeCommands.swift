@@ -5,16 +5,19 @@ import QuarterdeckModel
 import QuarterdeckPlayground
 import QuarterdeckSystem
 
-// Slow motion, and the single write with which a person tries it out.
-extension ClusterSession {
+/// Slow motion, and the single write with which a person tries it out.
+struct TimeCommands: SessionPart {
+    let context: SessionContext
+    let host: (any NodeHost)?
+
     static let entryKey = Key.consolePrefix + "entry"
     /// In the nodes' time. A node proposes a write again while its caller waits, so the console gives up before the
     /// others can have elected a leader.
-    private static let entryPatience = TimeSpan.seconds(1)
+    private static let entryTimeout = TimeSpan.seconds(1)
 
     /// Passes each report on, and lets the parts that go by the real clock rest.
-    func observeTime(of host: any NodeHost) {
-        host.observeTime { [mailbox, canary, monitor] time in
+    func start(resting canary: Canary) {
+        host?.observeTime { [mailbox, monitor] time in
             let isSlowed = time.mode != .normal
             canary.setResting(isSlowed)
             monitor.setSlowed(isSlowed)
@@ -23,36 +26,35 @@ extension ClusterSession {
     }
 
     /// Commands take effect in the order of the calls.
-    func changeTime(_ id: RequestID, _ command: TimeCommand) {
-        let start = Clock.monotonicNanoseconds()
-        do {
+    func perform(_ id: RequestID, _ command: TimeCommand) {
+        let detail = Result {
             guard let host else { throw NodeHostError.noSlowMotion }
-            finish(id, .done(revision: nil, detail: try host.changeTime(command)), since: start)
-        } catch {
-            finish(id, .failed(Self.text(of: error)), since: start)
+            return try host.changeTime(command)
+        }
+        commands.run(id) {
+            await host?.flushTimeReports()
+            return .succeeded(try detail.get())
         }
     }
 
     func write(_ id: RequestID, through member: MemberID) {
-        let start = Clock.monotonicNanoseconds()
-        let name = monitor.name(of: member)
-        guard let host, let endpoint = monitor.endpoint(of: member) else {
-            return finish(id, .failed("this write is only for the nodes of a playground"), since: start)
-        }
-        if case .dead? = host.statuses().first(where: { $0.id == member })?.process {
-            return finish(id, .failed("\(name) does not run: choose another node"), since: start)
-        }
-        tasks.add { [self] in
-            let outcome = await withTaskGroup(of: CommandResult.Outcome.self) { group in
+        commands.run(id) {
+            let name = monitor.name(of: member)
+            guard let host, let endpoint = monitor.endpoint(of: member) else {
+                return .failed("this write is only for the nodes of a playground")
+            }
+            if case .dead? = host.statuses().first(where: { $0.id == member })?.process {
+                return .failed("\(name) does not run: choose another node")
+            }
+            return await withTaskGroup(of: CommandOutcome.self) { group in
                 group.addTask { await self.putEntry(at: endpoint, of: name) }
                 group.addTask {
-                    await Self.wait(Self.entryPatience, on: host)
+                    await Self.wait(Self.entryTimeout, on: host)
                     return .unknown("\(name) did not answer in 1 s of its time. The write may still take effect")
                 }
                 defer { group.cancelAll() }
                 return await group.next() ?? .failed("cancelled")
             }
-            finish(id, outcome, since: start)
         }
     }
 
@@ -62,9 +64,9 @@ extension ClusterSession {
             let answer = try await client.put(Array(Self.entryKey.utf8), Array(name.utf8), options: options)
             return .done(revision: answer.header.revision, detail: "\(name) acknowledged the put of \(Self.entryKey)")
         } catch let error as EtcdError where error.leavesWriteOpen {
-            return .unknown("\(name) did not answer (\(Self.text(of: error))). The write may still take effect")
+            return .unknown("\(name) did not answer (\(errorText(error))). The write may still take effect")
         } catch {
-            return .failed(Self.text(of: error))
+            return .failed(errorText(error))
         }
     }
 

@@ -1,0 +1,70 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckPlayground
+import Synchronization
+
+/// The console's own traffic: the canary and the workload.
+final class TrafficCommands: SessionPart {
+    let context: SessionContext
+    let canary: Canary
+    private let outages: OutageMeter
+    private let workload = Mutex<Workload?>(nil)
+
+    init(_ context: SessionContext) {
+        let (mailbox, configuration) = (context.mailbox, context.client.configuration)
+        self.context = context
+        outages = OutageMeter { mailbox.publish(.outage($0)) }
+        canary = Canary(configuration: configuration, in: context.tasks, outages: outages) { mailbox.post($0) }
+    }
+
+    var isLoading: Bool { workload.withLock { $0 != nil } }
+
+    /// The keys that stay behind if the session ends now.
+    var ranges: [KeyRange] {
+        let prefix = workload.withLock { $0?.keyPrefix }
+        return [prefix.map { KeyRange.prefix(Key($0)) }, canary.key.map { .single(Key($0)) }].compactMap(\.self)
+    }
+
+    func logIn(as user: String, password: String) {
+        canary.logIn(as: user, password: password)
+        workload.withLock { $0 }?.logIn(as: user, password: password)
+    }
+
+    func setCanary(_ id: RequestID, isOn: Bool) {
+        commands.runNow(id) {
+            canary.setWished(isOn)
+            return .succeeded()
+        }
+    }
+
+    func setWorkload(_ id: RequestID, _ settings: WorkloadSettings?) {
+        commands.runNow(id) {
+            if let settings { try startLoad(settings) } else { stopLoad() }
+            return .succeeded()
+        }
+    }
+
+    /// Starts the load, or changes the running one.
+    func startLoad(_ settings: WorkloadSettings) throws {
+        if let problem = settings.problem { throw NodeHostError(problem) }
+        if let running = workload.withLock({ $0 }) { return running.change(settings) }
+        let new = try Workload(
+            configuration: client.configuration, settings: settings, leader: { [monitor] in monitor.leaderEndpoint() },
+            outages: outages,
+            post: { [weak self] sample in
+                var sample = sample
+                // The next load is already running.
+                if sample.isFinal, self?.isLoading == true { sample.isFinal = false }
+                self?.mailbox.post(.workload(sample))
+            })
+        workload.withLock { $0 = new }
+        tasks.add { await new.run() }
+        mailbox.publish(.event(.workload(isOn: true)))
+    }
+
+    /// The load reads everything back and cleans up in the background. Its last sample reports the end.
+    func stopLoad() {
+        workload.withLock { $0.take() }?.stop()
+        mailbox.publish(.event(.workload(isOn: false)))
+    }
+}

@@ -1,0 +1,100 @@
+import Base
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckSystem
+import Synchronization
+
+/// Starts the reads of keys, and cancels those that a later command replaces.
+final class KeyCommands: SessionPart {
+    /// The number of values and histories that are read at the same time.
+    private static let previewLimit = 3
+
+    let context: SessionContext
+    let reader: KeyReader
+    private let bookmarks: Bookmarks
+    /// Oldest first.
+    private let previews = Mutex<[ChildTask<Void>]>([])
+    private let readsOld = Atomic(false)
+
+    init(_ context: SessionContext, cluster: String) {
+        self.context = context
+        bookmarks = Bookmarks(cluster: cluster)
+        let source = ClientKeys(client: context.client)
+        reader = KeyReader(source, scope: context.scope, mailbox: context.mailbox, in: context.tasks) {
+            context.monitor.time(of: $0)
+        }
+    }
+
+    /// Whether serializable reads are enough.
+    private var isOld: Bool { readsOld.load(ordering: .relaxed) }
+    func setReadsOld(_ isOn: Bool) { readsOld.store(isOn, ordering: .relaxed) }
+
+    func load(_ request: DirectoryRequest) { commands.start { [reader] in await reader.loadDirectory(request) } }
+
+    func loadValue(_ id: RequestID, _ key: Key, _ point: KeyPoint) {
+        preview { [reader, isOld] in await reader.loadValue(id, key, point, isOld: isOld) }
+    }
+
+    func loadHistory(_ id: RequestID, _ key: Key, _ revision: Revision, _ limit: Int) {
+        preview { [reader, isOld] in await reader.loadHistory(id, key, revision, limit, isOld: isOld) }
+    }
+
+    /// Cancels the reads for keys that the user has scrolled past.
+    private func preview(_ work: @escaping TaskTree.Work) {
+        previews.withLock { previews in
+            previews.append(commands.start(work))
+            if previews.count > Self.previewLimit { previews.removeFirst().cancel() }
+        }
+    }
+
+    func perform(_ command: PreviewCommand) {
+        let slot: CommandExecutor.Slot = if case .values = command { .listedValues } else { .directoryContent }
+        commands.replace(slot) { [reader, isOld] in await reader.load(command, isOld: isOld) }
+    }
+
+    func search(_ id: RequestID, _ prefix: Key, _ pattern: KeyPattern, _ limit: Int, _ revision: Revision) {
+        commands.replace(.search) { [reader, isOld] in
+            await reader.search(id, prefix, pattern, limit, revision: revision, isOld: isOld)
+        }
+    }
+
+    func perform(_ command: BookmarkCommand) { bookmarks.perform(command, telling: mailbox) }
+
+    func perform(_ command: RegistryCommand) {
+        switch command {
+        case .count(let prefix): commands.replace(.registry) { [reader] in await reader.countRegistry(prefix) }
+        case .stop: commands.cancel(.registry)
+        }
+    }
+
+    func perform(_ command: PastCommand) {
+        switch command {
+        case .find(let id, let moment): commands.runNow(id) { findRevision(at: moment) }
+        case .survey: commands.start { [reader] in await reader.survey() }
+        case .compare(let id, let prefix, let from, let to, let limit):
+            commands.replace(.comparison) { [reader] in await reader.compare(id, prefix, from, to, limit) }
+        case .endComparison: commands.cancel(.comparison)
+        }
+    }
+
+    private func findRevision(at moment: Moment) -> CommandOutcome {
+        let (revision, since) = monitor.revision(at: moment)
+        if let revision { return .done(revision: revision, detail: nil) }
+        let age =
+            since.map { "this console has looked for \(max(0, Clock.now() - $0) / 60_000) min" }
+            ?? "the cluster has not answered yet"
+        return .failed("etcd does not record times, and \(age): give a revision")
+    }
+
+    func tryAccess(_ key: Key) {
+        commands.start { [scope, mailbox] in
+            do {
+                guard try await !scope.tryReading(key) else { return }
+                let name = EtcdctlText.quoted(key.bytes)
+                mailbox.post(.notice("permission denied: this user may not read \(name)", isBad: true))
+            } catch {
+                mailbox.post(.notice(errorText(error), isBad: true))
+            }
+        }
+    }
+}

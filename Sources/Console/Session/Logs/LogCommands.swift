@@ -1,0 +1,33 @@
+import QuarterdeckModel
+import QuarterdeckPlayground
+
+/// Follows the logs of nodes that this console did not start.
+struct LogCommands: SessionPart {
+    let context: SessionContext
+    private let follower: LogFollower
+    private let sources: [LogSource]
+
+    init(_ context: SessionContext, sources: [LogSource]) {
+        (self.context, self.sources) = (context, sources)
+        // Old lines arrive all at once.
+        let funnel = LogFunnel(context.mailbox, limit: 10_000)
+        follower = LogFollower(funnel, retries: context.retries, in: context.tasks) { context.monitor.memberNames() }
+    }
+
+    func start() {
+        for source in sources {
+            guard let problem = follower.follow(source) else { continue }
+            mailbox.post(.notice("the log of \(source.name) is not read: \(problem)", isBad: true))
+        }
+    }
+
+    func read(_ id: RequestID, _ source: LogSource) {
+        commands.runNow(id) { follower.follow(source).map { .failed($0) } ?? .succeeded("reading \(source.name)") }
+    }
+
+    func end(_ id: RequestID, _ name: String) {
+        commands.runNow(id) {
+            follower.end(name) ? .succeeded("\(name) is read no longer") : .failed("no log called \(name) is read")
+        }
+    }
+}

@@ -1,0 +1,51 @@
+import QuarterdeckModel
+import QuarterdeckPlayground
+
+/// The faults of a playground, in this process or in another one.
+struct FaultCommands: SessionPart {
+    let context: SessionContext
+    /// nil: this console has not started the nodes.
+    let board: FaultBoard?
+    private let host: (any NodeHost)?
+
+    init(_ context: SessionContext, host: (any NodeHost)?) throws {
+        (self.context, self.host) = (context, host)
+        guard let host, !(host is GuestNodeHost) else {
+            board = nil
+            return
+        }
+        let survey = try PlaygroundNodes(host, context.monitor.observer, client: context.client)
+        let data = DataFaults(PlaygroundData(host: host, survey: survey, client: context.client))
+        board = FaultBoard(host: host, data: data, in: context.tasks) { [mailbox = context.mailbox] news in
+            switch news {
+            case .faults(let active): mailbox.post(.faults(active))
+            case .event(let kind): mailbox.publish(.event(kind))
+            case .willEnd(let node): mailbox.publish(.nodeWillEnd(node))
+            }
+        }
+    }
+
+    private var guest: GuestNodeHost? { host as? GuestNodeHost }
+
+    func start() {
+        guard let host else { return }
+        mailbox.post(.faultSupport(host.faultSupport))
+        host.observe { [mailbox, weak board] event in
+            board?.receive(event)
+            mailbox.publish(.node(event))
+        }
+        if let guest { tasks.add { await guest.follow { mailbox.post(.faults($0)) } } }
+    }
+
+    func run(_ id: RequestID, _ work: @escaping @Sendable (any FaultControl) async throws -> String) {
+        commands.run(id) {
+            guard let control: any FaultControl = board ?? guest?.control else {
+                return .failed("only nodes that this console started can be controlled")
+            }
+            defer { monitor.refresh() }
+            let detail = try await work(control)
+            await guest?.nextPoll()
+            return .succeeded(detail)
+        }
+    }
+}
