@@ -220,7 +220,7 @@ let console = [
         "Console/Tools/Backup",
         [
             "Base", "CISAL", "Client", "Connections", "Crypto", "HTTP", "Ledger", "Model", "Platform", "Processes",
-            "GRPC", "Server", "Store", "System",
+            "GRPC", "Server", "Store", "System", "Transfer",
         ]),
     module(
         "Console/Tools/Rescue",

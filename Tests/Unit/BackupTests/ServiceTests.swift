@@ -17,9 +17,9 @@ private final class Bed: Sendable {
     let scratch: Scratch
     let lines = Mutex<[String]>([])
 
-    init() async throws {
+    init(port: (client: Int, peer: Int) = (0, 0)) async throws {
         scratch = try Scratch()
-        cluster = EmbeddedCluster(nodes: 1, dataDirectory: scratch.file("data"))
+        cluster = EmbeddedCluster(ports: [port], dataDirectory: scratch.file("data"))
         try await cluster.start()
         client = try EtcdClient(endpoints: ["http://" + cluster.nodes[0].clientURL.authority])
         try await client.put("ready", "yes", options: CallOptions(timeout: .seconds(30)))
@@ -128,6 +128,45 @@ private struct Model {
         await bed.end()
     }
 
+    enum Replacement: CaseIterable { case whileRunning, afterDelta, afterFull }
+
+    /// Both stores have the same ID, and the same keys at the same revisions. Only a value differs.
+    @Test(arguments: Replacement.allCases)
+    func aWipedClusterPastTheOldRevisionBeginsATimeline(_ when: Replacement) async throws {
+        let ports = try TestPorts.free(2), target = MemoryTarget()
+        let port = (client: ports[0], peer: ports[1])
+        let prepared = try await Bed(port: (client: 0, peer: port.peer))
+        try await prepared.client.put("/k", "new")
+        try await prepared.client.put("/later", "new")
+        await prepared.end()
+
+        let bed = try await Bed(port: port)
+        let service = bed.service(target)
+        func lines() -> [Catalogue.Line] { Catalogue(names: Array(target.files.keys)).lines }
+        if when == .afterFull { try await bed.client.put("/k", "old") }
+        var run = Task { try await service.run() }
+        try await eventually("a proven backup") { bed.said(": proven") }
+        if when != .afterFull { try await bed.client.put("/k", "old") }
+        try await eventually("the old value") { lines().first?.newest?.reach == 3 }
+        // Timelines are named by the second.
+        try await eventually("the next second") { lines().allSatisfy { $0.timeline.start < Clock.now() } }
+        if when != .whileRunning {
+            run.cancel()
+            try await run.value
+        }
+        await bed.cluster.stop()
+        let successor = EmbeddedCluster(ports: [port], dataDirectory: prepared.scratch.file("data"))
+        try await successor.start()
+        if when != .whileRunning { run = Task { try await service.run() } }
+        try await eventually("the new store") { lines().last?.newest?.reach == 4 }
+        run.cancel()
+        try await run.value
+        #expect(lines().compactMap { $0.newest?.reach } == [3, 4])
+        await bed.client.close()
+        await successor.stop()
+        withExtendedLifetime(prepared) {}
+    }
+
     @Test func aMomentIsExact() async throws {
         let bed = try await Bed(), target = MemoryTarget()
         let service = bed.service(target)
@@ -209,6 +248,7 @@ private struct Model {
         try await bed.cluster.start(node)
         try await bed.client.put("again", "yes", options: CallOptions(timeout: .seconds(30)))
         try await eventually("the next word", seconds: 60) { try bed.said("answers again") && bed.state()?.failure == nil }
+        #expect(!bed.said("new timeline"))
         run.cancel()
         try await run.value
         await bed.end()

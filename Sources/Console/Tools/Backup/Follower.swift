@@ -4,6 +4,7 @@ import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
+import QuarterdeckTransfer
 import func Store.encodeKeyValue
 import Synchronization
 
@@ -17,7 +18,11 @@ final class Follower: Sendable {
     private static let silenceMilliseconds: Int64 = 10_000
 
     /// The cluster has another history than the one that was followed.
-    private struct WentBack: Error { var reason: String }
+    private struct WentBack: Error {
+        var reason: String
+        /// A new timeline is needed even if the cluster has the same ID and a later revision.
+        var isProven = false
+    }
 
     private struct State {
         var draft: DeltaDraft
@@ -27,6 +32,8 @@ final class Follower: Sendable {
         var floor: Int64
         var isTold = false
         var silence: Silence?
+        /// A sample at the last received revision. nil until a member has accepted the watch.
+        var witness: HistoryWitness?
     }
 
     /// The cluster gives no answer.
@@ -78,7 +85,9 @@ final class Follower: Sendable {
             let began = ContinuousClock.now
             do { try await follow() } catch EtcdError.compacted(let oldest) {
                 await startAnew("the cluster compacted its history up to revision \(oldest.rawValue) before it was backed up")
-            } catch let change as WentBack { await startAnew(change.reason) } catch {
+            } catch let change as WentBack {
+                await startAnew(change.reason, isOtherHistory: change.isProven)
+            } catch {
                 guard !Task.isCancelled else { return }
                 if ContinuousClock.now - began > .seconds(60) { patience.reset() }
                 let pause = patience.next()
@@ -89,7 +98,7 @@ final class Follower: Sendable {
     }
 
     /// A gap: what is between is lost as single changes, the next full backup has what came of them.
-    private func startAnew(_ reason: String) async {
+    private func startAnew(_ reason: String, isOtherHistory: Bool = false) async {
         var patience = Patience()
         while !Task.isCancelled {
             do {
@@ -98,9 +107,10 @@ final class Follower: Sendable {
                 let (next, timeline) = state.withLock { state in
                     let former = state.draft.next
                     // A cluster that went back has another history from there on.
-                    let isSame = cluster == state.draft.timeline.cluster && revision >= former - 1
+                    let isSame = !isOtherHistory && cluster == state.draft.timeline.cluster && revision >= former - 1
                     state.draft.goOn(isSame ? state.draft.timeline : Timeline(cluster: cluster, start: now), from: revision + 1, at: now)
                     state.floor = revision
+                    state.witness = nil
                     return (former, isSame ? nil : state.draft.timeline)
                 }
                 if let timeline {
@@ -120,12 +130,18 @@ final class Follower: Sendable {
 
     private func follow() async throws {
         let (start, cluster) = state.withLock { ($0.draft.next, $0.draft.timeline.cluster) }
-        let stream = link.client.watch(WatchQuery(.from(Key([0])), startRevision: Revision(start)))
+        var query = WatchQuery(.from(Key([0])), startRevision: Revision(start))
+        query.reportsAcceptance = true
+        let stream = link.client.watch(query)
         defer { stream.cancel() }
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await self.keepAsking() }
             group.addTask {
                 for try await batch in stream {
+                    if batch.isAccepted {
+                        if let change = try await self.changeOfHistory() { throw change }
+                        continue
+                    }
                     // The watch may have reconnected to an endpoint that leads to another cluster by now.
                     guard batch.events.isEmpty || batch.header.clusterID.rawValue == cluster else {
                         let id = Hexadecimal.text(batch.header.clusterID.rawValue, digits: 16)
@@ -140,18 +156,43 @@ final class Follower: Sendable {
         }
     }
 
-    private func received(_ batch: WatchBatch) async {
-        let changes = batch.events.map { event -> Delta.Change in
-            let kv = event.kv, isDeletion = event.kind == .delete
-            let stored =
-                isDeletion
-                ? encodeKeyValue(key: kv.key, createRevision: .zero, modRevision: .zero, version: 0, value: [], lease: .none)
-                : encodeKeyValue(key: kv.key, createRevision: kv.createRevision, modRevision: kv.modRevision, version: kv.version, value: kv.value, lease: kv.lease)
-            return Delta.Change(revision: kv.modRevision.rawValue, isDeletion: isDeletion, stored: stored, lease: isDeletion ? 0 : kv.lease.rawValue)
+    /// Runs before the first event of each connection. A server resumes a watch in another history without an error.
+    private func changeOfHistory() async throws -> WentBack? {
+        let (timeline, next, witness) = state.withLock { ($0.draft.timeline, $0.draft.next, $0.witness) }
+        do {
+            // The read is linearizable, so a member that lags catches up first.
+            let (cluster, revision) = try await link.position()
+            if let change = Follower.change(from: timeline, next, to: cluster, revision) { return change }
+            guard let witness else {
+                let first = try await HistoryWitness(of: .from(Key([0])), at: Revision(next - 1), with: link.client)
+                state.withLock { $0.witness = first }
+                return nil
+            }
+            guard let header = try await witness.contradiction(in: link.client) else { return nil }
+            let reason = "the cluster has other data at revision \(next - 1) than its backup"
+            // A single endpoint of another cluster proves nothing about this one.
+            return WentBack(reason: reason, isProven: header.clusterID.rawValue == cluster)
+        } catch {
+            // The error also ends `keepAsking`, which would report the outage.
+            noAnswer(ClusterLink.reason(error), at: Clock.now())
+            throw error
         }
+    }
+
+    private static func change(from old: Timeline, _ next: Int64, to cluster: UInt64, _ revision: Int64) -> WentBack? {
+        if cluster != old.cluster {
+            return WentBack(reason: "another cluster answers now, with ID \(Hexadecimal.text(cluster, digits: 16))")
+        }
+        guard revision < next - 1 else { return nil }
+        return WentBack(reason: "the cluster went back from revision \(next - 1) to \(revision)", isProven: true)
+    }
+
+    private func received(_ batch: WatchBatch) async {
+        let changes = batch.events.map { Delta.Change($0.kv, isDeletion: $0.kind == .delete) }
         let now = Clock.now()
         let isFull = state.withLock { state in
             state.draft.heard(changes, at: now)
+            if let last = batch.events.last { state.witness?.advance(by: batch.events, to: last.kv.modRevision) }
             defer { state.isTold = state.draft.bytes >= Follower.waitingBytes }
             return state.draft.bytes >= Follower.waitingBytes && !state.isTold
         }
@@ -187,8 +228,7 @@ final class Follower: Sendable {
                 return state.silence
             }
             if silence?.isTold == true { log.info("the cluster answers again") }
-            if cluster != timeline.cluster { throw WentBack(reason: "another cluster answers now, with ID \(Hexadecimal.text(cluster, digits: 16))") }
-            if revision < next - 1 { throw WentBack(reason: "the cluster went back from revision \(next - 1) to \(revision)") }
+            if let change = Follower.change(from: timeline, next, to: cluster, revision) { throw change }
         }
     }
 
@@ -204,5 +244,19 @@ final class Follower: Sendable {
             return isNews
         }
         if isNews { log.warning("the cluster gives no answer: \(reason). What happens in it meanwhile is fetched when it does") }
+    }
+}
+
+extension Delta.Change {
+    init(_ kv: KeyValue, isDeletion: Bool) {
+        let stored =
+            isDeletion
+            ? encodeKeyValue(
+                key: kv.key, createRevision: .zero, modRevision: .zero, version: 0, value: [], lease: .none)
+            : encodeKeyValue(
+                key: kv.key, createRevision: kv.createRevision, modRevision: kv.modRevision, version: kv.version,
+                value: kv.value, lease: kv.lease)
+        let lease = isDeletion ? 0 : kv.lease.rawValue
+        self.init(revision: kv.modRevision.rawValue, isDeletion: isDeletion, stored: stored, lease: lease)
     }
 }

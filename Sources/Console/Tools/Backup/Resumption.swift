@@ -27,6 +27,12 @@ struct Resumption: Sendable {
             log.warning("the cluster has another change at revision \(change.revision) than its backup: it was restored. A new timeline begins: \(new.timeline)")
             return new
         }
+        // Only the service adds deltas to that full backup.
+        if repairs, last == nil, try await hasOtherHash(than: full, on: target, link) {
+            let reason = "the cluster has other data at revision \(full.revision) than its backup"
+            log.warning("\(reason): it was restored. A new timeline begins: \(new.timeline)")
+            return new
+        }
         return Resumption(timeline: full.timeline, next: reach + 1, quietAt: last?.until ?? full.at, full: full)
     }
 
@@ -105,11 +111,21 @@ struct Resumption: Sendable {
         }
     }
 
+    /// Compares the cluster's hash at a full backup with its hash now. A missing hash or a compaction proves nothing.
+    private static func hasOtherHash(
+        than full: BackupName, on target: any BackupTarget, _ link: ClusterLink
+    ) async throws -> Bool {
+        let old = try await BlockingWork.run { stop in (try? BackupNote.read(full, from: target, stop))?.keyHash }
+        guard let old, let new = try? await link.keyHash(at: old.revision) else { return false }
+        return new.compactRevision == old.compactRevision && new.hash != old.hash
+    }
+
     /// Whether the cluster had something else at a change's revision. What it has compacted cannot tell.
     private static func isOther(_ change: Delta.Change, _ link: ClusterLink) async throws -> Bool {
         do {
             let there = try await link.client.range(RangeQuery(.single(Key(change.key)), revision: Revision(change.revision))).kvs.first
-            return change.isDeletion ? there != nil : there?.modRevision.rawValue != change.revision
+            guard let there else { return !change.isDeletion }
+            return change.isDeletion || Delta.Change(there, isDeletion: false).stored != change.stored
         } catch let error as EtcdError where error.isService(.compacted) || error.isService(.futureRev) { return false }
     }
 }
