@@ -1,7 +1,9 @@
+import Base
 import Foundation
 import NIOCore
 import NIOPosix
 import QuarterdeckHTTP
+import QuarterdeckModel
 import QuarterdeckTestSupport
 import Synchronization
 import Testing
@@ -9,6 +11,15 @@ import Testing
 @testable import QuarterdeckBackup
 
 @Suite struct BackupMetricsTests {
+    @Test func aNewTimelineForgetsTheOldRevisionAndClusterID() throws {
+        let scratch = try Scratch(), now = Moment(milliseconds: 1_000)
+        let board = BackupBoard(cluster: 7, target: "there", isRunning: true, folder: scratch.file("state"))
+        board.update { $0.state.changes = BackupState.Reach(revision: Revision(56), at: now) }
+        board.begin(Timeline(cluster: 8, start: now))
+        #expect(!BackupMetrics.text(board.now, at: now).contains("quarterdeck_backup_revision"))
+        #expect(board.now.cluster == 8 && !board.now.describes(Timeline(cluster: 7, start: now)))
+    }
+
     /// Each would keep a descriptor that the backup needs.
     @Test func silentConnectionsAreClosed() async throws {
         let scratch = try Scratch()

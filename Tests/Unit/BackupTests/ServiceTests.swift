@@ -162,6 +162,8 @@ private struct Model {
         run.cancel()
         try await run.value
         #expect(lines().compactMap { $0.newest?.reach } == [3, 4])
+        let state = try bed.state()
+        #expect(state?.changes?.revision.rawValue != 3)
         await bed.client.close()
         await successor.stop()
         withExtendedLifetime(prepared) {}

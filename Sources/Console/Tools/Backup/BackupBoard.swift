@@ -10,12 +10,16 @@ package final class BackupBoard: Sendable {
     struct Figures: Sendable {
         var state: BackupState
         var cluster: UInt64
+        /// The timeline that `state` describes. nil: the one that an earlier run began.
+        var timeline: Timeline?
         var failures = 0
         /// By what fails.
         var failing: [String: BackupState.Failure] = [:]
         var writtenBytes: Int64 = 0
         /// Heard of, and not on the target yet.
         var waitingBytes = 0
+
+        func describes(_ other: Timeline) -> Bool { timeline == nil || timeline == other }
     }
 
     private let figures: Mutex<Figures>
@@ -36,6 +40,15 @@ package final class BackupBoard: Sendable {
     var now: Figures { figures.withLock { $0 } }
 
     func update(_ change: (inout Figures) -> Void) { figures.withLock { change(&$0) } }
+
+    /// Forgets the backups of the earlier timeline: they do not have the cluster's present data.
+    func begin(_ timeline: Timeline) {
+        update { figures in
+            (figures.timeline, figures.cluster) = (timeline, timeline.cluster)
+            (figures.state.full, figures.state.changes) = (nil, nil)
+            (figures.state.deltasProof, figures.state.deltasProvenAt) = (nil, nil)
+        }
+    }
 
     /// - Parameter part: what was tried; each fails and mends by itself.
     func failed(_ part: String, _ reason: String) {

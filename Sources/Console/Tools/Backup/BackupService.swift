@@ -69,6 +69,7 @@ package final class BackupService: Sendable {
     private static func tell(_ board: BackupBoard, _ made: FullBackup.Made, _ proof: BackupNote.Proof?) {
         board.update { figures in
             if proof == nil { figures.writtenBytes += made.note.storedBytes }
+            guard figures.describes(made.name.timeline) else { return }
             figures.state.full = BackupState.Full(
                 at: Moment(milliseconds: Int64(made.note.takenAt.timeIntervalSince1970 * 1_000)), revision: Revision(made.note.revision), bytes: made.note.storedBytes,
                 proof: proof?.result,
@@ -116,10 +117,14 @@ package final class BackupService: Sendable {
 
         let board = BackupBoard(cluster: begin.timeline.cluster, target: target.title, isRunning: true, folder: options.stateFolder)
         board.update { $0.state.fullEveryMilliseconds = options.fullEveryMilliseconds }
+        if begin.full == nil { board.begin(begin.timeline) }
         let shared = SharedSchedule(
             BackupSchedule(fullEveryMilliseconds: options.fullEveryMilliseconds, proveEveryMilliseconds: options.proveEveryMilliseconds, lastFull: begin.full?.at, now: now))
         let draft = DeltaDraft(begin.timeline, from: begin.next, quietAt: begin.quietAt)
-        let follower = Follower(link, draft, floor: begin.next - 1, log: log) { shared.update { $0.needsFull() } }
+        let follower = Follower(link, draft, floor: begin.next - 1, log: log) { timeline in
+            if let timeline { board.begin(timeline) }
+            shared.update { $0.needsFull() }
+        }
         let writer = DeltaWriter(follower, link, target, coding, bytes: options.deltaBytes, board, log: log)
         let work = try WorkFolder(in: options.workFolder)
         do {

@@ -79,6 +79,7 @@ actor DeltaWriter {
             pending = nil
             board.update { figures in
                 figures.writtenBytes += stored.bytes
+                guard figures.describes(delta.timeline) else { return }
                 figures.state.changes = BackupState.Reach(revision: Revision(delta.through), at: max(delta.until, name.at))
             }
             if let last = parts.last?.name, last.timeline != name.timeline || last.through + 1 != delta.from { parts = [] }

@@ -47,10 +47,14 @@ final class Follower: Sendable {
     private let log: BackupLog
     private let state: Mutex<State>
     /// Called when history is missing: a full backup has to close the gap.
-    private let needsFull: @Sendable () -> Void
+    /// Its argument is the new timeline, if one begins.
+    private let needsFull: @Sendable (Timeline?) -> Void
 
     /// - Parameter floor: what a full backup must have, so that the changes go on from it.
-    init(_ link: ClusterLink, _ draft: DeltaDraft, floor: Int64, log: BackupLog, needsFull: @escaping @Sendable () -> Void) {
+    init(
+        _ link: ClusterLink, _ draft: DeltaDraft, floor: Int64, log: BackupLog,
+        needsFull: @escaping @Sendable (Timeline?) -> Void
+    ) {
         self.link = link
         self.log = log
         self.needsFull = needsFull
@@ -118,7 +122,7 @@ final class Follower: Sendable {
                 } else if revision >= next {
                     log.warning("\(reason): revisions \(next) to \(revision) cannot be restored one by one; a new full backup goes on from there")
                 }
-                needsFull()
+                needsFull(timeline)
                 return
             } catch {
                 let pause = patience.next()
