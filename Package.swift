@@ -261,7 +261,7 @@ let console = [
         ]),
     module(
         "Console/Tools/Ctl",
-        ["Base", "Client", "Connections", "Model", "Platform", "Rescue", "Serve", "Server", "System"]),
+        ["Base", "Client", "Connections", "Model", "Platform", "Rescue", "Serve", "Server", "System", "Transfer"]),
     module(
         "Console/Session",
         [

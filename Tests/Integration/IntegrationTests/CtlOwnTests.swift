@@ -3,6 +3,8 @@ import Foundation
 import QuarterdeckTestSupport
 import Testing
 
+import class Server.EmbeddedCluster
+
 @testable import QuarterdeckTestProgram
 
 extension Integration {
@@ -141,12 +143,45 @@ extension Integration.CtlOwnTests {
                 try await cluster.client.put("a/1", "old")
                 let mirror = try ctl.start(["make-mirror", "--prefix", "a/", "--dest-prefix", "b/", other.endpoints[0]])
                 try await eventually("the first copy\n\(mirror.errors)") { try await other.client.get("b/1")?.valueText == "old" }
+                // Another writer is not another history.
+                try await other.client.put("b/1", "foreign")
                 try await cluster.client.put("a/2", "new")
                 try await cluster.client.delete("a/1")
                 try await eventually("the changes\n\(mirror.errors)") { try await other.client.range(RangeQuery(.prefix(Key("")))).kvs.map(\.keyText) == ["b/2"] }
                 mirror.signal(SIGTERM)
                 _ = try await mirror.exit()
             }
+        }
+    }
+
+    /// The wiped store has the same ID, and is past the old revision when the mirror reconnects.
+    @Test(arguments: ["source", "destination"]) func aMirrorStopsAtAnotherHistory(of side: String) async throws {
+        try await withCtl { ctl, cluster in
+            let ports = try TestPorts.free(2), isSource = side == "source"
+            let port = (client: ports[0], peer: ports[1]), endpoint = "http://127.0.0.1:\(ports[0])"
+            let old = EmbeddedCluster(ports: [port], dataDirectory: ctl.scratch.file("old"))
+            try await old.start()
+            let client = try EtcdClient(endpoints: [endpoint])
+            let (source, destination) = isSource ? (client, cluster.client) : (cluster.client, client)
+            try await source.put("a/1", "old")
+            try await source.put("a/2", "old")
+            let mirror = try Ctl(endpoint: isSource ? endpoint : ctl.endpoint, scratch: ctl.scratch)
+                .start(["make-mirror", "--prefix", "a/", isSource ? ctl.endpoint : endpoint])
+            try await eventually("the first copy") { try await destination.get("a/2") != nil }
+            if isSource { mirror.signal(SIGSTOP) }
+            await old.stop()
+            let new = EmbeddedCluster(ports: [port], dataDirectory: ctl.scratch.file("new"))
+            try await new.start()
+            try await eventually("the new store") { (try? await client.put("other", "x")) != nil }
+            try await client.put("other", "y")
+            try await source.put("a/3", "new")
+            mirror.signal(SIGCONT)
+            #expect(try await mirror.exit() == 1)
+            #expect(mirror.errors.contains("Error: the \(side)"), "\(mirror.errors)")
+            let keys = try await destination.range(RangeQuery(.prefix(Key("a/")))).kvs.map(\.keyText)
+            #expect(keys == (isSource ? ["a/1", "a/2"] : []))
+            await client.close()
+            await new.stop()
         }
     }
 

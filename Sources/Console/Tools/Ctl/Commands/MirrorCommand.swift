@@ -41,6 +41,7 @@ enum MirrorCommand {
             ticker.activate()
             defer { ticker.cancel() }
             do { try await mirror.run(from: Revision(flags.int("rev"))) } catch {
+                if let failure = error as? Failure { throw failure }
                 let text = if case EtcdError.compacted = error { ServiceError.compacted.message } else { Reason(error).text }
                 throw Failure(.error, text, hint: Reason(error).hint)
             }
@@ -86,19 +87,27 @@ private final class Mirror: Sendable {
     /// Returns never, and throws when it cannot go on.
     /// - Parameter start: the first change to take; 0: what there is, and then what changes.
     func run(from start: Revision) async throws {
-        var next = start
-        if start <= Revision(1) {
-            var seen = Revision.zero
-            for try await page in source.pages(RangeQuery(.prefix(Key(prefix)))) {
-                if seen == .zero { seen = page.header.revision }
+        let copiesAll = start <= Revision(1)
+        var history = try await MirrorSource(source, prefix: prefix, at: copiesAll ? nil : Revision(start.rawValue - 1))
+        var writer = MirrorDestination(destination)
+        func commit(_ operations: inout [PBRequestOp]) async throws {
+            if operations.isEmpty { return }
+            try await writer.commit(operations)
+            count.withLock { $0 += operations.count }
+            operations.removeAll()
+        }
+        if copiesAll {
+            for try await page in source.pages(RangeQuery(.prefix(Key(prefix)), revision: history.revision)) {
                 for kv in page.kvs {
-                    try await destination.put(moved(kv.key), kv.value)
-                    count.withLock { $0 += 1 }
+                    var operations = [put(kv)]
+                    try await commit(&operations)
                 }
             }
-            next = Revision(seen.rawValue + 1)
         }
-        for try await batch in source.watch(WatchQuery(.prefix(Key(prefix)), startRevision: next)) {
+        var query = WatchQuery(.prefix(Key(prefix)), startRevision: history.revision + 1, wantsProgress: true)
+        query.reportsAcceptance = true
+        for try await batch in source.watch(query) {
+            try await history.receive(batch)
             var operations: [PBRequestOp] = [], revision = Revision.zero
             for event in batch.events {
                 // What was one step there is one here, as far as a transaction holds it.
@@ -106,8 +115,7 @@ private final class Mirror: Sendable {
                 revision = event.kv.modRevision
                 var operation = PBRequestOp()
                 if event.kind == .put {
-                    operation.requestPut.key = .init(moved(event.kv.key))
-                    operation.requestPut.value = .init(event.kv.value)
+                    operation = put(event.kv)
                 } else {
                     operation.requestDeleteRange.key = .init(moved(event.kv.key))
                 }
@@ -117,13 +125,11 @@ private final class Mirror: Sendable {
         }
     }
 
-    private func commit(_ operations: inout [PBRequestOp]) async throws {
-        if operations.isEmpty { return }
-        var request = PBTxnRequest()
-        request.success = operations
-        _ = try await destination.call(.txn, request, PBTxnResponse.self)
-        count.withLock { $0 += operations.count }
-        operations.removeAll()
+    private func put(_ kv: KeyValue) -> PBRequestOp {
+        var operation = PBRequestOp()
+        operation.requestPut.key = .init(moved(kv.key))
+        operation.requestPut.value = .init(kv.value)
+        return operation
     }
 
     private func moved(_ key: [UInt8]) -> [UInt8] { target + key.dropFirst(prefix.count) }
