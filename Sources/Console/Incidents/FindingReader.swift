@@ -178,6 +178,7 @@ struct FindingReader {
         func add(_ kind: Finding.Kind, _ text: String) {
             list.add(Finding(kind, nil, from: event.at, until: event.at, text))
         }
+        if let text = event.changeOfHistory { add(.change, text) }
         switch event.kind {
         case .elected(let leader, let previous?, _, let term, let gap, _):
             let text = Finding.election(of: leader, after: previous, term: term)
@@ -230,6 +231,14 @@ struct FindingReader {
         case .snapshot: addSnapshot(to: source, during: line.at...line.at)
         case nil: if line.level >= .error { add(.logError, "\(source) logged: \(text)") }
         }
+    }
+}
+
+extension ClusterEvent {
+    /// The observer's note about a restored or replaced store. Recordings have only its text.
+    var changeOfHistory: String? {
+        guard case .note(let text, _) = kind else { return nil }
+        return text.hasPrefix("the cluster went back") || text.hasPrefix("another cluster answers") ? text : nil
     }
 }
 

@@ -20,6 +20,15 @@ import Testing
         return night
     }
 
+    @Test(arguments: ["the cluster went back from revision 56 to 11", "another cluster answers now, with ID 7"])
+    func aRestoreIsInTheReport(text: String) {
+        let recorded = night {
+            $0.add(ClusterEvent.Kind.note(text, isBad: true))
+            $0.restart(1, after: 5)
+        }
+        #expect(recorded.report(at: 60)["What changed"].contains(text))
+    }
+
     /// The names mean nothing to the program, and each series has its own size and noise.
     @Test(arguments: 1...12 as ClosedRange<UInt64>)
     func theOneSeriesThatMovesIsListedAndNoiseIsNot(seed: UInt64) throws {

@@ -47,6 +47,7 @@ package struct FactWatch {
         case .logs(let lines): for line in lines { receive(line) }
         case .events(let events):
             for event in events {
+                if let text = event.changeOfHistory { keep([ClusterChange(.starts, at: event.at, text)]) }
                 guard case .faultOn(let text) = event.kind else { continue }
                 keep([ClusterChange(.console, at: event.at, "a fault was switched on: \(text)")])
             }
