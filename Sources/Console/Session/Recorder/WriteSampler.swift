@@ -70,6 +70,8 @@ struct WriteSampler: Sendable {
     let scope: KeyScope
     let post: @Sendable (WriteSample) -> Void
     var period = Duration.seconds(10)
+    /// More revisions than this in one round may come from `--bump-revision`, and not from writes.
+    var jumpRevisions: Int64 = 100_000
 
     func run() async {
         var last: (revision: Revision, at: Int64)?, wanted: Int64 = 20
@@ -104,7 +106,15 @@ struct WriteSampler: Sendable {
     }
 
     /// - Parameter wanted: the number of revisions to read. It is set for the next round, by the size of these.
-    private func read(_ access: KeyAccess, revisions: Int64, upTo end: Revision, wanted: inout Int64) async throws -> WriteSample {
+    func read(
+        _ access: KeyAccess, revisions: Int64, upTo end: Revision, wanted: inout Int64
+    ) async throws -> WriteSample {
+        if revisions > jumpRevisions, let first = access.keys.intervals.first {
+            // The revisions that a restore has skipped are compacted, so this read throws.
+            let key = Key(first.start.isEmpty ? [0] : first.start)
+            let query = RangeQuery(.single(key), revision: end - revisions + 1, isSerializable: true, countOnly: true)
+            _ = try await client.range(query)
+        }
         var count = min(revisions, wanted), tally = WriteTally()
         guard count > 0 else { return WriteSample() }
         do {
