@@ -184,7 +184,7 @@ final class Watcher: StreamSource, @unchecked Sendable {
         trustsAnswers = false
         cursor.connect()
         call.onOpen = { [unowned self] in
-            if !wantsFragments { $0.limitMessages(toBytes: Watcher.maxWholeBytes) }
+            setMayBeBehind(true)
             $0.send(encodedCreate())
         }
         call.onMessage = { [unowned self] in received($0) }
@@ -322,6 +322,7 @@ final class Watcher: StreamSource, @unchecked Sendable {
         remedies = 0
         hasRenewedToken = false
         cursor.created(at: answer.header.revision)
+        setMayBeBehind(cursor.resume <= answer.header.revision)
         outage?.cancel()
         outage = nil
         if query.reportsMemberBehind, answer.header.revision != .zero, answer.header.revision < cursor.reported {
@@ -411,8 +412,20 @@ final class Watcher: StreamSource, @unchecked Sendable {
         } else if !trustsAnswers {
             header.revision = min(header.revision, cursor.reported)
         }
+        if trustsAnswers { setMayBeBehind(false) }
         push(WatchBatch(header: header, events: [], nextRevision: max(cursor.resume, WatchCursor.after(header.revision))), bytes: bytes)
     }
 
-    private func push(_ batch: WatchBatch, bytes: Int) { if buffer.push(batch, cost: bytes + 64) { call?.pause() } }
+    private func push(_ batch: WatchBatch, bytes: Int) {
+        guard buffer.push(batch, cost: bytes + 64) else { return }
+        call?.pause()
+        setMayBeBehind(true)
+    }
+
+    /// A watch that keeps up gets one revision in each message. Fragments would not save memory there, because a
+    /// batch has whole revisions.
+    private func setMayBeBehind(_ mayBeBehind: Bool) {
+        let limit = core.configuration.maximumAnswerBytes
+        call?.limitMessages(toBytes: mayBeBehind && !wantsFragments ? min(limit, Watcher.maxWholeBytes) : limit)
+    }
 }

@@ -103,6 +103,25 @@ import Testing
         #expect(starts.withLockedValue { $0 } == [7, 7])
     }
 
+    @Test(arguments: [false, true]) func onlyAWatchThatIsBehindRefusesAHugeMessage(isBehind: Bool) async throws {
+        let asked = NIOLockedValueBox<[Bool]>([])
+        let server = ScriptedServer()
+        server.onWatch = { connection, stream, request, _ in
+            asked.withLockedValue { $0.append(request.fragment) }
+            connection.send(stream, watchCreated(isBehind ? 7 : 6))
+            var event = putEvent("a", 7)
+            if !request.fragment { event.kv.value = .init(count: 65 << 20) }
+            connection.send(stream, watchEvents([event], at: 7))
+        }
+        try await server.start()
+        let client = try EtcdClient(configuration: quick(server.endpoint))
+        var iterator = client.watch(prefix: "", startRevision: Revision(7)).makeAsyncIterator()
+        #expect(try await iterator.next()?.events.count == 1)
+        #expect(asked.withLockedValue { $0 } == (isBehind ? [false, true] : [false]))
+        await client.close()
+        try await server.stop()
+    }
+
     @Test func fragmentsAreRequestedOnlyAfterAMessageWasTooLarge() async throws {
         let asked = NIOLockedValueBox<[Bool]>([])
         let server = ScriptedServer()
