@@ -3,7 +3,7 @@ import Client
 import QuarterdeckModel
 import QuarterdeckSystem
 
-/// Reads keys for the console. All requests are bounded: 1,000 keys at most.
+/// Reads keys for the console. All requests are bounded: 1,000 values or 10,000 names at most.
 final class KeyReader: Sendable {
     static let pageLimit: Int64 = 1_000
 
@@ -260,6 +260,9 @@ final class KeyReader: Sendable {
     /// The limit for the values in a page.
     private static let pageBytes = 1 << 20
 
+    /// etcd counts the rest of the range for each page, so small pages make a scan quadratic.
+    private static let namesPageLimit: Int64 = 10_000
+
     func search(_ id: RequestID, _ prefix: Key, _ pattern: KeyPattern, _ limit: Int, revision: Revision, isOld: Bool = false) async {
         do {
             try await within { access in
@@ -284,7 +287,10 @@ final class KeyReader: Sendable {
                         }
                         self.mailbox.post(.searchResults(id, keys: matches, scanned: scanned, isFinished: found >= limit, failure: nil))
                         if found >= limit { return }
-                        guard pattern.isInValues else { continue }
+                        guard pattern.isInValues else {
+                            pages.size = min(4 * pages.size, Self.namesPageLimit)
+                            continue
+                        }
                         // Read large values in small pages. A few small values say little about the next ones.
                         let bytes = page.reduce(0) { $0 + $1.value.count }
                         let fitting = Int64(Self.pageBytes / max(1, bytes / page.count))

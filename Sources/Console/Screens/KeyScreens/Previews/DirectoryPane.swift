@@ -90,10 +90,20 @@ struct DirectoryPane: Hashable, Sendable {
                 changed[key] = change.summary
                 if !change.isDelete { continue }
             }
-            // A larger table is read less often.
-            let pause = 500 + 2 * Int64(keyCount)
-            if due == nil { due = now.advanced(byMilliseconds: pause) }
+            guard due == nil, isAffected(by: change) else { continue }
+            // A larger table is read less often. So is a larger directory: etcd walks over each key that it counts.
+            due = now.advanced(byMilliseconds: 500 + 2 * Int64(keyCount) + countedKeys / 20)
         }
+    }
+
+    private var countedKeys: Int64 {
+        page?.entries.reduce(0) { if case .directory(_, let count?) = $1 { $0 + count } else { $0 } } ?? 0
+    }
+
+    /// Without a table, it shows only the number of keys in each directory.
+    private func isAffected(by change: KeyChange) -> Bool {
+        guard let page, request == nil, keyCount == 0, !change.isDelete, change.summary.version > 1 else { return true }
+        return page.entries.contains { $0.path == change.summary.key }
     }
 
     /// Returns false if there is no column on that side.
