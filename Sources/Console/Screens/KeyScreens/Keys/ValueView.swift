@@ -109,8 +109,10 @@ extension KeysScreen {
                     Span("; lease ends in ", .dim), Span(Format.span(seconds: left), left < 10 ? .warn : .text),
                 ]
             } else {
-                lease = [Span("; lease \(id)", .dim)] + (known == nil ? [] : [Span(" has ended", .bad)])
-                shortLease = known == nil ? [Span("; has a lease", .dim)] : [Span("; its lease has ended", .bad)]
+                // A sample that has run out does not show an end: the lease may have been renewed since.
+                let hasEnded = known.map { $0.leftSeconds < 0 } ?? false
+                lease = [Span("; lease \(id)", .dim)] + (hasEnded ? [Span(" has ended", .bad)] : [])
+                shortLease = hasEnded ? [Span("; its lease has ended", .bad)] : [Span("; has a lease", .dim)]
             }
         }
         let created = summary.version == 1 ? "created at revision \(revision)\(age)" : "version \(summary.version), changed at revision \(revision)\(age)"
@@ -118,8 +120,9 @@ extension KeysScreen {
         let choices = [
             [Span(long, .dim)] + lease, [Span(created, .dim)] + lease, [Span(created, .dim)] + shortLease,
             [Span("version \(summary.version), rev \(revision)\(age)", .dim)] + shortLease,
+            [Span("version \(summary.version), rev \(revision)", .dim)] + shortLease,
         ]
-        return choices.first { $0.cellWidth <= width } ?? [Span("version \(summary.version), rev \(revision)", .dim)] + shortLease
+        return choices.first { $0.cellWidth <= width } ?? [Span("rev \(revision)", .dim)] + shortLease
     }
 
     func drawHistory(_ canvas: inout Canvas, _ rect: Rect) {

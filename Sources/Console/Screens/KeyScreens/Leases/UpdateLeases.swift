@@ -42,7 +42,9 @@ extension LeasesScreen {
     private var listDue: Moment {
         if let asked = state.listAskedAt { return asked.advanced(byMilliseconds: Self.patienceMilliseconds) }
         guard let heard = state.listAt, let list = state.list else { return now }
-        return heard.advanced(byMilliseconds: max(Self.listMilliseconds, 100 * list.tookMilliseconds))
+        // A short list was slow for another reason, such as an election.
+        let size = if case .keys(let scanned, _, _) = list.source { 10 * scanned } else { Int64(list.count) }
+        return heard.advanced(byMilliseconds: max(Self.listMilliseconds, min(100 * list.tookMilliseconds, size)))
     }
 
     /// nil: nothing to ask.
