@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckSystem
 import Synchronization
@@ -15,6 +16,9 @@ final class KeyScope: Sendable {
         var learning: ChildTask<KeyAccess>?
         var onChange: @Sendable (KeyAccess) -> Void = { _ in }
     }
+
+    /// For a user who may not read all keys, each poll adds entries to etcd's log.
+    private static let pollInterval = Duration.seconds(10)
 
     private let client: EtcdClient
     private let tasks: TaskTree
@@ -73,6 +77,14 @@ final class KeyScope: Sendable {
         return try await task.value
     }
 
+    /// Finds the readable part again and again, until the task is cancelled. No server reports a changed role.
+    func poll() async {
+        while (try? await Clock.sleep(for: Self.pollInterval)) != nil {
+            // The observer reports a cluster that does not respond, and the last result stays until then.
+            if mayBeLimited, access.isCertain { _ = try? await learn(insteadOf: access) }
+        }
+    }
+
     private func learned(_ answer: Result<KeyAccess, any Error>) throws -> KeyAccess {
         let call = state.withLock { state -> (@Sendable (KeyAccess) -> Void)? in
             state.learning = nil
@@ -103,10 +115,14 @@ final class KeyScope: Sendable {
         }
     }
 
-    /// Any member can answer this, even without a leader.
+    /// Any member can answer this, even without a leader. It checks the permission before the revision, so it does
+    /// not walk over the keys.
     private func mayRead(_ range: KeyRange) async throws -> Bool {
         do {
-            _ = try await client.range(RangeQuery(range, limit: 1, isSerializable: true, keysOnly: true))
+            _ = try await client.range(
+                RangeQuery(range, limit: 1, revision: Revision(.max), isSerializable: true, keysOnly: true))
+            return true
+        } catch let error as EtcdError where error.isService(.futureRev) {
             return true
         } catch let error as EtcdError where error.isService(.permissionDenied) {
             return false

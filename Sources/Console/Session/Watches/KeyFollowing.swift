@@ -95,6 +95,7 @@ struct KeyFollowing: SessionPart {
             }
         }
         await withTaskGroup { group in
+            group.addTask { await scope.poll() }
             for watch in watches { group.addTask { await watch.run() } }
         }
     }

@@ -19,6 +19,7 @@ final class WatchCommands: SessionPart {
         scope.onChange { [weak self] access in
             self?.mailbox.post(.access(access))
             self?.restartFollowing()
+            self?.context.retries.wakeAll()
         }
     }
 
