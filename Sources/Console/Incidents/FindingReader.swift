@@ -238,7 +238,8 @@ extension ClusterEvent {
     /// The observer's note about a restored or replaced store. Recordings have only its text.
     var changeOfHistory: String? {
         guard case .note(let text, _) = kind else { return nil }
-        return text.hasPrefix("the cluster went back") || text.hasPrefix("another cluster answers") ? text : nil
+        let openings = ["the cluster went back", "another cluster answers", "the cluster was restored or replaced"]
+        return openings.contains(where: text.hasPrefix) ? text : nil
     }
 }
 

@@ -219,6 +219,8 @@ public struct ClusterState: Hashable, Codable, Sendable {
     public var keptDirectory: String?
     /// true: a playground of another process, which continues after this console.
     package var isGuest: Bool?
+    /// Changes when the store was restored or replaced, so that terms and revisions may repeat. nil: it never was.
+    package var historyNumber: Int?
     /// nil: no observer runs, as in a simulation or a recording of an earlier version.
     package var checks: ClusterChecks?
     /// The TLS settings of this console, for the etcdctl lines that it shows. nil: it does not use TLS.

@@ -70,15 +70,16 @@ package final class Mailbox: Sendable {
     package func post(_ event: DataEvent) {
         for tap in taps.withLock({ $0 }) { tap.listener(event) }
         let mustWake = state.withLock { state in
-            if case .cluster = event {
-                if let index = state.clusterIndex {
+            if case .cluster(let new) = event {
+                // The first state of a history must follow the events of the one before.
+                if let index = state.clusterIndex, case .cluster(let old) = state.events[index],
+                    old.historyNumber == new.historyNumber
+                {
                     state.events[index] = event
                     return false
                 }
                 state.clusterIndex = state.events.count
             }
-            // A later state must not take the place of one before this event.
-            if case .newHistory = event { state.clusterIndex = nil }
             if case .watch(_, .events(let events)) = event {
                 state.weightBytes = events.reduce(state.weightBytes) { $0 + $1.weightBytes }
             }

@@ -50,8 +50,6 @@ package struct ClusterTracker: Sendable {
         case event(ClusterEvent.Kind)
         case outage(OutageNews)
         case revision(Revision)
-        /// The store was restored or replaced, and is at this revision.
-        case newHistory(Revision)
     }
 
     package private(set) var state: ClusterState
@@ -67,7 +65,7 @@ package struct ClusterTracker: Sendable {
     /// Events from before the start of the console are not reported.
     private let begin: Moment
     /// Nodes of this console. Their owner reports their processes, which decides whether they are up. Other members may join them.
-    private let hosted: Set<MemberID>
+    private var hosted: Set<MemberID>
     /// Members that push their consensus state, and those that do not support it.
     private var streaming: Set<MemberID> = []
     private var silent: Set<MemberID> = []
@@ -147,9 +145,6 @@ package struct ClusterTracker: Sendable {
         case .event(let kind): note(kind, at: now)
         case .outage(let news): receive(news)
         case .revision(let revision): sawRevision(revision)
-        case .newHistory(let revision):
-            (state.revision, state.compactRevision, state.keyCount) = (nil, nil, nil)
-            sawRevision(revision)
         }
     }
 
@@ -477,8 +472,24 @@ package struct ClusterTracker: Sendable {
 
     /// Another cluster answers now, as after a restore. Its terms and revisions may be lower.
     package mutating func forgetCluster() {
-        (state.members, state.revision, state.compactRevision, state.keyCount) = ([], nil, nil, nil)
-        (leader, lossNoticed, isLossReported, reportedLeaders) = (nil, nil, false, [:])
+        state.historyNumber = (state.historyNumber ?? 0) + 1
+        (state.revision, state.compactRevision, state.keyCount, state.alarms) = (nil, nil, nil, [])
+        // Their owner reports the processes of a playground's nodes.
+        state.members = state.members.filter { isHosted($0.id) }.map { old in
+            var member = MemberState(id: old.id, name: old.name, endpoint: old.endpoint)
+            member.health = old.health
+            return member
+        }
+        (leader, lossNoticed, isLossReported, reportedLeaders, awaited) = (nil, nil, false, [:], [:])
+        (streaming, silent, firewalled, failures, brokenAt) = ([], [], [], [:], [:])
+        if hosted.isEmpty { state.isPushed = false }
+    }
+
+    /// - Parameter playground: its state before the first response. nil: no playground runs the members any more.
+    mutating func setOwner(_ playground: ClusterState?) {
+        hosted = Set(playground?.members.map(\.id) ?? [])
+        (state.kind, state.engine) = (playground == nil ? .attached : .playground, playground?.engine)
+        (state.serverVersion, state.isPushed) = (playground?.serverVersion, playground?.isPushed ?? false)
     }
 
     /// nil: there is no backup, as far as is known here.

@@ -18,6 +18,8 @@ extension Observer {
         fileprivate var listMark = 0
         /// The result of the last round's linearizable reads.
         fileprivate var readRevision: Revision?
+        /// A round has reported the new history before `Input.newHistory` came.
+        fileprivate var hasReportedHistory = false
 
         init(at now: Moment) { lastHeardAt = now }
     }
@@ -252,13 +254,25 @@ extension Observer {
         if let list = contact.identity.members { setListed(list) }
     }
 
+    /// Rounds are too rare to notice every restore, so the consumers that poll all the time have a `HistoryGuard`.
+    mutating func beginHistory(_ reason: String) {
+        directory = Directory(given: directory.given)
+        (contact.identity, contact.listMark, contact.notListening) = (IdentityChecks(), schedule.mark, [])
+        forgetCluster(contact.hasReportedHistory ? nil : reason)
+        contact.hasReportedHistory = false
+        tracker.setChecks(ClusterChecks())
+        restartRound()
+    }
+
     private mutating func forgetCluster(_ note: String?) {
-        guard options.nodes.isEmpty else { return }
         directory.setMembers([])
         for endpoint in directory.given {
             if let old = directory.balancers[endpoint] { directory.setOthers(old.others, behind: endpoint, at: nil) }
         }
         tracker.forgetCluster()
+        pages.keep(members: [])
+        setMembers(options.nodes)
+        contact.hasReportedHistory = note != nil
         (evidence, contact.readRevision, rounds.isWanted) = (Evidence(at: now), nil, true)
         if let note { tracker.note(.note(note, isBad: true), at: now) }
     }

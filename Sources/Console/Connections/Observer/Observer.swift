@@ -29,6 +29,10 @@ package struct Observer: Sendable {
         case hurry(milliseconds: Int64?)
         /// The nodes' time is slowed or held, or is normal again. Time limits prove nothing meanwhile.
         case slowMotion(Bool)
+        /// The store was restored or replaced.
+        case newHistory(reason: String)
+        /// The playground has ended and another cluster has its addresses, or an equal playground has started there.
+        case ownership(isOn: Bool)
 
         // The user's actions.
         /// The user is changing the member. It may be slow, restart or disappear for this long.
@@ -62,7 +66,9 @@ package struct Observer: Sendable {
     /// The leader is polled this much later than the others, so that its figures are never older than theirs.
     private static let leaderDelayMilliseconds: Int64 = 10
 
-    let options: Options
+    private(set) var options: Options
+    /// The playground with which the observer began.
+    private let playground: (cluster: ClusterState, nodes: [KnownMember])
     var schedule: Schedule
     var tracker: ClusterTracker
     var directory: Directory
@@ -95,6 +101,7 @@ package struct Observer: Sendable {
         // An outlet that looks now and then reports each silent member, and has no connection to lose.
         if !options.pace.isLasting { cluster.connection = .connected }
         self.options = options
+        playground = (cluster, options.nodes)
         schedule = Schedule(at: now)
         tracker = ClusterTracker(cluster, now: now)
         tracker.followsWrites = options.pace == .console
@@ -188,6 +195,13 @@ package struct Observer: Sendable {
             (isSlowed, slowedMark, count) = (isOn, schedule.mark, (nil, 0))
             restartRound()
             if isOn { suspendChecks() }
+        case .newHistory(let reason):
+            count = (nil, 0)
+            beginHistory(reason)
+        case .ownership(let isOn):
+            (options.nodes, options.ownsMembers) = (isOn ? playground.nodes : [], isOn)
+            tracker.setOwner(isOn ? playground.cluster : nil)
+            restartRound()
         case .excuse(let member, let span): evidence.excusedUntil[member] = now.advanced(byMilliseconds: span)
         case .members(let list): takeChangedMembers(list)
         case .hashes(let hashes, let revision):

@@ -69,6 +69,13 @@ package struct ElectionHistory: Hashable, Sendable {
 
     package init() {}
 
+    /// Begins anew after a restore. Elections are identified by their terms, which now repeat.
+    package mutating func forgetTerms() {
+        var new = ElectionHistory()
+        (new.clock, new.time, new.hasTime, new.lastNumber) = (clock, time, hasTime, lastNumber)
+        self = new
+    }
+
     /// A new state of the cluster: members, and for clusters that are polled their roles too.
     package mutating func observe(_ cluster: ClusterState, at now: Moment) {
         let at = now.microseconds

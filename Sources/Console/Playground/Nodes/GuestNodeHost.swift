@@ -1,19 +1,28 @@
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckProcesses
 import QuarterdeckSystem
 import Server
 import Synchronization
 
 /// The nodes of a playground in another process, as an attached console sees them. Their faults go through `control`.
 package final class GuestNodeHost: NodeHost {
+    package enum Event {
+        case faults([ActiveFault])
+        /// False: another cluster has the addresses of the ended playground. True: an equal playground has them.
+        case ownership(isOn: Bool)
+    }
+
+    private static let searchPeriod = Duration.milliseconds(500)
     private static let pollPeriod = Duration.milliseconds(100)
 
-    package let control: FaultClient
+    package var control: FaultClient { client.withLock(\.self) }
     package let nodes: [HostedNode]
     package let engine: String?
     package let faultSupport: FaultSupport
     package let dataDirectory = ""
     package let isTemporary = false
+    private let client: Mutex<FaultClient>
     private let latest: Mutex<[NodeStatus]>
     /// Opens at the end of the next poll that begins.
     private let poll = Mutex(Latch())
@@ -21,7 +30,7 @@ package final class GuestNodeHost: NodeHost {
 
     package init(_ control: FaultClient) async throws {
         let view = try await control.guestView()
-        self.control = control
+        client = Mutex(control)
         nodes = view.nodes
         engine = view.engine
         faultSupport = view.support
@@ -31,9 +40,34 @@ package final class GuestNodeHost: NodeHost {
     package func observe(_ handler: @escaping @Sendable (NodeEvent) -> Void) { self.handler.withLock { $0 = handler } }
     package func statuses() -> [NodeStatus] { latest.withLock(\.self) }
 
-    /// Polls the playground until it ends, or until the task is cancelled.
+    /// Polls the playground and its successors, until the task is cancelled.
+    package func follow(_ report: (Event) -> Void) async {
+        while !Task.isCancelled {
+            await followUntilEnd { report(.faults($0)) }
+            await awaitSuccessor { report(.ownership(isOn: $0)) }
+        }
+    }
+
+    /// Returns when a playground with the same nodes and engine has started.
+    private func awaitSuccessor(_ setOwnership: (Bool) -> Void) async {
+        var isReplaced = false
+        while (try? await Clock.sleep(for: Self.searchPeriod)) != nil {
+            guard isReplaced || nodes.contains(where: { LoopbackPort.isListening($0.clientPort) }) else { continue }
+            let next = PlaygroundRegistry.playground(at: nodes.map(\.clientEndpoint))?.control.map(FaultClient.init)
+            // One that does not respond is tried again, and counts as any other cluster until then.
+            if let next, let view = try? await next.guestView(), view.nodes == nodes, view.engine == engine {
+                client.withLock { $0 = next }
+                take(view.statuses)
+                return setOwnership(true)
+            }
+            guard !exchange(&isReplaced, with: true) else { continue }
+            take([])
+            setOwnership(false)
+        }
+    }
+
     /// - Parameter report: gets the active faults after each change.
-    package func follow(_ report: ([ActiveFault]) -> Void) async {
+    private func followUntilEnd(_ report: ([ActiveFault]) -> Void) async {
         var faults: [ActiveFault] = []
         defer { poll.withLock { $0 }.open() }
         repeat {

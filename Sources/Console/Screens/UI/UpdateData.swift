@@ -8,6 +8,7 @@ extension Model {
         switch event {
         case .cluster(let state):
             let hadLeader = hasLeader
+            if case .refused = cluster.connection, state.connection == .connected { loginWorksAgain() }
             receive(state)
             if !hadLeader, hasLeader { KeysScreen.act(in: &self) { $0.leaderIsBack() } }
         case .events(let fresh):
@@ -53,8 +54,8 @@ extension Model {
         case .finished(let result): receive(result)
         case .progress(let id, let keyCount): receive(progress: id, keyCount: keyCount)
         case .unanswered(let id, let reason): receive(unanswered: id, reason)
-        case .newHistory(let reason, let revision):
-            forgetHistory(reason, revision)
+        case .newHistory(let reason, _):
+            forgetHistory(reason)
             for screen in Screens.all where screen.hears(event) { screen.hear(event, in: &self) }
         case .notice(let text, let isBad): say(text, isBad ? .bad : .dim)
         default:
@@ -66,10 +67,16 @@ extension Model {
         }
     }
 
+    /// The form stays open: a password that the user is about to type must not act as keys.
+    private mutating func loginWorksAgain() {
+        guard var form = overlay as? Form, form.content is LogInForm, form.problem != nil else { return }
+        form.problem = "the cluster accepts the earlier login again: Esc keeps it"
+        overlay = form
+    }
+
     /// Drops the facts of the old history that all screens share, and the writes that were planned on them.
-    private mutating func forgetHistory(_ reason: String, _ revision: Revision) {
-        (world.cluster.revision, world.leases, world.clients.authors) = (revision, [], [:])
-        world.rates.forgetRevision()
+    private mutating func forgetHistory(_ reason: String) {
+        (world.leases, world.clients.authors) = ([], [:])
         console.undo.invalidate(because: "The cluster was restored or replaced after it.")
         for screen in keyScreens { screen.forget(in: &self) }
         let hadQuestion = overlay?.isQuestion == true
@@ -100,6 +107,11 @@ extension Model {
     }
 
     private mutating func receive(_ state: ClusterState) {
+        if state.historyNumber != cluster.historyNumber {
+            (world.cluster.revision, world.samples) = (nil, [:])
+            world.rates.forgetRevision()
+            world.elections.forgetTerms()
+        }
         let revision = max(cluster.revision ?? 0, state.revision ?? 0)
         world.cluster = state
         if isReadOnly { world.cluster.mode = .readOnly }

@@ -61,8 +61,6 @@ final class CommandExecutor: Sendable {
     func cancel(_ slot: Slot) { slots.withLock { $0[slot] }?.cancel() }
     func ended(_ slot: Slot) async { await slots.withLock { $0[slot] }?.ended() }
 
-    var isIdle: Bool { activity.withLock { $0.openCount == 0 || $0.isClosed } }
-
     /// Returns when no command is open.
     func idle() async { await activity.withLock { $0.openCount == 0 || $0.isClosed ? nil : $0.idle }?.wait() }
 

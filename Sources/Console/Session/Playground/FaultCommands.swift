@@ -34,7 +34,15 @@ struct FaultCommands: SessionPart {
             board?.receive(event)
             mailbox.publish(.node(event))
         }
-        if let guest { tasks.add { await guest.follow { mailbox.post(.faults($0)) } } }
+        guard let guest else { return }
+        tasks.add {
+            await guest.follow { event in
+                switch event {
+                case .faults(let active): mailbox.post(.faults(active))
+                case .ownership(let isOn): monitor.observer.send(.ownership(isOn: isOn))
+                }
+            }
+        }
     }
 
     func run(_ id: RequestID, _ work: @escaping @Sendable (any FaultControl) async throws -> String) {

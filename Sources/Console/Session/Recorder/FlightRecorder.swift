@@ -69,7 +69,11 @@ package final class FlightRecorder {
     /// Returns after a signal has asked for the end, with all lines written.
     package func run(signals: SignalInbox) {
         mailbox.tap("recorder") { [lines] event in lines.thinner.withLock { $0.receive(event, at: Clock.now()) } }
-        let monitor = ClusterMonitor(client: client, cluster: cluster, host: nil, mailbox: mailbox, metricsEndpoints: connection.metricsEndpoints, isUnattended: true)
+        let scope = KeyScope(client: client, in: tasks)
+        let monitor = ClusterMonitor(
+            client: client, cluster: cluster, host: nil, mailbox: mailbox,
+            history: HistoryGuard(client: client, scope: scope, mailbox: mailbox, in: tasks),
+            metricsEndpoints: connection.metricsEndpoints, isUnattended: true)
         let logs = LogFollower(LogFunnel(mailbox, limit: 10_000), retries: SleepGroup(), in: tasks) { monitor.memberNames() }
         for source in sources {
             guard let problem = logs.follow(source) else { continue }
@@ -79,7 +83,7 @@ package final class FlightRecorder {
             mailbox.post(.logs([line]))
         }
         if changes == nil { say("not seen: changes from consoles: this file system has no named pipes") }
-        start(monitor)
+        start(monitor, scope)
         let begin = Clock.monotonicNanoseconds()
         var isEnding = false
         while !isEnding {
@@ -96,10 +100,9 @@ package final class FlightRecorder {
         _ = qd_wait([stopped.descriptor], 1, FlightRecorder.tickNanoseconds)
     }
 
-    private func start(_ monitor: ClusterMonitor) {
+    private func start(_ monitor: ClusterMonitor, _ scope: KeyScope) {
         let mailbox = mailbox
         let alerts = AlertMonitor(cluster: cluster.name, settings: AlertSettings(), mailbox: mailbox)
-        let scope = KeyScope(client: client, in: tasks)
         let writes = WriteSampler(client: client, scope: scope) { mailbox.post(.writes($0)) }
         let post: @Sendable (Measurements) -> Void = { [lines] fresh in
             lines.thinner.withLock { $0.receive(.measured(fresh), at: Clock.now()) }

@@ -16,6 +16,7 @@ final class ClusterMonitor: Sendable {
         var lostAt: [MemberID: Moment] = [:]
         var isRefused = false
         var isSlowed = false
+        var historyNumber: Int?
     }
 
     let observer: LiveObserver
@@ -71,7 +72,8 @@ final class ClusterMonitor: Sendable {
             observer.send(.report(.process(event)))
             guard event.process != .running, event.process != .starting else { return }
             lose(event.node, at: Moment(milliseconds: event.atMilliseconds))
-        case .memberLost, .newHistory, .loggedIn: break
+        case .newHistory(let reason, _): observer.send(.newHistory(reason: reason))
+        case .memberLost, .loggedIn: break
         }
     }
 
@@ -80,9 +82,6 @@ final class ClusterMonitor: Sendable {
         case .changes(_, let revision):
             state.withLock { $0.revisions.saw(revision, at: Clock.now()) }
             observer.send(.report(.revision(revision)))
-        case .newHistory(_, let revision):
-            observer.send(.report(.newHistory(revision)))
-            state.withLock { $0.revisions = RevisionClock() }
         // `quarterdeck apply` on this machine restarts members on purpose.
         case .members(.deployment(_?)): for member in cluster.members { excuse(member.id, seconds: 60) }
         default: break
@@ -115,13 +114,18 @@ final class ClusterMonitor: Sendable {
         if !output.reads.isEmpty { mailbox.post(.timings(output.reads)) }
         if let (status, endpoint) = output.leader { history?.polled(status, at: endpoint) }
         guard let cluster = output.state else { return }
+        mailbox.post(.cluster(cluster))
         let refusal: String? = if case .refused(_, let reason) = cluster.connection { reason } else { nil }
         let wasRefused = state.withLock { state in
+            if exchange(&state.historyNumber, with: cluster.historyNumber) != cluster.historyNumber {
+                state.revisions = RevisionClock()
+                // New streams report the members' state again, and the members may have another engine.
+                follow([], &state)
+            }
             if let revision = cluster.revision, cluster.isSeen { state.revisions.saw(revision, at: Clock.now()) }
             follow(cluster.members, &state)
             return exchange(&state.isRefused, with: refusal != nil)
         }
-        mailbox.post(.cluster(cluster))
         // The screen asks for the password again.
         if let refusal, !wasRefused, let user = client.configuration.user {
             mailbox.post(.accounts(.refused(UserName(user), reason: refusal)))

@@ -32,7 +32,6 @@ final class HistoryGuard: Sendable {
 
     /// A deposed leader reports itself for up to two election timeouts.
     private static let deposedLeaderLimit = Duration.seconds(10)
-    static let otherData = "the cluster has other data at the same revisions"
 
     private let client: EtcdClient
     private let scope: KeyScope
@@ -71,7 +70,7 @@ final class HistoryGuard: Sendable {
         }
     }
 
-    func contactWasLost() { state.withLock { $0.suspicions.raised += 1 } }
+    func contactWasLost() { state.withLock { ($0.suspicions.raised, $0.leader) = ($0.suspicions.raised + 1, nil) } }
 
     /// Takes the header of a watch response or of a write.
     func saw(_ header: ResponseHeader, witness: HistoryWitness? = nil, in number: Int) {
@@ -97,33 +96,34 @@ final class HistoryGuard: Sendable {
     func require(_ shown: Int) async throws {
         if state.withLock({ $0.isInDoubt }) { try await verify() }
         guard number == shown else {
-            throw CommandFailure(description: "the cluster was restored or replaced: check its data again")
+            throw CommandFailure(description: "\(HistoryPosition.replaced): check its data again")
         }
     }
 
     /// Compares the cluster with what was known before this call.
-    /// - Returns: the cluster's revision.
+    /// - Returns: the cluster's revision. nil: this user may not read it.
     @discardableResult
-    func verify() async throws -> Revision {
+    func verify() async throws -> Revision? {
         let before = state.withLock { $0 }
         var position: HistoryPosition
         var reason: String?
+        var revision: Revision?
         do {
             position = try await readPosition()
-            reason = position.regression(from: before.known)
+            (revision, reason) = (position.revision, position.regression(from: before.known))
             if reason == nil, before.isInDoubt, try await before.witness?.contradiction(in: client) != nil {
-                reason = Self.otherData
+                reason = HistoryPosition.replaced
             }
         } catch let error as EtcdError where Self.refusals.contains(where: error.isService) {
             // Without a read, only the leader's Status can decide.
             let hasLasted = before.behindSince.map { Clock.uptime - $0 >= Self.deposedLeaderLimit } ?? true
-            guard let leader = before.leader, hasLasted else { throw error }
+            guard let leader = state.withLock({ $0.leader }), hasLasted else { throw error }
             position = leader.position
             reason = position.regression(from: before.polled)
         }
         if let reason { end(before.number, at: position, reason) }
         state.withLock { $0.suspicions.cleared = max($0.suspicions.cleared, before.suspicions.raised) }
-        return position.revision
+        return revision
     }
 
     private static let refusals: [ServiceError] = [.permissionDenied, .userEmpty, .authFailed, .corrupt]

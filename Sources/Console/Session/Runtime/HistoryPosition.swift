@@ -4,6 +4,8 @@ import QuarterdeckModel
 
 /// The counters of a cluster that never go back within one history. A term or index of 0 is not known.
 struct HistoryPosition: Sendable {
+    static let replaced = "the cluster was restored or replaced"
+
     var cluster: ClusterID?
     var revision = Revision.zero
     var term: Term = 0
@@ -18,7 +20,7 @@ struct HistoryPosition: Sendable {
         }
         // A restore begins a new log, also when it keeps or raises the revision.
         let hasNewLog = term != 0 && term < earlier.term || index != 0 && index < earlier.index
-        return hasNewLog ? "the cluster has started a new Raft log" : nil
+        return hasNewLog ? Self.replaced : nil
     }
 
     mutating func raise(to other: HistoryPosition) {

@@ -67,9 +67,11 @@ final class LastingWatch: SessionPart {
         self.context = context
         self.range = range
         self.wantsPrevious = wantsPrevious
-        historyNumber = context.history.number
-        self.report = report
-        self.deliver = deliver
+        let (history, number) = (context.history, context.history.number)
+        historyNumber = number
+        // The watch's successor has the same ID on the screen.
+        self.report = { if history.number == number { report($0) } }
+        self.deliver = { if history.number == number { await deliver($0) } }
         state = Mutex(State(next: max(0, from ?? 0)))
     }
 
@@ -133,7 +135,7 @@ final class LastingWatch: SessionPart {
         defer { stream.cancel() }
         state.withLock { state in
             state.stream = stream
-            state.isAnswering = false
+            (state.isAnswering, state.isDelivering) = (false, false)
         }
         var isFirst = true
         for try await batch in stream {
@@ -146,7 +148,7 @@ final class LastingWatch: SessionPart {
                 guard state.withLock({ batch.header.revision < $0.next }) else { continue }
                 stream.requestProgress()
             }
-            await received(batch)
+            try await received(batch)
         }
     }
 
@@ -159,7 +161,7 @@ final class LastingWatch: SessionPart {
             return state.withLock { $0.witness = first }
         }
         guard let found = try await witness.contradiction(in: client) else { return }
-        history.end(historyNumber, at: HistoryPosition(found), HistoryGuard.otherData)
+        history.end(historyNumber, at: HistoryPosition(found), HistoryPosition.replaced)
     }
 
     private func began(at revision: Revision) {
@@ -178,7 +180,7 @@ final class LastingWatch: SessionPart {
         if let lost { report(.lost(after: lost.after, through: lost.through)) }
     }
 
-    private func received(_ batch: WatchBatch) async {
+    private func received(_ batch: WatchBatch) async throws {
         let member = batch.header.memberID
         let (interruption, last) = state.withLock { state -> (Moment?, Revision) in
             state.isDelivering = true
@@ -189,7 +191,7 @@ final class LastingWatch: SessionPart {
         if let interruption {
             // A server may accept a watch and report progress before it notices that the revisions are compacted. The
             // stream then ends with that reason.
-            if batch.isProgress, await !isThere(last + 1) {
+            if batch.isProgress, try await !keepsEvents(after: last) {
                 let isDoubtful = state.withLock { state in
                     state.doubts += 1
                     state.isDelivering = false
@@ -216,15 +218,16 @@ final class LastingWatch: SessionPart {
         history.saw(batch.header, witness: witness, in: historyNumber)
     }
 
-    /// Whether the changes from `revision` on can still be read.
-    private func isThere(_ revision: Revision) async -> Bool {
+    /// Whether the events after this revision can still be read.
+    private func keepsEvents(after revision: Revision) async throws -> Bool {
         do {
-            _ = try await client.range(
-                RangeQuery(.single(range.start), revision: revision, isSerializable: true, countOnly: true))
+            let query = RangeQuery(.single(range.start), revision: revision, isSerializable: true, countOnly: true)
+            // The cluster may have ended since the watch's last message, so that its successor responds.
+            try await checkHistory(of: client.range(query).header)
         } catch let error as EtcdError where error.isService(.compacted) {
             return false
-        } catch {
-            // The revision does not exist yet, or there was no answer. The stream itself will show the state.
+        } catch let error as EtcdError where error.isService(.futureRev) {
+            try await history.verify()
         }
         return true
     }
@@ -256,7 +259,7 @@ final class LastingWatch: SessionPart {
         do {
             let revision = try await history.verify()
             guard history.number == historyNumber else { return }
-            if state.withLock({ revision < $0.next }) { return confirm() }
+            if let revision, state.withLock({ revision < $0.next }) { return confirm() }
             // That revision may be only a moment old.
             state.withLock { $0.stream }?.requestProgress()
             await pulse.sleep(milliseconds: LastingWatch.askMilliseconds)

@@ -16,8 +16,12 @@ package struct HistoryWitness: Sendable {
     /// - Parameter revision: the one before the first event of the watch.
     package init(of range: KeyRange, at revision: Revision, with client: EtcdClient) async throws {
         (self.range, self.revision) = (range, revision)
-        guard let found = try await read(RangeQuery(range, limit: 1), client) else { return }
-        (key, keyCount) = (found.kvs.first, found.count)
+        do {
+            let found = try await read(RangeQuery(range, limit: 1, isSerializable: true), client)
+            (key, keyCount) = (found?.kvs.first, found?.count)
+        } catch let error as EtcdError where error.isService(.futureRev) {
+            // The watch starts in the future, or the member lags. The first put gives a sample.
+        }
     }
 
     /// - Parameter events: all events of the range after the last call, up to `revision`.
@@ -25,7 +29,7 @@ package struct HistoryWitness: Sendable {
         for event in events {
             if event.kind == .put {
                 key = event.kv
-                if event.kv.createRevision == event.kv.modRevision { keyCount? += 1 }
+                if event.kv.version == 1 { keyCount? += 1 }
             } else {
                 if key?.key == event.kv.key { key = nil }
                 keyCount? -= 1
@@ -36,12 +40,23 @@ package struct HistoryWitness: Sendable {
 
     /// - Returns: the header of a response that contradicts the sample. nil: none does.
     package func contradiction(in client: EtcdClient) async throws -> ResponseHeader? {
-        if let key, let found = try await read(RangeQuery(.single(key.path)), client),
+        do {
+            return try await compare(with: client, isSerializable: true)
+        } catch let error as EtcdError where error.isService(.futureRev) {
+            // The member lags, or the cluster went back.
+            let header = try await client.range(RangeQuery(.single(range.start), countOnly: true)).header
+            return header.revision < revision ? header : try await compare(with: client, isSerializable: false)
+        }
+    }
+
+    private func compare(with client: EtcdClient, isSerializable: Bool) async throws -> ResponseHeader? {
+        if let key, let found = try await read(RangeQuery(.single(key.path), isSerializable: isSerializable), client),
             found.kvs.first?.modRevision != key.modRevision || found.kvs.first?.value != key.value
         {
             return found.header
         }
-        guard let keyCount, let found = try await read(RangeQuery(range, countOnly: true), client) else { return nil }
+        let count = RangeQuery(range, isSerializable: isSerializable, countOnly: true)
+        guard let keyCount, let found = try await read(count, client) else { return nil }
         return found.count == keyCount ? nil : found.header
     }
 
@@ -49,7 +64,7 @@ package struct HistoryWitness: Sendable {
     private func read(_ query: RangeQuery, _ client: EtcdClient) async throws -> RangeResult? {
         guard revision > 0 else { return nil }
         var query = query
-        (query.revision, query.isSerializable) = (revision, true)
+        query.revision = revision
         do {
             return try await client.range(query)
         } catch let error as EtcdError where Self.refusals.contains(where: error.isService) {
@@ -57,5 +72,5 @@ package struct HistoryWitness: Sendable {
         }
     }
 
-    private static let refusals: [ServiceError] = [.compacted, .futureRev, .permissionDenied, .corrupt]
+    private static let refusals: [ServiceError] = [.compacted, .permissionDenied, .corrupt]
 }

@@ -71,7 +71,7 @@ package struct Form: Overlay {
     package private(set) var content: any FormContent
     private(set) var focus = 0
     /// Why the form is still open.
-    package private(set) var problem: String?
+    package var problem: String?
     private var visited: Set<Int> = []
     private var sent: Set<RequestID> = []
     private var closesAt: Moment?
