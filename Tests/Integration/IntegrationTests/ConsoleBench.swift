@@ -17,10 +17,15 @@ final class ConsoleBench {
     var model: Model
     private(set) var copied: [String] = []
     private(set) var journal: [String] = []
+    /// The reason of each `DataEvent.newHistory`.
+    private(set) var newHistories: [String] = []
+    /// Called after each batch of events.
+    var onEvents: () -> Void = {}
     /// The text that $EDITOR has. The test is the editor, and sends `.editorClosed`.
     var editor: (request: RequestID, content: [UInt8])?
     /// Commands are delayed while this is not nil, as by a slow network.
     private var delayed: [ClusterCommand]?
+    private var commandCount = 0
 
     /// - Parameter timeout: for each command; nil: as for people.
     convenience init(_ endpoints: [String], user: String? = nil, mode: WriteMode = .ask, timeout: Duration? = nil) throws {
@@ -31,6 +36,8 @@ final class ConsoleBench {
         let mailbox = Mailbox()
         self.init(try ClusterSession(cluster: cluster, connection: connection, host: nil, mailbox: mailbox), mailbox, cluster)
     }
+
+    convenience init(_ opened: OpenedCluster) { self.init(opened.runner, opened.mailbox, opened.cluster) }
 
     /// A snapshot file.
     convenience init(file: String) {
@@ -50,7 +57,9 @@ final class ConsoleBench {
     private func carryOut(_ commands: [Command]) {
         for command in commands {
             switch command {
-            case .cluster(let command): if delayed == nil { runner.perform(command) } else { delayed?.append(command) }
+            case .cluster(let command):
+                commandCount += 1
+                if delayed == nil { runner.perform(command) } else { delayed?.append(command) }
             case .console(.copyToClipboard(let id, let text)):
                 copied.append(text)
                 act(.data(.finished(CommandResult(request: id, outcome: .done(revision: nil, detail: nil)))))
@@ -77,6 +86,18 @@ final class ConsoleBench {
         }
     }
 
+    /// Returns when the console has handled the results of all commands, also of those that these results caused.
+    func idle() async {
+        guard let session = runner as? ClusterSession else { preconditionFailure("only a session can be idle") }
+        var count: Int
+        repeat {
+            count = commandCount
+            await session.idle()
+            // Timers would start further commands for ever.
+            handleEvents()
+        } while count != commandCount
+    }
+
     /// Waits until a review has read its keys.
     func waitForReview() async throws {
         try await wait("the review") { model.console.pending.isEmpty && screen.contains("Review: ") }
@@ -84,11 +105,17 @@ final class ConsoleBench {
 
     /// Gives the console all answers that have arrived.
     func pump() {
+        handleEvents()
+        act(.tick)
+    }
+
+    private func handleEvents() {
         for event in mailbox.take() {
             if case .logs(let lines) = event { journal += lines.filter { $0.part == "journal" }.map(\.text) }
+            if case .newHistory(let reason, _) = event { newHistories.append(reason) }
             act(.data(event))
         }
-        act(.tick)
+        onEvents()
     }
 
     func end() async { await runner.stop() }

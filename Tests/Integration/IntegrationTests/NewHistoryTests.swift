@@ -139,6 +139,23 @@ extension Integration.NewHistoryTests {
         }
     }
 
+    @Test func aRevocationOfTheOldStoreEndsNoLease() async throws {
+        try await Stage.run { stage in
+            let (bench, lease) = (stage.bench, LeaseID(0x1234))
+            _ = try await stage.call(0) { try await $0.grantLease(ttlSeconds: 600, id: lease) }
+            bench.type("7")
+            try await stage.expect("600 s")
+            bench.type("D")
+            await bench.idle()
+            try await stage.replace(by: .refilled)
+            _ = try await stage.call(0) { try await $0.grantLease(ttlSeconds: 600, id: lease) }
+            bench.type(bench.screen.contains("y yes") ? "y" : RevokeLease.proof(lease) + "\n")
+            #expect(!bench.model.console.pending.isEmpty)
+            await bench.idle()
+            #expect(try await stage.call(0) { try await $0.leases() } == [lease])
+        }
+    }
+
     @Test func aReviewOfTheOldStoreWritesNothing() async throws {
         try await Stage.run { stage in
             let bench = stage.bench
@@ -147,7 +164,7 @@ extension Integration.NewHistoryTests {
             try await stage.replace(by: .wiped)
             // The screen has not handled any event since then.
             bench.type("y")
-            try await bench.wait("the result") { bench.model.console.pending.isEmpty }
+            await bench.idle()
             #expect(try await stage.value("/both") == "second")
         }
     }

@@ -8,22 +8,24 @@ public struct Late: Error, CustomStringConvertible {
 ///
 /// The time is taken before the check, so that a machine that stalls never turns a true condition into a failure.
 public func eventually(
-    within limit: Duration = .seconds(10), isolation: isolated (any Actor)? = #isolation, _ condition: () async throws -> Bool
+    within limit: Duration = .seconds(10), every interval: Duration = .milliseconds(5),
+    isolation: isolated (any Actor)? = #isolation, _ condition: () async throws -> Bool
 ) async rethrows -> Bool {
     let end = ContinuousClock.now + limit
     while true {
         let isLast = ContinuousClock.now > end
         if try await condition() { return true }
         if isLast { return false }
-        try? await Task.sleep(for: .milliseconds(5))
+        try? await Task.sleep(for: interval)
     }
 }
 
 /// Waits until the condition holds. `what` is evaluated only for the message.
 public func eventually(
-    _ what: @autoclosure () -> String, seconds: Double = 30, isolation: isolated (any Actor)? = #isolation, _ condition: () async throws -> Bool
+    _ what: @autoclosure () -> String, seconds: Double = 30, every interval: Duration = .milliseconds(5),
+    isolation: isolated (any Actor)? = #isolation, _ condition: () async throws -> Bool
 ) async throws {
-    let holds = try await eventually(within: .seconds(seconds)) {
+    let holds = try await eventually(within: .seconds(seconds), every: interval) {
         // A test that was cancelled would wait no longer between two checks.
         try Task.checkCancellation()
         return try await condition()

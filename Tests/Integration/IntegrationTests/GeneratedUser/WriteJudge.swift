@@ -30,23 +30,33 @@ struct WriteJudge {
 
     mutating func beginTask() { (review, written) = (nil, []) }
 
+    /// Continues at the cluster's present state. The changes before it are not the console's.
+    mutating func skip(_ rival: Rival) async throws {
+        let found = try await rival.client.range(RangeQuery(.prefix(Key(rival.prefix))))
+        (revision, rival.revisions) = (found.header.revision, [])
+        remember(Dictionary(uniqueKeysWithValues: found.kvs.map { ($0.keyText, $0) }))
+    }
+
     /// Reads the new revisions, and judges those that are not the rival's.
     mutating func check(_ rival: Rival) async throws {
         let range = KeyRange.prefix(Key(rival.prefix))
         let newest = try await rival.client.range(RangeQuery(range, countOnly: true)).header.revision
-        if revision == .zero { revision = newest }
         while revision < newest {
             revision = Revision(revision.rawValue + 1)
             let found = try await rival.client.range(RangeQuery(range, revision: revision)).kvs
             let after = Dictionary(uniqueKeysWithValues: found.map { ($0.keyText, $0) })
             if !rival.revisions.contains(revision) { try judge(after) }
-            keys = after
-            for (name, key) in after {
-                if key.lease == .none {
-                    leased.remove([name, key.valueText])
-                } else {
-                    leased.insert([name, key.valueText])
-                }
+            remember(after)
+        }
+    }
+
+    private mutating func remember(_ after: Keys) {
+        keys = after
+        for (name, key) in after {
+            if key.lease == .none {
+                leased.remove([name, key.valueText])
+            } else {
+                leased.insert([name, key.valueText])
             }
         }
     }

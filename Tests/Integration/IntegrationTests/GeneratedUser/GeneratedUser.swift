@@ -2,6 +2,7 @@ import Base
 import Client
 import Foundation
 
+@testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckScreenKit
 @testable import QuarterdeckWidgets
@@ -15,35 +16,31 @@ final class GeneratedUser {
     /// How often each thing happened, so that a test can see that the runs reach the hard cases.
     private(set) var tally: [String: Int] = [:]
     private let bench: ConsoleBench
-    private let rival: Rival
+    let rival: Rival
     private var judge = WriteJudge()
     private var random: SeededGenerator
     private var story: [String] = []
     /// The keys that the present task is about. The rival prefers them.
     private var place = ""
     private var hasGivenUpLease = false
+    /// Happens once, while an editor or a review is open.
+    private var interruption: (() async throws -> Void)?
 
-    init(seed: UInt64, endpoint: String) throws {
-        random = SeededGenerator(seed: seed)
-        bench = try ConsoleBench([endpoint], mode: seed % 4 == 0 ? .ask : .readWrite)
-        rival = try Rival(endpoint: endpoint, prefix: "/u\(seed)/")
+    init(seed: UInt64, bench: ConsoleBench, rival: Rival) {
+        (random, self.bench, self.rival) = (SeededGenerator(seed: seed), bench, rival)
     }
 
-    /// - Returns: the first fault, with the steps that led to it.
-    func play(tasks: Int) async -> String? {
-        var fault: String?
-        do {
-            try await judge.check(rival)
-            for _ in 0..<tasks {
-                while judge.keys.count < 5 { try await rivalActs(on: Rival.name(&random)) }
-                try await perform(pick(Task.allCases + [.undo, .edit]))
-            }
-        } catch {
-            fault = "\(error)\n\(story.suffix(25).joined(separator: "\n"))\n\(bench.screen)"
-        }
-        await bench.end()
-        await rival.client.close()
-        return fault
+    var recentStory: String { story.suffix(25).joined(separator: "\n") }
+    func note(_ line: String) { story.append(line) }
+
+    /// - Parameter seed: nil: continues the present random sequence.
+    func performTask(seed: UInt64? = nil, interruption: (() async throws -> Void)? = nil) async throws {
+        if let seed { random = SeededGenerator(seed: seed) }
+        self.interruption = interruption
+        defer { self.interruption = nil }
+        try await judge.skip(rival)
+        while judge.keys.count < 5 { try await rivalActs(on: Rival.name(&random)) }
+        try await perform(pick(interruption == nil ? Task.allCases + [.undo, .edit] : [.edit, .delete, .move]))
     }
 
     private func pick<Item>(_ items: [Item]) -> Item { items.randomElement(using: &random)! }
@@ -125,7 +122,7 @@ final class GeneratedUser {
                 try await answerReview()
             } else if screen.contains("y yes") {
                 type("y")
-            } else if hints.contains("^S") && bench.model.overlay == nil {
+            } else if bench.model.screens[KeysScreen.self].editor != nil && bench.model.overlay == nil {
                 judge.review = nil
                 for _ in 0..<4 { try look(pressing: .control(pick(["y", "t"]))) }
                 for _ in 0..<8 { try look(pressing: KeyPress(.pageDown)) }
@@ -154,6 +151,8 @@ final class GeneratedUser {
         judge.see(text)
         let offered = ["m merge", "t keep", "o overwrite", "w without", "t leave"].filter(hints.contains)
         try await maybeRival()
+        // A new history has closed it.
+        guard bench.screen.contains("Review: ") else { return }
         if pick(Array(0..<10)) == 0 || hints.contains("Esc close") || hints.contains("r try") {
             return bench.press(KeyPress(.escape))
         }
@@ -187,6 +186,7 @@ final class GeneratedUser {
     /// Sends the delayed commands, waits for their answers, and judges what was written.
     private func settle() async throws {
         bench.sendDelayedCommands()
+        await bench.idle()
         try await bench.wait("the answers") {
             switch bench.model.console.typeAhead?.wait {
             case nil, .escape: bench.model.console.pending.isEmpty
@@ -199,6 +199,10 @@ final class GeneratedUser {
 
     /// The console does not learn of it before the user's next key.
     private func maybeRival() async throws {
+        if let interrupt = interruption.take() {
+            try await interrupt()
+            return try await judge.skip(rival)
+        }
         guard pick([true, false]) else { return }
         try await rivalActs(on: pick([place, place, place.prefix(3) + "k1", place.prefix(3) + "k2"]))
     }

@@ -7,15 +7,15 @@ import Foundation
 /// A list of users has a role for each user, and the role's token begins with the user's name. That is the hidden
 /// identity of the item: a merge that moves a role to another user breaks it.
 final class Rival {
-    let client: EtcdClient
+    var client: EtcdClient
     let prefix: String
     /// The revisions that are not the console's.
-    private(set) var revisions: Set<Revision> = []
+    var revisions: Set<Revision> = []
     private var leases: [LeaseID] = []
     private var tokens = 0
 
-    init(endpoint: String, prefix: String) throws {
-        client = try EtcdClient(endpoints: [endpoint])
+    init(client: EtcdClient, prefix: String) {
+        self.client = client
         self.prefix = prefix
     }
 
@@ -38,8 +38,11 @@ final class Rival {
         case 0 where old != nil:
             revisions.insert(try await client.delete(DeleteCommand(.single(Key(key)))).header.revision)
         case 1 where !leases.isEmpty:
+            let lease = leases.removeFirst()
             let before = try await client.range(RangeQuery(.single(Key(key)))).header.revision
-            let after = try await client.revokeLease(leases.removeFirst()).revision
+            // The user may have revoked it, or it belongs to an earlier cluster.
+            guard try await client.lease(lease).remainingSeconds >= 0 else { return }
+            let after = try await client.revokeLease(lease).revision
             if after > before { revisions.insert(after) }
         case 2, 3:
             leases.append(try await client.grantLease(ttlSeconds: 3_600).id)
