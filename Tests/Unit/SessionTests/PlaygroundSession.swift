@@ -71,6 +71,12 @@ final class PlaygroundSession {
         }
     }
 
+    /// Returns when all commands have ended, with their state and results.
+    func idle() async {
+        await runner.idle()
+        read()
+    }
+
     func settle() async throws {
         try await wait("one leader, and equal logs") {
             let all = ids.compactMap { self[$0] }
@@ -106,7 +112,12 @@ final class PlaygroundSession {
 
     func outcome(_ command: (RequestID) -> ClusterCommand) async throws -> CommandResult.Outcome? {
         let id = begin(command)
-        try await wait("the answer to \(command(id))") { results[id] != nil }
+        // An earlier command may wait for this one, so the session would not become idle.
+        if results.count + 1 < lastRequest {
+            try await wait("the result of \(command(id))") { results[id] != nil }
+        } else {
+            await idle()
+        }
         return results[id]
     }
 

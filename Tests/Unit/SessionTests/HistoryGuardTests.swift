@@ -1,0 +1,74 @@
+import Base
+import Client
+import QuarterdeckSystem
+import Testing
+import QuarterdeckWire
+
+@testable import QuarterdeckModel
+@testable import QuarterdeckSession
+@testable import QuarterdeckTestServers
+
+/// The console has seen revision 50. Then it loses its connection, and a linearizable read shows another revision.
+@Suite struct HistoryGuardTests {
+    private func withGuard(
+        revision: Int64, onRead: @escaping @Sendable (HistoryGuard) -> Void = { _ in },
+        _ body: (HistoryGuard) async throws -> Void
+    ) async throws {
+        let (server, tasks) = (ScriptedServer(), TaskTree.started())
+        try await server.start()
+        let client = try EtcdClient(configuration: quick(server.endpoint))
+        let scope = KeyScope(client: client, in: tasks)
+        let history = HistoryGuard(client: client, scope: scope, mailbox: Mailbox(), in: tasks)
+        try await server.perform { server in
+            server.unary[.range] = { connection, stream, _, _ in
+                onRead(history)
+                var response = PBRangeResponse()
+                response.header = header(revision)
+                connection.respond(stream, response)
+            }
+        }
+        history.saw(Self.at(50), in: 0)
+        history.contactWasLost()
+        try await body(history)
+        await client.close()
+        try await server.stop()
+    }
+
+    private static func at(_ revision: Revision) -> ResponseHeader {
+        var header = ResponseHeader()
+        header.revision = revision
+        return header
+    }
+
+    @Test func aMemberThatLagsIsNotANewHistory() async throws {
+        try await withGuard(revision: 50) { history in
+            #expect(history.isSuspicious(Self.at(40)))
+            try await history.require(0)
+            #expect(history.number == 0)
+        }
+    }
+
+    @Test func aLowerRevisionStopsOnlyTheWritesThatWereConfirmedBefore() async throws {
+        try await withGuard(revision: 49) { history in
+            await #expect(throws: (any Error).self) { try await history.require(0) }
+            try await history.require(1)
+        }
+    }
+
+    @Test func aSuspicionDuringACheckNeedsAnotherCheck() async throws {
+        try await withGuard(revision: 50) { history in
+            history.saw(Self.at(51), in: 0)
+            history.contactWasLost()
+        } _: { history in
+            try await history.require(0)
+            await #expect(throws: (any Error).self) { try await history.require(0) }
+        }
+    }
+
+    @Test func aRestoreWithARaisedRevisionHasANewLog() {
+        let before = HistoryPosition(revision: 50, term: 3, index: 90)
+        #expect(HistoryPosition(revision: 1_000, term: 2).regression(from: before) != nil)
+        #expect(HistoryPosition(revision: 1_000, term: 3, index: 7).regression(from: before) != nil)
+        #expect(HistoryPosition(revision: 50, term: 3).regression(from: before) == nil)
+    }
+}

@@ -1,0 +1,67 @@
+import Base
+import Testing
+
+@testable import QuarterdeckKeyScreens
+@testable import QuarterdeckModel
+@testable import QuarterdeckScreenKit
+@testable import QuarterdeckUI
+@testable import QuarterdeckWidgets
+
+/// Facts that were true once must not be shown as current.
+@Suite struct StaleStateTests {
+    private func screen(_ session: Session) -> String { view(session.model).lines.joined(separator: "\n") }
+
+    @Test func anOldSampleOfALeaseIsNotItsEnd() throws {
+        var session = LeasesTests.play(.few)
+        session.type(":go /svc/api/10.0.0.1:8080\n")
+        session.wait(500)
+        let lease = try #require(session.model.screens[KeysScreen.self].value.current?.lease)
+        let then = session.model.now.advanced(byMilliseconds: -60_000)
+        session.model.world.leases = [LeaseState(id: lease, grantedSeconds: 30, leftSeconds: 25, sampledAt: then)]
+        #expect(!screen(session).contains("has ended"))
+        session.model.world.leases[0].leftSeconds = -1
+        #expect(screen(session).contains("has ended"))
+    }
+
+    @Test func aListThatAnElectionDelayedIsReadAgainSoon() {
+        var session = LeasesTests.play(.few)
+        session.tell(.leases(.list(LeaseList(ids: [], count: 0, source: .leader, tookMilliseconds: 3_000))))
+        session.wait(6_000)
+        #expect(session.model.screens[LeasesScreen.self].rows.count == 8)
+    }
+
+    @Test func termsAndRevisionsBeginAnewInAnotherHistory() {
+        var session = LeasesTests.play(.none)
+        var state = session.model.cluster
+        for index in state.members.indices { state.members[index].term = 1 }
+        (state.historyNumber, state.revision) = (1, 1)
+        session.tell(.cluster(state))
+        #expect(session.model.cluster.revision == 1 && session.model.elections.terms.map(\.term) == [1])
+    }
+
+    @Test func theLoginFormReportsThatTheRefusalHasEnded() {
+        var session = LeasesTests.play(.none)
+        var state = session.model.cluster
+        state.connection = .refused(since: session.model.now, reason: "authentication failed")
+        session.tell(.cluster(state))
+        session.tell(.accounts(.refused(UserName("ann"), reason: "authentication failed")))
+        state.connection = .connected
+        session.tell(.cluster(state))
+        #expect(screen(session).contains("accepts the earlier login") && !screen(session).contains("failed"))
+    }
+
+    @Test func onlyAChangedCountReadsALargeDirectoryAgain() {
+        let (prefix, now) = (Key("/"), Moment(milliseconds: 0))
+        var pane = DirectoryPane(prefix: prefix, due: now)
+        let request = DirectoryRequest(prefix: prefix, separator: UInt8(ascii: "/"), limit: 60)
+        let entries = [DirectoryEntry.directory(prefix: Key("/a/"), keyCount: 100_000)]
+        let page = DirectoryPage(request: request, entries: entries, isComplete: true, revision: 5)
+        pane.receive(DirectoryContent(page: page, keys: []), at: now)
+        pane.due = nil
+        for (version, due) in [(2, nil), (1, 5_500)] as [(Int64, Int64?)] {
+            let key = KeySummary(key: Key("/a/x"), createRevision: 2, modRevision: 6, version: version)
+            pane.apply([KeyChange(summary: key, isDelete: false)], at: now)
+            #expect(pane.due?.milliseconds == due)
+        }
+    }
+}
