@@ -181,16 +181,17 @@ let console = [
     cModule("Console/Support/CNcurses", ["CProcesses"], links: ["ncursesw", "tinfo"]),
     cModule("Console/Support/CResolver", links: ["resolv"]),
     module("Console/Model", ["Auth", "Base", "Client", "Faults", "Frames", "Ledger", "Algorithms"]),
+    module("Console/Monitoring", ["Base", "Ledger", "Model", "Algorithms"]),
     module("Console/Support/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
     module("Console/Support/YAML", ["CYAML"]),
     module("Console/Shop", ["Client"]),
-    module("Console/Incidents", ["Base", "Model"]),
+    module("Console/Incidents", ["Base", "Model", "Monitoring"]),
     module(
         "Console/Support/Kubernetes", ["Base", "CIncluded", "Model", "YAML"],
         exclude: ["DESIGN.md", "fields.txt", "make-fields"]),
     module("Console/Support/System", ["CIncluded", "CProcesses", "Platform", "YAML"]),
     module("Console/Widgets", ["Model", "Algorithms"]),
-    module("Console/Screens/ScreenKit", ["Base", "Ledger", "Model", "Widgets", "Algorithms"]),
+    module("Console/Screens/ScreenKit", ["Base", "Ledger", "Model", "Monitoring", "Widgets", "Algorithms"]),
     module(
         "Console/Support/HTTP",
         ["Crypto", "Platform", "System", "TLS", "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix"]),
@@ -203,7 +204,7 @@ let console = [
     module(
         "Console/Connections",
         [
-            "Base", "Client", "Crypto", "Ledger", "Model", "Platform", "Processes", "System", "TLS", "Tunnels", "YAML",
+            "Base", "Client", "Crypto", "Ledger", "Model", "Monitoring", "Platform", "Processes", "System", "TLS", "Tunnels", "YAML",
             "NIOCore", "NIOHTTP1", "NIOPosix",
         ]),
     module(
@@ -214,8 +215,8 @@ let console = [
         ]),
     module(
         "Console/Screens/ClusterScreens",
-        ["Base", "KeyScreens", "Ledger", "Model", "ScreenKit", "Widgets", "Algorithms"]),
-    module("Console/Screens/FailoverScreens", ["Base", "KeyScreens", "Ledger", "Model", "ScreenKit", "Widgets"]),
+        ["Base", "KeyScreens", "Ledger", "Model", "Monitoring", "ScreenKit", "Widgets", "Algorithms"]),
+    module("Console/Screens/FailoverScreens", ["Base", "KeyScreens", "Ledger", "Model", "Monitoring", "ScreenKit", "Widgets"]),
     module(
         "Console/Tools/Backup",
         [
@@ -228,7 +229,7 @@ let console = [
             "Auth", "Base", "BoltFile", "LMDBBackend", "Log", "Model", "Platform", "PosixDisk", "Raft", "Replica",
             "Server", "Store", "Algorithms",
         ], exclude: ["DESIGN.md"]),
-    module("Console/Tools/Exporter", ["Base", "Client", "Connections", "Model", "System"]),
+    module("Console/Tools/Exporter", ["Base", "Client", "Connections", "Model", "Monitoring", "System"]),
     module(
         "Console/Tools/Serve",
         [
@@ -266,7 +267,7 @@ let console = [
         "Console/Session",
         [
             "Auth", "Backup", "Base", "CProcesses", "Client", "Connections", "HTTP", "Incidents", "Kubernetes",
-            "Ledger", "Model", "Platform", "Playground", "Processes", "Replica", "Server", "Simulation", "Store",
+            "Ledger", "Model", "Monitoring", "Platform", "Playground", "Processes", "Replica", "Server", "Simulation", "Store",
             "System", "Transfer", "Shop", "Values", "YAML", "Algorithms", "HeapModule",
         ]),
     module(
@@ -279,7 +280,7 @@ let console = [
         "Console/App",
         [
             "Apply", "Backup", "Base", "COpenSSL", "CProcesses", "Client", "Connections", "Ctl", "Exporter", "HTTP",
-            "Incidents", "Ledger", "Model", "Platform", "Playground", "Processes", "Procfile", "ProgramTest", "Replica",
+            "Incidents", "Ledger", "Model", "Monitoring", "Platform", "Playground", "Processes", "Procfile", "ProgramTest", "Replica",
             "KeyScreens", "Rescue", "ScreenKit",
             "Serve", "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "Tunnels", "UI", "Widgets",
             "YAML", "ArgumentParser", "CAllocator",
@@ -350,7 +351,7 @@ let suites = [
     tests(
         "ConnectionsTests",
         [
-            "Base", "Client", "Connections", "Model", "Server", "Session", "TestServers", "Wire",
+            "Base", "Client", "Connections", "Model", "Monitoring", "Server", "Session", "TestServers", "Wire",
             "NIOCore", "NIOHTTP1", "NIOPosix",
         ]),
     tests(
@@ -411,7 +412,7 @@ let suites = [
     tests(
         "SessionTests",
         [
-            "Base", "Client", "Connections", "Frames", "Incidents", "Model", "Playground", "Raft", "ScreenKit", "Serve",
+            "Base", "Client", "Connections", "Frames", "Incidents", "Model", "Monitoring", "Playground", "Raft", "ScreenKit", "Serve",
             "Server", "Session", "Simulation", "System", "TestServers", "UI", "Widgets", "Wire",
         ]),
     tests("SimulationTests", ["Auth", "Base", "Log", "Raft", "Replica", "Simulation", "Store"]),
@@ -426,7 +427,7 @@ let suites = [
     tests(
         "UITests",
         [
-            "Auth", "Base", "Client", "ClusterScreens", "FailoverScreens", "KeyScreens", "Ledger", "Model", "ScreenKit",
+            "Auth", "Base", "Client", "ClusterScreens", "FailoverScreens", "KeyScreens", "Ledger", "Model", "Monitoring", "ScreenKit",
             "TestLedger", "UI", "Values", "Widgets", "Wire", "YAML",
         ], exclude: ["Goldens"]),
 ]

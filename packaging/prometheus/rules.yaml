@@ -105,6 +105,27 @@ groups:
           summary: "{{ $labels.subject }} no longer answers a question of the exporter"
           description: Look at what has changed on the member, and on the way there.
 
+      - alert: quarterdeckSlowCalls
+        expr: quarterdeck_problem{problem="quarterdeckSlowCalls"}
+        for: 1m
+        annotations:
+          summary: Calls are slow
+          description: Look at the clients' traffic, and at the members' processors.
+
+      - alert: quarterdeckSlowMember
+        expr: quarterdeck_problem{problem="quarterdeckSlowMember"}
+        for: 1m
+        annotations:
+          summary: "{{ $labels.subject }} responds slowly"
+          description: Look at its processor and memory, and at the network between the exporter and it.
+
+      - alert: quarterdeckCallsRefused
+        expr: quarterdeck_problem{problem="quarterdeckCallsRefused"}
+        for: 1m
+        annotations:
+          summary: The members refuse most calls of clients
+          description: Check the clients' logins and roles, and the size and rate of their requests.
+
       - alert: quarterdeckOpenFilesNearLimit
         expr: quarterdeck_problem{problem="quarterdeckOpenFilesNearLimit"}
         annotations:

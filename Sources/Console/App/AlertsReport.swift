@@ -2,6 +2,7 @@ import ArgumentParser
 import CQuarterdeckProcesses
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckPlatform
 import QuarterdeckSession
 import QuarterdeckSystem
@@ -15,6 +16,19 @@ struct AlertHookFlags: ParsableArguments {
     var ringsBell = false
 
     func over(_ settings: AlertSettings) -> AlertSettings { AlertSettings(command: command ?? settings.command, ringsBell: ringsBell || settings.ringsBell) }
+}
+
+/// The levels from which a cluster is slow.
+struct AlertLevelsFlag: ParsableArguments {
+    @Option(
+        name: .customLong("alert-levels"),
+        help: ArgumentHelp(
+            "From which times on the cluster is slow. (default: call=100ms,disk=50ms,network=100ms)", valueName: "levels"))
+    var text: String?
+
+    func validate() throws {
+        do { _ = try Thresholds(text ?? "") } catch { throw ValidationError("--alert-levels: \(error)") }
+    }
 }
 
 /// `attach --alerts`.
@@ -71,20 +85,21 @@ struct AlertsReport {
     func run() throws {
         let session = opened.runner
         session.start()
-        let (cluster, signal) = watch()
-        let health = cluster.health(at: Clock.now()), alerts = session.alerts.report()
+        var timer = AlertTimer()
+        let (cluster, signal) = watch(&timer)
+        let (health, silent) = (cluster.health(at: Clock.now()), session.silentEndpoints)
         let flag = Completion.after { await session.stop() }
         while !flag.isComplete {
             _ = qd_wait([flag.descriptor, signals.descriptor], 2, -1)
             if signals.take().contains(where: \.asksToEnd) { throw ExitCode(130) }
         }
         if let signal { throw ExitCode(signal == .terminate ? 143 : 130) }
-        try tell(AlertsReport.merged(alerts, health), cluster, health)
+        try tell(timer.alerts(at: health.at, isOnce: true) ?? [], cluster, health, silent: silent)
     }
 
     /// From the first answer on, for the time that was asked for. A cluster that gives none gets that time, too.
     /// Without `--for` it looks longer while a claim is open.
-    private func watch() -> (ClusterState, ProcessSignal?) {
+    private func watch(_ timer: inout AlertTimer) -> (ClusterState, ProcessSignal?) {
         let span = flags.span?.nanoseconds ?? AlertsReport.standardNanoseconds
         let limit = flags.span?.nanoseconds ?? OneTimeCheck.limitMilliseconds * 1_000_000
         var cluster = opened.cluster
@@ -97,7 +112,10 @@ struct AlertsReport {
             guard left > 0 else { return (cluster, nil) }
             _ = qd_wait([opened.mailbox.descriptor, signals.descriptor], 2, min(left, 250_000_000))
             if let signal = signals.take().first(where: \.asksToEnd) { return (cluster, signal) }
-            for case .cluster(let state) in opened.mailbox.take() { cluster = state }
+            for case .cluster(let state) in opened.mailbox.take() {
+                cluster = state
+                timer.receive(.cluster(state), at: Clock.now())
+            }
             if !hasAnswered, cluster.isSeen {
                 hasAnswered = true
                 start = Clock.monotonicNanoseconds()
@@ -105,22 +123,7 @@ struct AlertsReport {
         }
     }
 
-    /// The problems of the last moment, and the alerts of the rules that look at the whole time. The worst first.
-    private static func merged(_ alerts: [Alert], _ health: Health) -> [Alert] {
-        let present = health.problems.compactMap { problem -> Alert? in
-            guard problem.severity > .note, let rule = problem.kind.rule else { return nil }
-            let since = alerts.first { $0.rule == rule && $0.subject == problem.subject }?.since ?? problem.since
-            // An election that has just begun is not a reason for an alert.
-            if problem.kind == .noLeader, since == nil { return nil }
-            return Alert(
-                rule, problem.severity == .critical ? .critical : .warning, subject: problem.subject,
-                since: since ?? health.at, reason: problem.cause, remedy: problem.remedy)
-        }
-        let all = present + alerts.filter { !$0.rule.isSeenAtOnce && !present.contains(where: $0.isSame) }
-        return all.filter { $0.severity == .critical } + all.filter { $0.severity != .critical }
-    }
-
-    private func tell(_ alerts: [Alert], _ cluster: ClusterState, _ health: Health) throws {
+    private func tell(_ alerts: [Alert], _ cluster: ClusterState, _ health: Health, silent: [String]) throws {
         var unknown: [String] = []
         switch cluster.connection {
         case .connected: if let failure = cluster.metricsFailure { unknown.append("disks, quota and proposals: /metrics cannot be read: \(failure)") }
@@ -131,7 +134,13 @@ struct AlertsReport {
         // Without a login, a cluster can be found broken, and cannot be found healthy.
         let isKnown = cluster.connection == .connected || cluster.isSeen && alerts.first?.severity == .critical
         let notes = health.problems.filter { isKnown && $0.severity == .note }.map { "\($0.cause) \($0.remedy)" }
-        let status = !isKnown ? "unknown" : alerts.first?.severity.rawValue ?? "ok"
+        var isUndecided = false
+        if isKnown, alerts.isEmpty {
+            let hasClaim = health.claims.contains { $0.state != .notChecked } || !health.isOpen
+            unknown += silent + (hasClaim ? [] : ["any claim: no check has ended in time"])
+            isUndecided = !silent.isEmpty || !hasClaim
+        }
+        let status = !isKnown || isUndecided ? "unknown" : alerts.first?.severity.rawValue ?? "ok"
         if flags.json {
             let lines = alerts.map {
                 Document.Line(rule: $0.rule.rawValue, severity: $0.severity.rawValue, subject: $0.subject, since: Format.iso($0.since), reason: $0.reason, remedy: $0.remedy)
@@ -152,7 +161,7 @@ struct AlertsReport {
                 }
             }
         }
-        if !isKnown { throw ExitCode(AlertsReport.unknownStatus) }
+        if !isKnown || isUndecided { throw ExitCode(AlertsReport.unknownStatus) }
         switch alerts.first?.severity {
         case .critical?: throw ExitCode(2)
         case .warning?: throw ExitCode(1)

@@ -114,6 +114,7 @@ struct AttachCommand: ParsableCommand {
     @OptionGroup var logs: LogFlags
     @OptionGroup var alerts: AlertFlags
     @OptionGroup var hooks: AlertHookFlags
+    @OptionGroup var levels: AlertLevelsFlag
     @OptionGroup var console: ConsoleFlags
 
     func run() throws {
@@ -146,7 +147,7 @@ struct AttachCommand: ParsableCommand {
         else { return nil }
         // The person's own login or certificate takes precedence.
         var connection = given.usesTLS ? given : access.connection
-        connection.endpoints = access.endpoints
+        (connection.endpoints, connection.alertLevels) = (access.endpoints, given.alertLevels)
         let login = given.user == nil ? access.connection : given
         (connection.user, connection.password) = (login.user, login.password)
         return try OpenedCluster(
@@ -173,6 +174,7 @@ struct AttachCommand: ParsableCommand {
         }
         if !endpoint.isEmpty, connection.endpoints != nil { throw ValidationError("give the cluster either as an argument or with --endpoints") }
         var file = try connection.over(saved)
+        file.alertLevels = levels.text ?? file.alertLevels
         if let metricsEndpoints { file.metricsEndpoints = metricsEndpoints }
         do { _ = try ConnectionOptions.metricsEndpoints(file.metricsEndpoints) } catch { throw ValidationError("--metrics-endpoints\(error.description)") }
         var password = connection.givenPassword
@@ -196,6 +198,7 @@ struct AttachCommand: ParsableCommand {
 
     func connectionOptions(environment: [String: String]) throws -> ConnectionOptions {
         var options = try connection.options(endpoint, environment: environment)
+        options.alertLevels = levels.text
         do { options.metricsEndpoints = try ConnectionOptions.metricsEndpoints(metricsEndpoints) } catch { throw ValidationError("--metrics-endpoints\(error.description)") }
         return options
     }

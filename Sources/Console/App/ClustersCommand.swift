@@ -49,6 +49,7 @@ struct ClusterFileFlags: ParsableArguments {
     var production: Bool?
     @OptionGroup var logs: LogFlags
     @OptionGroup var alerts: AlertHookFlags
+    @OptionGroup var levels: AlertLevelsFlag
 
     func over(_ file: ClusterFile) throws -> ClusterFile {
         var result = file
@@ -59,6 +60,7 @@ struct ClusterFileFlags: ParsableArguments {
         if let production { result.isProduction = production }
         result.logs = try logs.over(file.logs)
         result.alerts = alerts.over(file.alerts)
+        result.alertLevels = levels.text ?? file.alertLevels
         return result
     }
 }

@@ -30,6 +30,7 @@ struct ExporterCommand: ParsableCommand {
         name: .customLong("metrics-endpoints"),
         help: ArgumentHelp("Where members serve /metrics, if not at their client address, in the order of the endpoints.", valueName: "urls"))
     var metricsEndpoints: String?
+    @OptionGroup var levels: AlertLevelsFlag
     @Option(help: ArgumentHelp("Count the keys that begin so, and what they take; once for each prefix. All of them are read for it, slowly.", valueName: "prefix")) var count:
         [String] = []
     @Option(help: ArgumentHelp("How often leases, certificates and keys are looked at, at most.", valueName: "time")) var interval = GoDuration(nanoseconds: 60_000_000_000)
@@ -56,6 +57,7 @@ struct ExporterCommand: ParsableCommand {
     func run() throws {
         let cluster = try target.reach(), address = try listener.address(listen), identity = listener.identity
         var options = cluster.options
+        options.alertLevels = levels.text ?? options.alertLevels
         if metricsEndpoints != nil { options.metricsEndpoints = try places() }
         let work = CommandTask(signals: SignalInbox.install())
         let collector: ClusterCollector

@@ -2,6 +2,7 @@ import ArgumentParser
 import CQuarterdeckProcesses
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckPlatform
 import QuarterdeckSession
 import QuarterdeckSystem

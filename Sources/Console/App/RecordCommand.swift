@@ -27,6 +27,7 @@ struct RecordCommand: ParsableCommand {
         name: .customLong("metrics-endpoints"),
         help: ArgumentHelp("Where members serve /metrics, if not at their client address, in the order of the endpoints.", valueName: "urls"))
     var metricsEndpoints: String?
+    @OptionGroup var levels: AlertLevelsFlag
     @OptionGroup var logs: LogFlags
     @OptionGroup var target: ClusterFlags
 
@@ -47,6 +48,7 @@ struct RecordCommand: ParsableCommand {
     func run() throws {
         let cluster = try target.reach(), signals = SignalInbox.install()
         var options = cluster.options
+        options.alertLevels = levels.text ?? options.alertLevels
         if metricsEndpoints != nil {
             do { options.metricsEndpoints = try ConnectionOptions.metricsEndpoints(metricsEndpoints) } catch { throw ValidationError("--metrics-endpoints\(error)") }
         }

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckMonitoring
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTunnels
@@ -21,8 +22,19 @@ package struct ConnectionOptions: Hashable, Sendable {
     package var commandTimeoutNanoseconds: Int64 = 5_000_000_000
     /// The endpoints of `/metrics`, if they are not the client addresses.
     package var metricsEndpoints: [Endpoint] = []
+    /// In the notation of `--alert-levels`. nil: those of `QUARTERDECK_ALERT_LEVELS`, or the defaults.
+    package var alertLevels: String?
 
     package init(endpoints: [String]) { self.endpoints = endpoints }
+
+    func thresholds() throws -> Thresholds {
+        let variable = "QUARTERDECK_ALERT_LEVELS"
+        do {
+            return try Thresholds(alertLevels ?? ProcessInfo.processInfo.environment[variable] ?? "")
+        } catch {
+            throw CommandFailure(description: "\(alertLevels == nil ? variable : "--alert-levels"): \(error)")
+        }
+    }
 }
 
 extension ConnectionOptions {

@@ -1,13 +1,14 @@
 import Base
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// Findings from the members' metrics and from the recorder's own measurements.
 extension FindingReader {
     /// A measurement counts from these times on. Heartbeats are 100 ms apart, and the other two are the limits of
     /// the alert rules.
     static let slowFsyncMicroseconds = 100_000
-    static let slowCommitMicroseconds = AlertRules.commitLimitMicroseconds
-    static let slowLinkMicroseconds = AlertRules.roundTripLimitMicroseconds
+    static let slowCommitMicroseconds = Thresholds.commitStallMicroseconds
+    static let slowLinkMicroseconds = Thresholds.roundTripMicroseconds
     /// Healthy clusters have a slow or a failed request now and then.
     private static let fewestRequests = 3
     /// Reads are half a second apart, so each stall of a second delays one of them by this much.

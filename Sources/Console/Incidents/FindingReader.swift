@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// Turns the lines of a recording into findings. It judges members by `ClusterState.verdict`, as the screens do.
 struct FindingReader {

@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// The page about the database's size: when the quota is reached, how much is history, and who writes. It goes by the last day of a recording.
 struct SpaceReport {
@@ -121,7 +122,7 @@ struct SpaceReport {
         if let growing = top(named, by: SpaceReport.growth).first, SpaceReport.growth(growing) * 10 > used {
             lines.append("Look at the client that adds keys to \(growing.name). No compaction removes them: they need a lease, or a deletion.")
         }
-        if used > 0, used * 2 < now.bytes, now.bytes > AlertRules.smallDatabaseBytes { lines.append("Defragment one member after the other: most of the file is free.") }
+        if used > 0, used * 2 < now.bytes, now.bytes > Thresholds.smallDatabaseBytes { lines.append("Defragment one member after the other: most of the file is free.") }
         return lines
     }
 }

@@ -182,6 +182,7 @@ extension ClusterState {
         result.compactRevision = compactRevision?.clamped(to: Bounds.revision)
         result.keyCount = keyCount.map(number)
         result.checks = checks?.bounded
+        result.metricAlerts = metricAlerts?.map(\.bounded)
         result.periodMilliseconds = periodMilliseconds.clamped(to: 1...86_400_000)
         switch connection {
         case .connecting, .connected: break

@@ -223,6 +223,8 @@ public struct ClusterState: Hashable, Codable, Sendable {
     package var historyNumber: Int?
     /// nil: no observer runs, as in a simulation or a recording of an earlier version.
     package var checks: ClusterChecks?
+    /// The problems that metrics over time show. nil: not assessed, as in a recording of an earlier version.
+    package var metricAlerts: [Alert]?
     /// The TLS settings of this console, for the etcdctl lines that it shows. nil: it does not use TLS.
     package var tls: ClientTLS?
 

@@ -29,7 +29,7 @@ import Testing
         var checks = CertificateChecks()
         let member = Sighting(member: KnownMember(id: 1, name: "n1", endpoints: [port]))
         _ = checks.questions(about: [member], given: [port], usesTLS: true, at: Clock.now())
-        func read() async -> [AlertSample.Certificate] {
+        func read() async -> [CertificateDates] {
             checks.take(await reader.read(at: port), from: port, at: Clock.now())
             checks.take(own: reader.ofFiles())
             return checks.certificates

@@ -4,6 +4,7 @@ import Server
 import Testing
 @testable import QuarterdeckConnections
 @testable import QuarterdeckModel
+@testable import QuarterdeckMonitoring
 @testable import QuarterdeckSession
 
 @Suite struct ClusterTrackerTests {

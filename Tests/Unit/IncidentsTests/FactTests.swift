@@ -185,7 +185,7 @@ import Testing
     @Test func changesOfAnEarlierFileAreListed() {
         let night = night { night in
             func certify(until seconds: Int64) {
-                let dates = AlertSample.Certificate(
+                let dates = CertificateDates(
                     subject: "n1's certificate", notBefore: Night.start, notAfter: Night.time(seconds))
                 night.cluster.checks = ClusterChecks(certificates: [dates])
             }

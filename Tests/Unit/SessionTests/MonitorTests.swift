@@ -6,6 +6,7 @@ import QuarterdeckWire
 import Testing
 @testable import QuarterdeckConnections
 @testable import QuarterdeckModel
+@testable import QuarterdeckMonitoring
 @testable import QuarterdeckSession
 @testable import QuarterdeckTestServers
 

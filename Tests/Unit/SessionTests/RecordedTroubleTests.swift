@@ -1,5 +1,6 @@
 import Foundation
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckSession
 import QuarterdeckTestSupport
 import Testing

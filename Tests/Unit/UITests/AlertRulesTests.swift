@@ -33,8 +33,8 @@ import Testing
         Problem(kind, severity, subject: subject, since: end.advanced(byMilliseconds: -since * 10_000), cause: "A cause.", remedy: "A fix.")
     }
 
-    private static func certificate(_ left: Int64, of life: Int64) -> AlertSample.Certificate {
-        AlertSample.Certificate(subject: "n1's certificate", notBefore: end.advanced(byMilliseconds: left - life), notAfter: end.advanced(byMilliseconds: left))
+    private static func certificate(_ left: Int64, of life: Int64) -> CertificateDates {
+        CertificateDates(subject: "n1's certificate", notBefore: end.advanced(byMilliseconds: left - life), notAfter: end.advanced(byMilliseconds: left))
     }
 
     static let cases: [Case] = [

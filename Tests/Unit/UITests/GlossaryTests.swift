@@ -1,6 +1,7 @@
 import Testing
 @testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckMonitoring
 @testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets

@@ -2,6 +2,7 @@ import Foundation
 import Testing
 
 @testable import QuarterdeckModel
+@testable import QuarterdeckMonitoring
 
 @Suite struct LatencyDiagnosisTests {
     private enum Trouble: CaseIterable {

@@ -3,6 +3,7 @@ import QuarterdeckLedger
 import Testing
 @testable import QuarterdeckFailoverScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckMonitoring
 @testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets

@@ -5,6 +5,7 @@ import QuarterdeckWire
 
 @testable import Client
 @testable import QuarterdeckModel
+@testable import QuarterdeckMonitoring
 
 /// Plays single calls through members with known delays, and reports them as our nodes or as etcd would.
 struct TimedCluster {

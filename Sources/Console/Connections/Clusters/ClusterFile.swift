@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckYAML
@@ -26,6 +27,8 @@ package struct ClusterFile: Hashable, Sendable {
     /// nil: derived from the name.
     package var isProduction: Bool?
     package var alerts = AlertSettings()
+    /// In the notation of `--alert-levels`.
+    package var alertLevels: String?
     package var logs: [LogSource] = []
 
     package init(endpoints: [String]) { self.endpoints = endpoints }
@@ -50,6 +53,7 @@ extension ClusterFile {
         case colour, mode, production, logs
         case alertCommand = "alert-command"
         case alertBell = "alert-bell"
+        case alertLevels = "alert-levels"
 
         /// Accepts `caCert`, `ca_cert` and `CACERT`, too.
         init?(written name: String) {
@@ -120,6 +124,9 @@ extension ClusterFile {
             let span = TimeSpan(nanoseconds: nanoseconds)
             if entry == .dialTimeout { dialTimeout = span } else { commandTimeout = span }
         case .alertCommand: alerts.command = text
+        case .alertLevels:
+            do { _ = try Thresholds(text) } catch { throw wrong(error.description) }
+            alertLevels = text
         case .skipsVerification, .production, .alertBell:
             guard let isTrue = Written.truth(text) else { throw wrong("\"\(text)\" is neither true nor false") }
             switch entry {
@@ -198,6 +205,7 @@ extension ClusterFile {
         add(.mode, mode?.written)
         add(.production, isProduction.map { "\($0)" })
         add(.alertCommand, alerts.command)
+        add(.alertLevels, alertLevels)
         add(.alertBell, alerts.ringsBell ? "true" : nil)
         if !logs.isEmpty { lines += ["logs:"] + logs.map { "  - " + ClusterFile.quoted($0.written) } }
         return lines.joined(separator: "\n") + "\n"
@@ -233,6 +241,7 @@ extension ClusterFile {
         }
         if let dialTimeout { options.dialTimeoutNanoseconds = dialTimeout.nanoseconds }
         if let commandTimeout { options.commandTimeoutNanoseconds = commandTimeout.nanoseconds }
+        options.alertLevels = alertLevels
         // `parse` has already checked it.
         options.metricsEndpoints = (try? ConnectionOptions.metricsEndpoints(metricsEndpoints)) ?? []
         return options

@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// Polls a named cluster. It writes nothing and reads metrics rarely, so many clusters can be polled all day.
 package final class ClusterProbe: Sendable {
@@ -17,7 +18,7 @@ package final class ClusterProbe: Sendable {
         let configuration = try connection.configurationForMembers()
         client = try EtcdClient(configuration: configuration)
         let pace = Observer.Pace.onDemand(pageMilliseconds: 30_000)
-        let options = Observer.Options(pace, metricsEndpoints: connection.metricsEndpoints)
+        let options = try Observer.Options(pace, connection)
         observer = LiveObserver(client, cluster: ClusterState(name: name, kind: .attached), options: options)
     }
 

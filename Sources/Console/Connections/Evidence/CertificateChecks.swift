@@ -18,7 +18,7 @@ struct CertificateChecks: Sendable {
         var failures: [String] = []
 
         /// `m1's peer certificate`, and the same for its intermediates.
-        var dates: [AlertSample.Certificate] {
+        var dates: [CertificateDates] {
             let noun = topic == .peerCertificates ? "peer certificate" : "certificate"
             return (found?.certificates.chain ?? []).enumerated().map { place, link in
                 var link = link
@@ -36,7 +36,7 @@ struct CertificateChecks: Sendable {
     private static let troubleMilliseconds: Int64 = 15_000
 
     private var ports: [Port] = []
-    private var own: [AlertSample.Certificate] = []
+    private var own: [CertificateDates] = []
     private var ownAskedAt: Moment?
 
     mutating func questions(about sightings: [Sighting], given: [Endpoint], usesTLS: Bool, at now: Moment) -> [Question]
@@ -103,12 +103,12 @@ struct CertificateChecks: Sendable {
         }
     }
 
-    mutating func take(own found: [AlertSample.Certificate]) {
+    mutating func take(own found: [CertificateDates]) {
         own = found + own.filter { old in !found.contains { $0.subject == old.subject } }
     }
 
     /// Of a bundle of authorities, the one in use that ends first.
-    var certificates: [AlertSample.Certificate] {
+    var certificates: [CertificateDates] {
         let all = own + ports.flatMap(\.dates) + ports.compactMap(\.found?.certificates.authority)
         return Dictionary(grouping: all, by: \.subject).values.compactMap { $0.min { $0.notAfter < $1.notAfter } }
             .sorted { $0.subject < $1.subject }

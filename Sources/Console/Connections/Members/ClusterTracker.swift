@@ -70,8 +70,6 @@ package struct ClusterTracker: Sendable {
     private var streaming: Set<MemberID> = []
     private var silent: Set<MemberID> = []
     private var brokenAt: [MemberID: Moment] = [:]
-    /// Recent log writes, for their percentile. Our own nodes push them, others report them in `/metrics`.
-    private var logWrites: [MemberID: RecentLatency] = [:]
     /// The leader, as each member reports it. 0: none.
     private var reportedLeaders: [MemberID: MemberID] = [:]
     /// When a member reported its current leader first.
@@ -104,14 +102,12 @@ package struct ClusterTracker: Sendable {
         unstableUntil = now.advanced(byMilliseconds: 5_000)
     }
 
-    /// The time that the percentile of log writes covers. An idle etcd writes rarely, and its metrics are read rarely.
-    private static let logWriteSpanMilliseconds: Int64 = 10_000
-    private static let metricsSpanMilliseconds: Int64 = 120_000
     /// The value in `reportedLeaders` for a leader whose ID is not reported.
     private static let unnamedLeader = MemberID(.max)
     /// How long the cluster is polled more often after an event.
     private static let unrestMilliseconds: Int64 = 5_000
 
+    var pendingEvents: [ClusterEvent] { fresh }
     package var hasEvents: Bool { !fresh.isEmpty }
 
     package mutating func takeEvents() -> [ClusterEvent] {
@@ -456,18 +452,20 @@ package struct ClusterTracker: Sendable {
         state.alarms = alarms
     }
 
-    /// Takes the figures of a member's `/metrics` since the last reading. nil: this was the first reading.
-    package mutating func receive(_ sample: MetricsSample?, of id: MemberID, startedAt: Moment?, at now: Moment) {
+    /// The member's `/metrics` were read.
+    package mutating func sawMetrics(of id: MemberID, startedAt: Moment?) {
         guard let index = index(id) else { return }
         state.metricsFailure = nil
         if let startedAt, !isHosted(id) { state.members[index].startedAt = startedAt }
-        guard !streaming.contains(id) else { return }
-        if let writes = sample?.walFsync, writes.total > 0 { logWrites[id, default: RecentLatency()].add(writes, at: now) }
-        let recent = logWrites[id]?.sum(since: now.advanced(byMilliseconds: -ClusterTracker.metricsSpanMilliseconds))
-        state.members[index].fsyncMicroseconds = recent?.quantile(0.99)
-        state.members[index].isFsyncBound = recent.map { $0.boundsMicroseconds != LatencyHistogram.fineBounds }
     }
 
+    mutating func setFsyncs(_ recent: LatencyHistogram?, of id: MemberID) {
+        guard let index = index(id) else { return }
+        state.members[index].fsyncMicroseconds = recent?.quantile(0.99)
+        state.members[index].isFsyncBound = recent?.isRough == true ? true : nil
+    }
+
+    mutating func setMetricAlerts(_ alerts: [Alert]) { state.metricAlerts = alerts }
     package mutating func setChecks(_ checks: ClusterChecks) { state.checks = checks }
 
     /// Another cluster answers now, as after a restore. Its terms and revisions may be lower.
@@ -543,16 +541,8 @@ package struct ClusterTracker: Sendable {
             setLeader(sample.leader, of: sample.node, at: now)
             raft(index, role: sample.role, term: sample.term, at: Moment(milliseconds: sample.atMicroseconds / 1_000))
             follows(sample.node, leader: sample.leader, term: sample.term, at: Moment(milliseconds: sample.atMicroseconds / 1_000))
-            if let writes = sample.stages.first(where: { $0.stage == .logWrite })?.histogram { wrote(index, writes, at: now) }
         }
         updateLeaderReports()
-    }
-
-    private mutating func wrote(_ index: Int, _ histogram: LatencyHistogram, at now: Moment) {
-        let id = state.members[index].id
-        logWrites[id, default: RecentLatency()].add(histogram, at: now)
-        state.members[index].fsyncMicroseconds = logWrites[id]?.sum(since: now.advanced(byMilliseconds: -ClusterTracker.logWriteSpanMilliseconds))?.quantile(0.99)
-        state.members[index].isFsyncBound = nil
     }
 
     package mutating func receive(_ event: RaftEvent) {

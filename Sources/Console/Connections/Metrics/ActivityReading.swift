@@ -28,10 +28,28 @@ struct ActivityReading: Sendable {
     static var names: [String] { known.keys.map(String.init) }
 
     private var values: [Substring: Double] = [:]
+    private var calls: [MemberActivity.Figure: Double] = [:]
 
     /// Adds the series of one name, such as one for each peer. Other names are ignored.
     mutating func read(_ name: Substring, _ value: Double) {
         if Self.known[name] != nil { values[name, default: 0] += value }
+    }
+
+    /// Takes a series of `grpc_server_handled_total`.
+    mutating func readCalls(_ series: Substring, _ value: Double) {
+        let metrics: (served: MemberActivity.Figure, refused: MemberActivity.Figure)
+        switch MetricsReading.label("grpc_method", series) {
+        case "Put", "Txn", "DeleteRange", "LeaseGrant": metrics = (.servedWrites, .refusedWrites)
+        case "Range", "RangeStream": metrics = (.servedReads, .refusedReads)
+        case "Authenticate": metrics = (.servedLogins, .refusedLogins)
+        default: return
+        }
+        switch MetricsReading.label("grpc_code", series) {
+        case "OK": calls[metrics.served, default: 0] += value
+        case "PermissionDenied", "Unauthenticated", "InvalidArgument", "ResourceExhausted":
+            calls[metrics.refused, default: 0] += value
+        default: break
+        }
     }
 
     /// - Parameter before: nil: the process has started since the last reading.
@@ -41,6 +59,7 @@ struct ActivityReading: Sendable {
             let old = series.isCounter ? before?.values[name] ?? 0 : 0
             activity[series.figure] = Bounds.count((((values[name] ?? 0) - old) * series.scale).rounded())
         }
+        for (metric, count) in calls { activity[metric] = Bounds.count(count - (before?.calls[metric] ?? 0)) }
         activity[.isRestarted] = before == nil ? 1 : 0
         return activity
     }

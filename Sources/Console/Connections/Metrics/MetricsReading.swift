@@ -112,7 +112,9 @@ package struct MetricsReading: Sendable {
         case "etcd_server_slow_apply_total": slowApplies = value
         case "etcd_server_leader_changes_seen_total": leaderChanges = value
         case "etcd_server_heartbeat_send_failures_total": lateHeartbeats = value
-        case "grpc_server_handled_total": if MetricsReading.isServersFault(series) { failedCalls += value }
+        case "grpc_server_handled_total":
+            activity.readCalls(series, value)
+            if MetricsReading.isServersFault(series) { failedCalls += value }
         case "etcd_server_quota_backend_bytes": quota = value
         case "quarterdeck_build_info": isOwnEngine = true
         case "process_start_time_seconds": startedAt = value

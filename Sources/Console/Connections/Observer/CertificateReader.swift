@@ -10,9 +10,9 @@ import QuarterdeckTLS
 /// The chain that a port presents.
 package struct PortCertificates: Hashable, Sendable {
     /// The leaf, then the intermediates on its way to an authority. Their subjects are their common names.
-    var chain: [AlertSample.Certificate]
+    var chain: [CertificateDates]
     /// The certificate in this client's CA file at which the chain ends. nil: it ends at none of them.
-    var authority: AlertSample.Certificate?
+    var authority: CertificateDates?
     /// The topmost issuer: its name, and the identifier of its key.
     var issuer = ""
     var issuerKey: [UInt8] = []
@@ -33,7 +33,7 @@ struct CertificateReader: Sendable {
 
     /// The client's certificate and its authority, as far as their files can be read. A bundle may keep an old
     /// authority that signs nothing, so without a known use only the one that ends last counts.
-    func ofFiles() -> [AlertSample.Certificate] {
+    func ofFiles() -> [CertificateDates] {
         let (trusted, file) = (Self.certificates(in: configuration.tls?.caFile), configuration.tls?.certificateFile)
         let path = CertificatePath(Self.certificates(in: file), trusted: trusted)
         let own = path.flatMap { ([$0.leaf] + $0.intermediates).min { $0.notAfter < $1.notAfter } }
@@ -72,12 +72,12 @@ struct CertificateReader: Sendable {
         return (try? PEMFile(bytes).certificates()) ?? []
     }
 
-    private func dates(ofAuthority certificate: X509Certificate) -> AlertSample.Certificate {
+    private func dates(ofAuthority certificate: X509Certificate) -> CertificateDates {
         Self.dates(certificate, "the CA certificate \(configuration.tls?.caFile ?? "")")
     }
 
-    private static func dates(_ certificate: X509Certificate, _ subject: String) -> AlertSample.Certificate {
-        AlertSample.Certificate(
+    private static func dates(_ certificate: X509Certificate, _ subject: String) -> CertificateDates {
+        CertificateDates(
             subject: subject, notBefore: Moment(milliseconds: certificate.notBefore * 1_000),
             notAfter: Moment(milliseconds: certificate.notAfter * 1_000))
     }

@@ -12,6 +12,7 @@ struct ClusterCalls: Sendable {
     private let client: EtcdClient
     private let limit: TimeSpan
     private let statusLimit: TimeSpan
+    private let timeouts: ProbeTimeouts
     private let reader: LinearizableRead
     private let metrics: MetricsProbe
     private let certificates: CertificateReader
@@ -28,6 +29,7 @@ struct ClusterCalls: Sendable {
         self.processes = processes
         nodes = options.nodes
         statusLimit = options.pace.isLasting ? .milliseconds(Observer.Pace.beatMilliseconds.quiet) : limit
+        timeouts = ProbeTimeouts(longest: client.configuration.requestTimeout)
         reader = LinearizableRead(client)
         metrics = MetricsProbe(client.configuration, endpoints: options.metricsEndpoints)
         certificates = CertificateReader(client.configuration)
@@ -39,6 +41,9 @@ struct ClusterCalls: Sendable {
             .login(
                 await call(nil, limit: Self.loginLimit) { _ in try await client.renewLogin(timeout: Self.loginLimit) })
         case .status(let endpoint): .status(await addingConsensus(to: status(at: endpoint), at: endpoint))
+        case .patientStatus(let endpoint): .status(await status(at: endpoint, through: client, limit: timeouts.longest))
+        case .timedCommit(let endpoint):
+            .commit(await call(endpoint, limit: timeouts.longest) { try await client.alarms(options: $0) })
         case .members(let endpoint):
             .members(await call(endpoint) { try await client.members(isLinearizable: false, options: $0) })
         case .others(let known): .others(await client.others(behind: known, timeout: limit))
@@ -69,7 +74,7 @@ struct ClusterCalls: Sendable {
         _ endpoint: Endpoint?, limit: TimeSpan? = nil, connectsAnew: Bool = false, requiresLeader: Bool = false,
         _ body: (CallOptions) async throws -> Value
     ) async -> Outcome<Value> {
-        let limit = limit ?? self.limit
+        let limit = timeouts.timeout(at: endpoint, atLeast: limit ?? self.limit)
         var options = CallOptions(timeout: limit, endpoint: endpoint, requiresLeader: requiresLeader)
         (options.skipsLogin, options.connectsAnew) = (true, connectsAnew)
         do {
@@ -120,8 +125,10 @@ struct ClusterCalls: Sendable {
         return .refused(refusal)
     }
 
-    private func status(at endpoint: Endpoint, through client: EtcdClient) async -> Outcome<MemberStatus> {
-        let outcome = await call(endpoint, limit: statusLimit) { try await client.status(options: $0) }
+    private func status(at endpoint: Endpoint, through client: EtcdClient, limit: TimeSpan? = nil) async -> Outcome<MemberStatus> {
+        let start = Clock.monotonicNanoseconds()
+        let outcome = await call(endpoint, limit: limit ?? statusLimit) { try await client.status(options: $0) }
+        if outcome.silence == nil { timeouts.record(nanoseconds: Clock.monotonicNanoseconds() - start, at: endpoint) }
         if outcome.value?.header.memberID == MemberID.none {
             return .unanswered(Silence(.stranger, "the server there does not name its member"))
         }

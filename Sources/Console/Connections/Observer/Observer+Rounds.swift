@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 // A round makes the calls of a new client, and the others that the claims need. `judge` turns them into checks.
 extension Observer {
@@ -36,6 +37,8 @@ extension Observer {
         /// In the last round every member answered, and every check was decided without a failure.
         fileprivate var isCalm = false
         fileprivate var outline: [Outline] = []
+
+        var wantsVerdict: Bool { if case .verdict? = inspection?.goal { true } else { false } }
     }
 
     struct Round: Sendable {
@@ -157,11 +160,12 @@ extension Observer {
     private mutating func isInspectionOver() -> Bool {
         guard var inspection = rounds.inspection else { return true }
         defer { rounds.inspection = inspection }
+        assess()
         let (limit, isDecided): (Int64, Bool) =
             switch inspection.goal {
             case .glance: (0, true)
             case .claims(let limit): (limit, cluster.checks?.isDecided == true)
-            case .verdict(let limit): (limit, inspection.check.isDecided(cluster, at: now))
+            case .verdict(let limit): (limit, inspection.check.isDecided(cluster, at: now) && !assessment.isOpen)
             }
         guard (0..<limit).contains(now - inspection.start) else { return true }
         let silences = directory.visits.compactMap(\.silence)
@@ -185,7 +189,9 @@ extension Observer {
             chooseCluster()
             return rounds.current.map { gather($0) } ?? false
         }
-        guard isServed else { return false }
+        // An observer that polls all the time reads this at its own interval.
+        let backup = rounds.wantsVerdict ? contact.identity.clusterID.map { [Question.backup($0)] } : nil
+        guard schedule.require(backup ?? [], after: round.mark), isServed else { return false }
         if round.further == nil {
             inferMembers()
             for member in directory.members where member.hasStarted && member.endpoints.isEmpty {

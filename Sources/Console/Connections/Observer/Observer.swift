@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// Observes a cluster, for every outlet: the console, `--alerts`, the recorder, the exporter, the page of all clusters,
 /// `apply` and the playground. A deterministic machine without clock or I/O: answers and time go in, questions and
@@ -43,6 +44,8 @@ package struct Observer: Sendable {
 
         /// News from streams, processes and the session.
         case report(ClusterTracker.Report)
+        /// Client statistics, faults and deployments, for the assessment.
+        case context(DataEvent)
     }
 
     package struct Output: Sendable {
@@ -77,6 +80,9 @@ package struct Observer: Sendable {
     var contact: Contact
     var rounds: Rounds
     var evidence: Evidence
+    var history: ClusterHistory
+    var assessment = Assessment()
+    var assessedAt: Moment?
     var output = Output()
     /// Whether a question was refused that another login might get answered.
     package private(set) var lacksRights = false
@@ -110,6 +116,7 @@ package struct Observer: Sendable {
         pages = MetricsPages(named: options.metricsEndpoints, given: given)
         contact = Contact(at: now)
         rounds = Rounds()
+        history = ClusterHistory(cluster)
         evidence = Evidence(at: now)
         if !options.nodes.isEmpty { setMembers(options.nodes) }
     }
@@ -119,6 +126,8 @@ package struct Observer: Sendable {
     package mutating func handle(_ input: Input, at now: Moment) -> Output {
         schedule.now = now
         take(input)
+        history.receive(.events(tracker.pendingEvents), at: now)
+        assessIfDue()
         let waiting = demands.count
         askWhatIsDue()
         // Only the answers of a beat can wait for each other.
@@ -168,6 +177,13 @@ package struct Observer: Sendable {
         return (visit.status.map(ConsensusReport.init) ?? visit.answer.refusal?.consensus).map { ($0, askedAt) }
     }
 
+    /// The given endpoints that have not responded to their last probe, each with the reason.
+    package var silentEndpoints: [String] {
+        directory.given.compactMap { endpoint in
+            (directory[endpoint].map { $0.silence?.reason } ?? "no answer yet").map { "\(endpoint.text): \($0)" }
+        }
+    }
+
     /// The same as a search in `cluster`, without its copy.
     package func isMember(_ id: MemberID) -> Bool { directory.members.contains { $0.id == id } }
 
@@ -180,7 +196,9 @@ package struct Observer: Sendable {
             let isExcused = answer.refusal.map { login.excuses($0, of: question, schedule) } ?? false
             let isObsolete = isExcused || question.needsConsensus && !schedule.wasAsked(question, after: slowedMark)
             schedule.end(question, counts: !isObsolete)
-            if !isObsolete { take(answer, to: question) }
+            guard !isObsolete else { return }
+            take(answer, to: question)
+            recordDuration(of: answer, to: question)
         case .inspect(let goal): beginInspection(goal)
         case .ask(let questions): demands += questions.map { ($0, schedule.mark) }
         case .refresh:
@@ -194,7 +212,7 @@ package struct Observer: Sendable {
         case .slowMotion(let isOn):
             (isSlowed, slowedMark, count) = (isOn, schedule.mark, (nil, 0))
             restartRound()
-            if isOn { suspendChecks() }
+            if isOn { suspendChecks() } else { history.slowMotionEnded(at: now) }
         case .newHistory(let reason):
             count = (nil, 0)
             beginHistory(reason)
@@ -207,7 +225,10 @@ package struct Observer: Sendable {
         case .hashes(let hashes, let revision):
             evidence.hashes.take(hashes.mapValues { .answered($0) }, revision: revision, sightings, at: now)
             rounds.isWanted = true
-        case .report(let report): take(report)
+        case .report(let report):
+            if case .samples(let samples) = report { history.receive(.samples(samples), at: now) }
+            take(report)
+        case .context(let event): history.receive(event, at: now)
         }
     }
 
@@ -219,7 +240,13 @@ package struct Observer: Sendable {
             login.take(outcome, schedule)
             if hadFailed != login.hasFailed { userChanged() }
             updateConnection()
-        case (.status(let endpoint), .status(let outcome)): takeStatus(outcome, from: endpoint)
+        case (.status(let endpoint), .status(let outcome)):
+            takeStatus(outcome, from: endpoint)
+            // The member may only be slow. A playground knows its paused nodes.
+            if outcome.silence?.mayPass == true, options.nodes.isEmpty { schedule.ask(.patientStatus(endpoint)) }
+        case (.patientStatus(let endpoint), .status(let outcome)):
+            if outcome.silence == nil, directory[endpoint]?.silence != nil { takeStatus(outcome, from: endpoint) }
+        case (.timedCommit, .commit): break
         case (.members(let endpoint), .members(let outcome)): takeList(outcome, from: endpoint)
         case (.others(let known), .others(let others)): directory.setOthers(others, behind: known.endpoint, at: now)
         case (.read(let endpoint), .read(let outcome)):
@@ -229,7 +256,11 @@ package struct Observer: Sendable {
         case (.reread(let endpoint), .read(let outcome)): directory.change([endpoint]) { $0.reread = outcome }
         case (.timing(let endpoint, _), .timing(let local, let read)):
             guard let local, let member = directory[endpoint]?.member else { return }
-            reads.append(MemberTiming(node: member, at: now, localMicroseconds: local, readMicroseconds: read))
+            var timing = MemberTiming(node: member, at: now, localMicroseconds: local, readMicroseconds: read)
+            history.receive(.timings([timing]), at: now)
+            // Latency draws only the leader's reads.
+            if member != tracker.state.leader?.id { timing.readMicroseconds = nil }
+            if options.pace == .console { reads.append(timing) }
         case (.commit(let endpoint), .commit(let outcome)):
             evidence.commits.take(outcome, from: endpoint)
             if let alarms = outcome.value, directory.telling.allSatisfy({ $0.status == nil }) {
@@ -271,7 +302,8 @@ package struct Observer: Sendable {
         let visits = directory.telling
         if let sample = pages.take(outcome, from: endpoint, visits), directory.endpoint(of: sample.node) != nil {
             if pageMilliseconds != nil { samples.append(sample) }
-            tracker.receive(sample, of: sample.node, startedAt: nil, at: now)
+            history.receive(.metrics([sample]), at: now)
+            tracker.sawMetrics(of: sample.node, startedAt: nil)
             // Writes fail there, so do not wait for the next commit that is due.
             if sample.proposalsFailed > 0, evidence.commits.doubt() { rounds.isWanted = true }
         }
@@ -286,7 +318,7 @@ package struct Observer: Sendable {
         if reading.isOwnEngine { tracker.noteOwnEngine(of: member) }
         // Nodes that push their state have newer figures than the page of a round.
         guard pageMilliseconds != nil || !options.pace.isLasting else { return }
-        tracker.receive(nil, of: member, startedAt: reading.startMoment, at: now)
+        tracker.sawMetrics(of: member, startedAt: reading.startMoment)
         tracker.receive(series.peers, of: member)
         if let revision = reading.compactRevision { tracker.setCompactRevision(revision) }
         if let offset = series.clock.offset { tracker.setClock(offset, of: member, isRough: true) }
@@ -304,6 +336,7 @@ package struct Observer: Sendable {
         advanceRounds()
         for question in evidence.hashes.questions { schedule.ask(question) }
         if options.pace.isLasting { beat() }
+        askProbes()
     }
 
     var beatMilliseconds: Int64 {

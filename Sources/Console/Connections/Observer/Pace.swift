@@ -1,5 +1,6 @@
 import Client
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 extension Observer {
     /// The way in which an outlet looks at a cluster.
@@ -7,6 +8,7 @@ extension Observer {
         package var pace: Pace
         /// The pages of metrics, if they are not at the members' client addresses.
         package var metricsEndpoints: [Endpoint] = []
+        package var thresholds = Thresholds()
         /// The caller starts and stops the members, so restarts and endpoints without a member are its own doing.
         package var ownsMembers = false
         /// The nodes of a playground, which are known before they answer.
@@ -15,9 +17,11 @@ extension Observer {
         var usesTLS = false
         var hasPassword = false
 
-        package init(_ pace: Pace, metricsEndpoints: [Endpoint] = []) {
-            self.pace = pace
-            self.metricsEndpoints = metricsEndpoints
+        package init(_ pace: Pace) { self.pace = pace }
+
+        /// - Throws: `CommandFailure` if the user's alert levels cannot be read.
+        package init(_ pace: Pace, _ connection: ConnectionOptions) throws {
+            (self.pace, metricsEndpoints, thresholds) = (pace, connection.metricsEndpoints, try connection.thresholds())
         }
     }
 

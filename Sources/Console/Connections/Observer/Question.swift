@@ -6,6 +6,8 @@ import QuarterdeckModel
 package enum Question: Hashable, Sendable {
     case login
     case status(Endpoint)
+    /// The same after a timeout. It waits as long as the user's calls do, and no round waits for it.
+    case patientStatus(Endpoint)
     /// The member's own list, which may be old.
     case members(Endpoint)
     /// The other members that a load balancer at the same endpoint leads to.
@@ -18,6 +20,8 @@ package enum Question: Hashable, Sendable {
     case timing(Endpoint, withRead: Bool)
     /// The list of alarms. A member proposes that request, so its answer proves a commit.
     case commit(Endpoint)
+    /// The same, only for its duration.
+    case timedCommit(Endpoint)
     /// Revision 0 is the newest.
     case hash(Endpoint, Revision, isLarge: Bool)
     case keyCount
@@ -48,7 +52,7 @@ package enum Answer: Sendable {
     case keyCount(Outcome<Int64>)
     case page(Outcome<MemberPage>)
     case certificates(Outcome<PortCertificates>)
-    case ownCertificates([AlertSample.Certificate])
+    case ownCertificates([CertificateDates])
     case backup(BackupState?)
     case processes([NodeStatus])
 
@@ -70,7 +74,7 @@ extension Question {
     /// Whether its answer waits for messages between the members.
     var needsConsensus: Bool {
         switch self {
-        case .read, .reread, .commit, .keyCount: true
+        case .read, .reread, .commit, .timedCommit, .keyCount: true
         default: false
         }
     }

@@ -72,7 +72,7 @@ struct ChangeWatch {
         return changes
     }
 
-    private mutating func read(_ certificate: AlertSample.Certificate, at now: Moment) -> [ClusterChange] {
+    private mutating func read(_ certificate: CertificateDates, at now: Moment) -> [ClusterChange] {
         let end = certificate.notAfter
         let old = certificates.updateValue((end, end <= now), forKey: certificate.subject)
         var changes: [ClusterChange] = []

@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// The facts of a console's last minutes, for the page about the present. A value without clock or I/O.
 package struct RecentFacts {

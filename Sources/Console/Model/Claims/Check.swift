@@ -68,9 +68,9 @@ package struct ClusterChecks: Hashable, Codable, Sendable {
     package var at: Moment?
     package var list: [Check]
     /// Those of the members and of this client, with their last known dates.
-    package var certificates: [AlertSample.Certificate]
+    package var certificates: [CertificateDates]
 
-    package init(at: Moment? = nil, list: [Check] = [], certificates: [AlertSample.Certificate] = []) {
+    package init(at: Moment? = nil, list: [Check] = [], certificates: [CertificateDates] = []) {
         self.at = at
         self.list = list
         self.certificates = certificates
@@ -122,7 +122,7 @@ package struct ClusterChecks: Hashable, Codable, Sendable {
                 Check($0.topic, $0.state, $0.members, $0.text, at: $0.at.bounded)
             },
             certificates: certificates.prefix(ClusterChecks.maxCount).map {
-                AlertSample.Certificate(
+                CertificateDates(
                     subject: $0.subject, notBefore: $0.notBefore.bounded, notAfter: $0.notAfter.bounded)
             })
     }

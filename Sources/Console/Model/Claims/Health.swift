@@ -10,8 +10,8 @@ package struct Health: Hashable, Sendable {
     /// When it was judged.
     package let at: Moment
 
-    package init(_ cluster: ClusterState, _ verdict: ClusterVerdict, at now: Moment) {
-        problems = cluster.problems(verdict, at: now)
+    package init(_ cluster: ClusterState, _ verdict: ClusterVerdict, problems: [Problem], at now: Moment) {
+        self.problems = problems
         let isKnown = cluster.isSeen
         let reader = ClaimReader(cluster: cluster, verdict: verdict, problems: problems, now: now)
         gaps = reader.gaps
@@ -69,6 +69,4 @@ extension ClusterState {
         case .connecting, .lost: false
         }
     }
-
-    package func health(at now: Moment) -> Health { Health(self, verdict(at: now), at: now) }
 }

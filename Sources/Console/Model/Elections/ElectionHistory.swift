@@ -473,6 +473,8 @@ extension ClusterEvent {
 }
 
 extension Moment {
+    /// Since 1970.
+    package var second: Int64 { milliseconds / 1_000 }
     package var microseconds: Int64 { milliseconds * 1_000 }
     package init(microseconds: Int64) { self.init(milliseconds: microseconds / 1_000) }
 }

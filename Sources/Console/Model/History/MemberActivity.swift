@@ -6,6 +6,9 @@ public struct MemberActivity: Hashable, Sendable {
         /// Traffic with clients.
         case sentBytes = "sent", receivedBytes = "received"
         case ranges, puts
+        /// Calls that succeeded, and calls that were refused for a login, a permission, a size or a rate.
+        case servedWrites = "writes", refusedWrites, servedReads = "reads", refusedReads
+        case servedLogins = "logins", refusedLogins
         case watchEvents = "events"
         case endedLeases = "leases"
         case defragmentationMilliseconds = "defrag", compactionMilliseconds = "compaction"

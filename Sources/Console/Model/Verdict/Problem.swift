@@ -91,8 +91,9 @@ extension Problem.Kind {
     }
 
     /// How long it has to last before it is an alert. Sizes, alarms and releases do not come and go.
-    package var patienceMilliseconds: Int64 {
+    package var alertDelayMilliseconds: Int64 {
         switch self {
+        case .alert(let rule, _) where rule.isAboutSpeed || rule == .refusedCalls || rule == .failedProposals: 60_000
         case .unanswered, .loginRefused, .corrupt, .noSpace, .otherAlarm, .nearlyFull, .badRelease, .neverCompacted, .caughtUp, .noRights, .alert, .unreachable: 0
         case .behindProxy: 0
         case .check(.clusters, _), .check(.revisions, _), .check(.hashes, _), .check(.restarts, _): 0
@@ -107,4 +108,21 @@ extension Problem.Kind {
 extension [Problem] {
     /// The worst first. Problems of the same severity keep their order.
     package var sortedBySeverity: [Problem] { enumerated().sorted { ($1.element.severity, $0.offset) < ($0.element.severity, $1.offset) }.map(\.element) }
+}
+
+extension Check.Topic {
+    var rule: Alert.Rule {
+        switch self {
+        case .clusters: .twoClusters
+        case .endpoints: .unknownEndpoint
+        case .revisions, .hashes, .users: .dataDiffer
+        case .connections, .login, .reads, .commits: .notServing
+        case .descriptors: .descriptors
+        case .answers: .answersLost
+        case .progress: .memberBehind
+        case .links: .linkDown
+        case .clientCertificates, .peerCertificates: .certificateExpires
+        case .restarts: .restarts
+        }
+    }
 }

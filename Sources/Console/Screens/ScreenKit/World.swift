@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckWidgets
 
 /// The facts about the terminal, the time and the cluster. `update` changes them, and screens read them.

@@ -1,5 +1,6 @@
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckSystem
@@ -13,11 +14,11 @@ package final class AlertMonitor: Sendable {
     }
 
     private struct State {
-        var watch: AlertWatch
+        var timer = AlertTimer()
         var active: [Alert] = []
     }
 
-    private static let rowMilliseconds: Int64 = 10_000
+    private static let intervalMilliseconds: Int64 = 10_000
     private static let callLimit = 100
     private static let callMilliseconds = 30_000
 
@@ -26,7 +27,7 @@ package final class AlertMonitor: Sendable {
     private let mailbox: Mailbox
     /// Alerts whose command has not run yet.
     private let calls = AsyncStream.makeStream(of: Call.self, bufferingPolicy: .bufferingNewest(AlertMonitor.callLimit))
-    private let state = Mutex(State(watch: AlertWatch(now: Clock.now())))
+    private let state = Mutex(State())
 
     init(cluster: String, settings: AlertSettings, mailbox: Mailbox) {
         self.cluster = cluster
@@ -36,12 +37,12 @@ package final class AlertMonitor: Sendable {
     }
 
     /// Called by the thread that posts the event. Returns at once.
-    func receive(_ event: DataEvent) { state.withLock { $0.watch.receive(event, at: Clock.now()) } }
+    func receive(_ event: DataEvent) { state.withLock { $0.timer.receive(event, at: Clock.now()) } }
 
     func run() async {
         async let _ = runCommands()
         while !Task.isCancelled {
-            try? await Clock.sleep(for: .milliseconds(AlertMonitor.rowMilliseconds), tolerance: .seconds(1))
+            try? await Clock.sleep(for: .milliseconds(AlertMonitor.intervalMilliseconds), tolerance: .seconds(1))
             guard !Task.isCancelled else { return }
             look()
         }
@@ -49,11 +50,8 @@ package final class AlertMonitor: Sendable {
 
     private func look() {
         let news = state.withLock { state -> AlertNews? in
-            state.watch.close(at: Clock.now())
-            // The cluster does not answer, so nothing is known about a change.
-            if state.watch.window.isEmpty { return nil }
+            guard var active = state.timer.alerts(at: Clock.now()) else { return nil }
             let former = state.active
-            var active = AlertRules.alerts(in: state.watch.window)
             for index in active.indices {
                 if let known = former.first(where: active[index].isSame) { active[index].since = known.since }
             }
@@ -73,14 +71,6 @@ package final class AlertMonitor: Sendable {
         for alert in news.ended { mailbox.publish(.event(.note("alert ended: \(alert.reason)", isBad: false))) }
         for alert in news.began { calls.continuation.yield(Call(alert: alert, isOn: true)) }
         for alert in news.ended { calls.continuation.yield(Call(alert: alert, isOn: false)) }
-    }
-
-    /// The alerts by everything that is known now, for a caller that checks once.
-    package func report() -> [Alert] {
-        state.withLock { state in
-            state.watch.close(at: Clock.now())
-            return AlertRules.alerts(in: state.watch.window, isWhole: true)
-        }
     }
 
     // MARK: The person's command

@@ -21,6 +21,7 @@ final class SessionContext: Sendable {
         _ cluster: ClusterState, _ connection: ConnectionOptions, host: (any NodeHost)?, mailbox: Mailbox,
         journal: Journal
     ) throws {
+        let options = try Observer.Options(.console, connection)
         do {
             client = try EtcdClient(configuration: connection.configurationForMembers())
         } catch {
@@ -32,7 +33,7 @@ final class SessionContext: Sendable {
         history = HistoryGuard(client: client, scope: scope, mailbox: mailbox, in: tasks)
         monitor = ClusterMonitor(
             client: client, cluster: cluster, host: host, mailbox: mailbox, history: history,
-            metricsEndpoints: connection.metricsEndpoints)
+            options: options)
     }
 }
 

@@ -4,6 +4,7 @@ import Client
 import QuarterdeckConnections
 import QuarterdeckIncidents
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckPlatform
 import QuarterdeckPlayground
 import QuarterdeckSystem
@@ -31,7 +32,7 @@ package final class FlightRecorder {
     private let client: EtcdClient
     /// For `ReadCheck`.
     private let timedClient: EtcdClient
-    private let connection: ConnectionOptions
+    private let options: Observer.Options
     private let cluster: ClusterState
     private let sources: [LogSource]
     private let writer: SegmentWriter
@@ -73,7 +74,7 @@ package final class FlightRecorder {
         let monitor = ClusterMonitor(
             client: client, cluster: cluster, host: nil, mailbox: mailbox,
             history: HistoryGuard(client: client, scope: scope, mailbox: mailbox, in: tasks),
-            metricsEndpoints: connection.metricsEndpoints, isUnattended: true)
+            options: options)
         let logs = LogFollower(LogFunnel(mailbox, limit: 10_000), retries: SleepGroup(), in: tasks) { monitor.memberNames() }
         for source in sources {
             guard let problem = logs.follow(source) else { continue }

@@ -101,6 +101,9 @@ final class SessionRecorder: Sendable {
             state.revision = nil
             state.keyCount = nil
             state.checks = state.checks?.outline
+            state.metricAlerts = state.metricAlerts?.map {
+                Alert($0.rule, $0.severity, subject: $0.subject, since: $0.since, reason: "", remedy: "")
+            }
             for index in state.members.indices {
                 let member = state.members[index]
                 state.members[index] = MemberState(id: member.id, name: member.name, endpoint: member.endpoint, role: member.role, health: member.health)

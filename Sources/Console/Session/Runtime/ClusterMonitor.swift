@@ -28,19 +28,16 @@ final class ClusterMonitor: Sendable {
     private let tasks = TaskTree()
     private let state = Mutex(State())
 
-    /// - Parameters:
-    ///   - metricsEndpoints: one for each endpoint of the client in the same order, or any other number.
-    ///   - isUnattended: no person looks at the figures, so a busy cluster is polled no more often than a quiet one.
     init(
         client: EtcdClient, cluster: ClusterState, host: (any NodeHost)?, mailbox: Mailbox,
-        history: HistoryGuard? = nil, metricsEndpoints: [Endpoint] = [], isUnattended: Bool = false
+        history: HistoryGuard? = nil, options: Observer.Options = Observer.Options(.console)
     ) {
         self.client = client
         self.mailbox = mailbox
         self.history = history
         var cluster = cluster
         cluster.tls = client.configuration.filesOfTLS
-        var options = Observer.Options(isUnattended ? .recorder : .console, metricsEndpoints: metricsEndpoints)
+        var options = options
         options.ownsMembers = host != nil
         options.nodes = (host?.nodes ?? []).compactMap { node in
             (try? Endpoint(node.clientEndpoint)).map {
@@ -48,7 +45,7 @@ final class ClusterMonitor: Sendable {
             }
         }
         observer = LiveObserver(client, cluster: cluster, options: options, in: tasks) { host?.statuses() ?? [] }
-        feed = ObserverFeed(client: client, observer: observer, mailbox: mailbox, wantsFrames: !isUnattended, in: tasks)
+        feed = ObserverFeed(client: client, observer: observer, mailbox: mailbox, wantsFrames: options.pace == .console, in: tasks)
         observer.listen({ [weak self] in self?.post($0) }, onLost: { [weak self] in self?.lose($0, at: Clock.now()) })
         mailbox.subscribe { [weak self] in self?.receive($0) }
         mailbox.tap("monitor") { [weak self] in self?.receive($0) }
@@ -83,7 +80,10 @@ final class ClusterMonitor: Sendable {
             state.withLock { $0.revisions.saw(revision, at: Clock.now()) }
             observer.send(.report(.revision(revision)))
         // `quarterdeck apply` on this machine restarts members on purpose.
-        case .members(.deployment(_?)): for member in cluster.members { excuse(member.id, seconds: 60) }
+        case .members(.deployment(_?)):
+            for member in cluster.members { excuse(member.id, seconds: 60) }
+            observer.send(.context(event))
+        case .faults, .clients(.reports), .clients(.lost): observer.send(.context(event))
         default: break
         }
     }

@@ -70,6 +70,7 @@ package final class ClusterSession: CommandRunner, SessionPart {
     }
 
     package func now() -> Moment { currentTimeSource.withValue(timeSource) { Clock.now() } }
+    package var silentEndpoints: [String] { monitor.observer.read(\.silentEndpoints) }
     package var recordingFolder: RecordingFolder? { recording.past.folder }
     package func takeSuccessor() -> OpenedCluster? { playground.scenarios?.takeSuccessor() }
 

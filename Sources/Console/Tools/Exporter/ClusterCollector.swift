@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckSystem
 import Synchronization
 
@@ -34,7 +35,7 @@ package final class ClusterCollector: Sendable {
         configuration.maximumAnswerBytes = SlowFigures.answerLimitBytes
         client = try EtcdClient(configuration: configuration)
         let pace = Observer.Pace.onDemand(hashesLargeStores: true)
-        let options = Observer.Options(pace, metricsEndpoints: connection.metricsEndpoints)
+        let options = try Observer.Options(pace, connection)
         let cluster = ClusterState(name: "", kind: .attached)
         observer = LiveObserver(client, cluster: cluster, options: options, limit: ClusterCollector.limit, in: tasks)
         slow = SlowFigures(client, prefixes: prefixes, interval: interval, remark: remark)
@@ -132,8 +133,8 @@ package final class ClusterCollector: Sendable {
                 }
             }
         }
-        let backup = look.clusterID.flatMap { BackupState.read($0.rawValue) }
-        addVerdict(of: look.cluster, backup, at: now, to: &page)
+        let backup = look.cluster.backup
+        addVerdict(of: look.cluster, at: now, to: &page)
         slow.add(to: &page)
         if let at = backup?.newest {
             page.add("quarterdeck_backup_last_success_timestamp_seconds", .gauge, "Up to when the cluster is backed up.", Double(at.milliseconds) / 1_000)
@@ -144,14 +145,11 @@ package final class ClusterCollector: Sendable {
     }
 
     /// What all sources together say about the cluster. Labels have no text that changes with time: each would be a new series.
-    private func addVerdict(
-        of cluster: ClusterState, _ backup: BackupState?, at now: Moment, to page: inout Exposition
-    ) {
+    private func addVerdict(of cluster: ClusterState, at now: Moment, to page: inout Exposition) {
         let verdict = cluster.verdict(at: now), quorum = verdict.quorum.facts
         let health = Health(cluster, verdict, at: now)
-        let problems = health.problems + [backup?.alert(at: now)].compactMap { $0.map(Problem.init) }
         var series: Set<String> = []
-        for problem in problems where problem.severity > .note {
+        for problem in health.problems where problem.severity > .note {
             guard let rule = problem.kind.rule else { continue }
             // Several checks share a rule.
             guard series.insert("\(rule) \(problem.severity) \(problem.subject ?? "")").inserted else { continue }

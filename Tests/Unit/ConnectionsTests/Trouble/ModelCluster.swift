@@ -237,8 +237,8 @@ struct ModelCluster {
     private func certificates(_ member: Int, isPeer: Bool) -> PortCertificates {
         let year: Int64 = 365 * 86_400_000
         let fault = model.expiry(isPeer ? "peer" : "client", of: member)
-        func link(_ name: String, isExpired: Bool) -> AlertSample.Certificate {
-            AlertSample.Certificate(
+        func link(_ name: String, isExpired: Bool) -> CertificateDates {
+            CertificateDates(
                 subject: name, notBefore: Self.start.advanced(byMilliseconds: -year),
                 notAfter: Self.start.advanced(byMilliseconds: isExpired ? 0 : year))
         }

@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 @testable import QuarterdeckConnections
 

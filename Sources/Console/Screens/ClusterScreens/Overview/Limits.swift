@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
@@ -39,16 +40,16 @@ extension OverviewScreen {
         }
         // The rule for it is only about databases of some size.
         let shares = cluster.members.compactMap { member -> (name: String, percent: Int)? in
-            guard let size = member.dbSizeBytes, let used = member.dbSizeInUseBytes, used > AlertRules.smallDatabaseBytes else { return nil }
+            guard let size = member.dbSizeBytes, let used = member.dbSizeInUseBytes, used > Thresholds.smallDatabaseBytes else { return nil }
             return (member.name, Int(max(0, size - used) * 100 / max(1, size)))
         }
         if let worst = shares.max(by: { $0.percent < $1.percent }) {
             list.append(Limit(title: "unused space in it", value: "\(worst.percent) %", bound: "50 %", share: worst.percent * 2, member: worst.name))
         }
         list += [
-            latencyLimit("log fsync, p99", .walFsync, LatencyHistory.fsyncLimitMicroseconds),
-            latencyLimit("backend commit, p99", .backendCommit, AlertRules.commitLimitMicroseconds),
-            latencyLimit("peer round trip, p99", .peerRoundTrip, AlertRules.roundTripLimitMicroseconds),
+            latencyLimit("log fsync, p99", .walFsync, Thresholds.goodFsyncMicroseconds),
+            latencyLimit("backend commit, p99", .backendCommit, Thresholds.commitStallMicroseconds),
+            latencyLimit("peer round trip, p99", .peerRoundTrip, Thresholds.roundTripMicroseconds),
         ].compactMap(\.self)
         if let failure = cluster.metricsFailure {
             list.append(Limit(title: "latencies", value: "—", bound: "", remark: "no member shows its /metrics: \(failure). --metrics-endpoints names other addresses"))

@@ -1,5 +1,6 @@
 import QuarterdeckKeyScreens
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
@@ -86,7 +87,7 @@ extension OverviewScreen {
             Column("ROUND TRIP", 10, .right, rank: 4, figure(trip, milliseconds, isHigh: { $0 >= Self.calmTripMicroseconds })),
             Column("LOG FSYNC", 9, .right, rank: 5) { row in
                 guard !row.isGone, let fsync = row.member.fsyncMicroseconds else { return .text(nil) }
-                return .text((row.member.isFsyncBound == true ? "≤" : "") + milliseconds(fsync), fsync > LatencyHistory.fsyncLimitMicroseconds ? .warn : .dim)
+                return .text((row.member.isFsyncBound == true ? "≤" : "") + milliseconds(fsync), fsync > Thresholds.goodFsyncMicroseconds ? .warn : .dim)
             },
             Column("DATABASE", 8, .right, rank: 6, figure(\.dbSizeBytes, { Format.bytes(Int($0)) })), Column("UP", 7, .right, rank: 3, upTime),
         ]

@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckKeyScreens
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 

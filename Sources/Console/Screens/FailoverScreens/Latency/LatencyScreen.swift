@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
@@ -58,7 +59,7 @@ struct LatencyScreen: Screen {
                 .neutral, "These figures were taken in slow motion. They show its delay, and not the cluster's speed.",
                 "These figures were taken in slow motion.", "Figures of slow motion")
         }
-        let trouble = presentTrouble
+        let trouble = clusterSentence
         guard trouble.tone != .bad || state.cursor != nil, let diagnosis = state.diagnosis else { return trouble }
         let text = LatencyText(diagnosis, latency, zone: timeZoneOffsetSeconds)
         let texts = text.measurement(isPast: state.cursor != nil)
@@ -70,7 +71,12 @@ struct LatencyScreen: Screen {
         }
         let failed = latency.sum(diagnosis.keys, diagnosis.now)?.failed ?? 0
         let facts = failed > 0 ? [[Span("\(Format.count(failed)) failed", .bad)]] : []
+        let isSlow = cluster.metricAlerts?.contains(where: \.rule.isAboutSpeed)
         guard diagnosis.isSlower else {
+            // It was slow before this console came, so there is nothing to compare with.
+            if isSlow == true, state.cursor == nil {
+                return Sentence(line: trouble.line, facts: facts, next: Sentence.Line(tone: .neutral, texts: texts))
+            }
             let traces = text.traces(in: judgedSeconds)
             let traced = traces.isEmpty ? nil : Sentence.Line(tone: .warning, texts: traces)
             let problem = trouble.tone == .warning ? trouble.line : nil
@@ -82,31 +88,10 @@ struct LatencyScreen: Screen {
         let note = (openCall(diagnosis) ?? clientFault)?.texts.last
         let noted = note.map { note in reasons.map { $0.isEmpty ? note : "\($0) \(note)" } } ?? []
         let next = Sentence.Line(tone: .neutral, texts: noted + reasons)
-        return Sentence(line: Sentence.Line(tone: .warning, texts: texts), facts: facts, next: next)
-    }
-
-    /// The cluster's sentence without the alerts that the present figures contradict. Alerts look back for minutes.
-    private var presentTrouble: Sentence {
-        guard world.alerts.contains(where: isOutdated) else { return clusterSentence }
-        var present = world
-        present.alerts.removeAll(where: isOutdated)
-        return LatencyScreen(state: state, world: present, others: others, console: console).clusterSentence
-    }
-
-    private func isOutdated(_ alert: Alert) -> Bool {
-        let figure: LatencySource
-        let limit: Int
-        switch alert.rule {
-        case .slowFsync: (figure, limit) = (.walFsync, LatencyHistory.fsyncLimitMicroseconds)
-        case .slowCommit: (figure, limit) = (.backendCommit, AlertRules.commitLimitMicroseconds)
-        case .slowPeers: (figure, limit) = (.peerRoundTrip, AlertRules.roundTripLimitMicroseconds)
-        default: return false
-        }
-        let member = cluster.members.first { $0.name == alert.subject }
-        let own = member.flatMap { latencySum(figure, of: $0.id, seconds: LatencyDiagnosis.nowSeconds) }
-        let row = state.diagnosis?.suspects.first { $0.kind == .network && $0.gap == nil }
-        let present = own?.quantile(0.99) ?? (figure == .peerRoundTrip && state.cursor == nil ? row?.now : nil)
-        return present.map { $0 <= limit } ?? false
+        // A change between two harmless levels is only a fact.
+        let isHarmful = (state.cursor == nil ? isSlow : nil) ?? (diagnosis.meanNow ?? 0 > Thresholds().callMicroseconds)
+        let line = Sentence.Line(tone: isHarmful ? .warning : .neutral, texts: texts)
+        return Sentence(line: line, facts: facts, next: next)
     }
 
     /// One program may hang while the calls of the others are answered.
@@ -139,7 +124,7 @@ struct LatencyScreen: Screen {
 
     /// A disk can be too slow without a slowdown: calls may not wait for it, or it may always have been so.
     private var slowDisk: Sentence.Line? {
-        let limit = LatencyHistory.fsyncLimitMicroseconds
+        let limit = Thresholds.goodFsyncMicroseconds
         let disks = cluster.members.filter(\.isUp).compactMap { member in
             latency.sum(latency.keys(.walFsync, nodes: [member.id]), judgedSeconds)?.histogram.mean
                 .map { (name: member.name, mean: $0) }
@@ -147,7 +132,7 @@ struct LatencyScreen: Screen {
         guard let worst = disks.max(by: { $0.mean < $1.mean }), worst.mean > limit else { return nil }
         let fact = "A log write of \(worst.name) takes \(LatencyText.time(worst.mean))"
         return Sentence.Line(
-            tone: .warning, texts: ["\(fact). It should take at most \(limit / 1_000) ms.", "\(fact)."])
+            tone: .neutral, texts: ["\(fact). etcd recommends at most \(limit / 1_000) ms.", "\(fact)."])
     }
 
     private var lastSlowdown: Sentence.Line? {

@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 
 /// The person's choices on the Latency screen, and the figures that follow from them.

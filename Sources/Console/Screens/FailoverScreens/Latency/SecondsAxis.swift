@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// How whole seconds fall on the columns of the chart. The heat map and all suspects share it.
 struct SecondsAxis: Hashable {

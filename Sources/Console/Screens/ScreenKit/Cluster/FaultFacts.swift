@@ -1,5 +1,6 @@
 import QuarterdeckLedger
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckWidgets
 
 // The effect of the active faults on the cluster, computed from their list. So it is shown before the nodes notice it.

@@ -1,14 +1,15 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckWidgets
 
 extension ClusterReader {
-    /// The worst first, with what the rules over the last minutes found.
+    /// The worst first.
     package var problems: [Problem] {
         guard hasClusterData || cluster.connection != .connected else { return [] }
         let present = cluster.problems(verdict, at: now).map(detailed)
-        guard case .connected = cluster.connection else { return present }
-        // Recordings of earlier versions have the certificates among their alerts only.
-        let slow = alerts.filter { !$0.rule.isSeenAtOnce && ($0.rule != .certificateExpires || cluster.checks == nil) }
+        guard case .connected = cluster.connection, cluster.metricAlerts == nil else { return present }
+        // Recordings of earlier versions have these among their alerts only.
+        let slow = alerts.filter { $0.rule.needsMetrics || $0.rule == .certificateExpires && cluster.checks == nil }
         return (present + slow.map(Problem.init)).sortedBySeverity
     }
 

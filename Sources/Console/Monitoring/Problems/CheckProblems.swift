@@ -1,3 +1,5 @@
+import QuarterdeckModel
+
 /// Turns failed checks into problems, unless a problem of a member or of the quorum already explains them.
 struct CheckProblems {
     let cluster: ClusterState
@@ -108,23 +110,6 @@ struct CheckProblems {
         case .clientCertificates, .peerCertificates:
             let remedy = "Issue it again from the peers' authority, with its address, serverAuth and clientAuth."
             return problem(.warning, "The next connection between the members may fail.", remedy: remedy)
-        }
-    }
-}
-
-extension Check.Topic {
-    var rule: Alert.Rule {
-        switch self {
-        case .clusters: .twoClusters
-        case .endpoints: .unknownEndpoint
-        case .revisions, .hashes, .users: .dataDiffer
-        case .connections, .login, .reads, .commits: .notServing
-        case .descriptors: .descriptors
-        case .answers: .answersLost
-        case .progress: .memberBehind
-        case .links: .linkDown
-        case .clientCertificates, .peerCertificates: .certificateExpires
-        case .restarts: .restarts
         }
     }
 }

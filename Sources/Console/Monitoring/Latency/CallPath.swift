@@ -1,3 +1,5 @@
+import QuarterdeckModel
+
 /// A model of the time that a call waits for: the figures of the members, and Raft's majority. It computes how much
 /// longer each suspect makes the calls. A follower that the majority does not need adds nothing.
 struct CallPath {

@@ -1,3 +1,5 @@
+import QuarterdeckModel
+
 /// A time in which calls took much longer than before. It is found in the mean of each second: a mean is exact in
 /// any buckets, and the means of the parts add up.
 package struct Slowdown: Hashable, Sendable {

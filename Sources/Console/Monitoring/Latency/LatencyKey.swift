@@ -1,3 +1,5 @@
+import QuarterdeckModel
+
 /// Names a series of the `LatencyHistory`.
 package struct LatencyKey: Hashable, Sendable {
     package enum What: Hashable, Sendable {
@@ -15,6 +17,8 @@ package struct LatencyKey: Hashable, Sendable {
         case scraped(LatencySource)
         /// The two calls of a `MemberTiming`, and the difference between them.
         case localCall, ownRead, confirmation
+        /// The observer's Status, and its call that goes through the log.
+        case status, ownWrite
     }
 
     package var what: What

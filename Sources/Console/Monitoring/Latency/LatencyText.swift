@@ -1,3 +1,5 @@
+import QuarterdeckModel
+
 /// The sentences of a `LatencyDiagnosis`. Each list has the same text from its longest form to its shortest.
 package struct LatencyText {
     private let diagnosis: LatencyDiagnosis

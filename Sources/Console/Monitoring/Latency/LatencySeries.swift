@@ -1,4 +1,5 @@
 import Algorithms
+import QuarterdeckModel
 
 /// A figure over time: every second of the last eight minutes, and every five seconds of the last hour. Seconds without
 /// data have no slot.
@@ -41,6 +42,11 @@ package struct LatencySeries: Hashable, Sendable {
         var wide = slot
         wide.second -= slot.second % Self.coarseStep
         Self.add(wide, to: &coarse, keep: Self.coarseSeconds)
+    }
+
+    mutating func forget(before second: Int64) {
+        fine.removeAll { $0.second < second }
+        coarse.removeAll { $0.second < second }
     }
 
     private static func add(_ slot: Slot, to slots: inout [Slot], keep: Int64) {

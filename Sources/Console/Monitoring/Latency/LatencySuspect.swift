@@ -1,3 +1,5 @@
+import QuarterdeckModel
+
 /// A part of the calls' way, with its figure before and now.
 package struct LatencySuspect: Hashable, Sendable {
     package enum Kind: String, CaseIterable, Sendable {

@@ -1,9 +1,11 @@
+import QuarterdeckModel
+
 /// Decides when a check that looks only once has seen enough.
 package struct OneTimeCheck: Sendable {
     /// The time after which a check gives up, and reports the claims that are still open.
     package static let limitMilliseconds: Int64 = 20_000
     /// An election takes a second or two. A problem that may be a part of one must last that long.
-    private static let flickerMilliseconds: Int64 = 2_000
+    static let flickerMilliseconds: Int64 = 2_000
 
     private var firstSeen: [Problem.Kind: Moment] = [:]
 

@@ -1,9 +1,13 @@
+import QuarterdeckModel
+
 extension ClusterState {
     /// The problems of the cluster now, the worst first. Pages, alerts, the exporter and the commands all show this list.
     /// - Parameter faults: those that this console has switched on.
     package func problems(at now: Moment, faults: [Fault] = []) -> [Problem] { problems(verdict(at: now, faults: faults), at: now) }
 
     package func problems(_ verdict: ClusterVerdict, at now: Moment) -> [Problem] { Inspection(cluster: self, verdict: verdict, now: now).problems }
+
+    package func health(at now: Moment) -> Health { Health(self, verdict(at: now), at: now) }
 
     /// Entries that a member has still to apply. nil: not reported. Recordings of earlier versions have only the indices.
     package func lag(of member: MemberState) -> UInt64? {
@@ -14,7 +18,7 @@ extension ClusterState {
             lag = commit > applied ? commit - applied : 0
         }
         // The leader commits its entries a moment before it applies them.
-        return member.role == .leader && lag ?? .max <= Inspection.noticeableEntries ? 0 : lag
+        return member.role == .leader && lag ?? .max <= Thresholds.noticeableEntries ? 0 : lag
     }
 
     /// How much of the leader's log a member has applied. nil: not reported.
@@ -24,21 +28,9 @@ extension ClusterState {
     }
 }
 
-extension ClusterState {
-    /// The only "member" is a gRPC proxy.
-    package var isBehindProxy: Bool { members.first?.refusal == MemberState.proxyRefusal }
-}
-
-extension MemberState {
-    /// The `refusal` of a gRPC proxy, which answers for the members behind it.
-    package static let proxyRefusal = "a gRPC proxy hides the members"
-
-    /// The size that its quota limits.
-    package var limitedBytes: Int64? { isQuotaOnUsedBytes == true ? dbSizeInUseBytes ?? dbSizeBytes : dbSizeBytes }
-
-    package var quotaPercent: Int64? {
-        guard let size = limitedBytes, let quota = quotaBytes, quota > 0 else { return nil }
-        return size * 100 / quota
+extension Health {
+    package init(_ cluster: ClusterState, _ verdict: ClusterVerdict, at now: Moment) {
+        self.init(cluster, verdict, problems: cluster.problems(verdict, at: now), at: now)
     }
 }
 
@@ -48,19 +40,6 @@ private struct Inspection {
     let verdict: ClusterVerdict
     let now: Moment
 
-    /// From this share of the quota on there is something to do before writes are refused.
-    private static let fullPercent: Int64 = 80
-    /// etcd's own rule is critical from here on.
-    private static let nearlyFullPercent: Int64 = 95
-    /// A member that is further behind than this is worth a line.
-    fileprivate static let noticeableEntries: UInt64 = 100
-    /// etcd keeps this many entries for members that are behind. After that it has to send a snapshot.
-    private static let keptEntries: UInt64 = 5_000
-    /// etcd itself complains about more than a second between two members.
-    private static let clockLimitMilliseconds: Int64 = 1_000
-    /// Longer than the usual retention of automatic compaction.
-    private static let compactionMilliseconds: Int64 = 12 * 3_600_000
-    private static let manyRevisions: Int64 = 10_000
     /// Releases of etcd that can damage data, and when. (etcd's issues 13766 and 14685, and the announcement of 3.5.6)
     private static let badReleases: [(range: ClosedRange<Release>, damage: String)] = [
         (Release("3.5.0")...Release("3.5.2"), "can corrupt data when a member is killed under load"),
@@ -81,6 +60,7 @@ private struct Inspection {
         if quorum?.kind != .noQuorum { list += verdict.members.compactMap(awayProblem) }
         list += [unseen].compactMap(\.self) + verdict.members.compactMap(unreachable) + cluster.members.compactMap(joining)
         if !cluster.alarms.contains(where: { $0.kind == "NOSPACE" }) { list += [size].compactMap(\.self) }
+        list += (cluster.metricAlerts ?? []).map(Problem.init)
         list += cluster.members.compactMap(lag) + [releases, versions, clocks, history, rights].compactMap(\.self)
         let failed = CheckProblems(cluster: cluster, verdict: verdict, others: list, now: now).problems
         list.removeAll { problem in failed.contains { $0.kind == problem.kind } }
@@ -228,18 +208,18 @@ private struct Inspection {
     private var size: Problem? {
         // The size of a member that is away may be from before a compaction.
         let fullest = cluster.members.filter { $0.isUp && $0.quotaPercent != nil }.max { $0.quotaPercent! < $1.quotaPercent! }
-        guard let member = fullest, let share = member.quotaPercent, share >= Inspection.fullPercent, let quota = member.quotaBytes else { return nil }
+        guard let member = fullest, let share = member.quotaPercent, share >= Thresholds.fullPercent, let quota = member.quotaBytes else { return nil }
         return Problem(
-            .nearlyFull(member.id), share > Inspection.nearlyFullPercent ? .critical : .warning, subject: member.name,
+            .nearlyFull(member.id), share > Thresholds.nearlyFullPercent ? .critical : .warning, subject: member.name,
             cause: "\(member.name)'s database fills \(share)% of its quota of \(Format.bytes(Int(quota))). At 100% writes are refused.",
             remedy: "Compact and defragment, or raise --quota-backend-bytes.")
     }
 
     private func lag(_ member: MemberState) -> Problem? {
-        guard verdict[member.id]?.works == true, member.isUp, member.role != .learner, let behind = cluster.lag(of: member), behind > Inspection.noticeableEntries else {
+        guard verdict[member.id]?.works == true, member.isUp, member.role != .learner, let behind = cluster.lag(of: member), behind > Thresholds.noticeableEntries else {
             return nil
         }
-        let isFar = behind > Inspection.keptEntries
+        let isFar = behind > Thresholds.keptEntries
         return Problem(
             .behind(member.id), isFar ? .warning : .note, subject: member.name,
             cause: "\(member.name) is \(Format.count(behind)) entries behind" + (isFar ? ": its disk, its link or its start is slow." : "."),
@@ -272,7 +252,7 @@ private struct Inspection {
         let clocks = cluster.members.filter { $0.clock != nil }.sorted { $0.clock!.milliseconds < $1.clock!.milliseconds }
         guard let first = clocks.first, let last = clocks.last, let low = first.clock, let high = last.clock else { return nil }
         // Certain only beyond what both may be wrong by.
-        guard high.milliseconds - low.milliseconds - high.toleranceMilliseconds - low.toleranceMilliseconds > Inspection.clockLimitMilliseconds else { return nil }
+        guard high.milliseconds - low.milliseconds - high.toleranceMilliseconds - low.toleranceMilliseconds > Thresholds.clockLimitMilliseconds else { return nil }
         let apart = Format.span(milliseconds: high.milliseconds - low.milliseconds)
         // The odd one is farther from the middle.
         let middle = clocks[(clocks.count - 1) / 2].clock?.milliseconds ?? 0, isBehind = middle - low.milliseconds > high.milliseconds - middle
@@ -284,12 +264,12 @@ private struct Inspection {
 
     /// etcd does not report whether automatic compaction is on. Only its absence shows, after some time.
     private var history: Problem? {
-        guard cluster.kind == .attached, let compacted = cluster.compactRevision, compacted <= 0, let revision = cluster.revision, revision.rawValue >= Inspection.manyRevisions
+        guard cluster.kind == .attached, let compacted = cluster.compactRevision, compacted <= 0, let revision = cluster.revision, revision.rawValue >= Thresholds.manyRevisions
         else {
             return nil
         }
         let oldest = cluster.members.compactMap(\.startedAt).min()
-        guard let oldest, now - oldest >= Inspection.compactionMilliseconds else { return nil }
+        guard let oldest, now - oldest >= Thresholds.compactionMilliseconds else { return nil }
         return Problem(
             .neverCompacted, .warning,
             cause: "The history has never been compacted: \(Format.count(revision)) revisions in \(age(oldest)) at least. The database grows until its quota is used up.",

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckLedger
+import QuarterdeckModel
 
 /// The latencies of the last hour: of the programs' calls, of the observer's own, and of the members' work. It takes
 /// the same events from a session and from a recording. All lists are bounded.
@@ -33,8 +34,6 @@ package struct LatencyHistory: Hashable, Sendable {
 
     package static let workloadName = "workload"
     package static let countSeconds: Int64 = 600
-    /// The usual limit in alerts for etcd, for the 99th percentile of the log's fsync.
-    package static let fsyncLimitMicroseconds = 10_000
     /// Further programs count only in the totals, until one of these has been idle for `idleSeconds`.
     package static let programLimit = 32
     private static let idleSeconds: Int64 = 60
@@ -275,7 +274,12 @@ package struct LatencyHistory: Hashable, Sendable {
         add(slot, LatencyKey(.program(program, kind), node: node))
     }
 
-    private mutating func record(_ microseconds: Int, _ key: LatencyKey, _ second: Int64) {
+    /// Drops the series' slots before this second.
+    mutating func forget(before second: Int64) {
+        for key in series.keys { series[key]?.forget(before: second) }
+    }
+
+    mutating func record(_ microseconds: Int, _ key: LatencyKey, _ second: Int64) {
         var histogram = LatencyHistogram()
         histogram.record(microseconds: microseconds)
         add(Slot(second: second, histogram: histogram, maximum: microseconds), key)
@@ -388,9 +392,4 @@ package struct LatencyHistory: Hashable, Sendable {
         let seconds = Int(end - start)
         return (slots.reduce(0) { $0 + figure($1) } + seconds / 2) / seconds
     }
-}
-
-extension Moment {
-    /// Since 1970.
-    package var second: Int64 { milliseconds / 1_000 }
 }

@@ -1,3 +1,5 @@
+import QuarterdeckModel
+
 /// The last seconds, in which no call of a scope was measured. A call counts when it ends, so one that hangs is in no
 /// histogram.
 package struct Standstill: Hashable, Sendable {

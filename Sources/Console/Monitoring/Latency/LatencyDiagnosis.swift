@@ -1,3 +1,5 @@
+import QuarterdeckModel
+
 /// Compares the calls of a scope with those before, and divides the added time among the suspects. A pure function of
 /// the history, so that a session and its replay agree.
 package struct LatencyDiagnosis: Hashable, Sendable {
@@ -110,7 +112,9 @@ package struct LatencyDiagnosis: Hashable, Sendable {
                 .filter { $0.added <= worst.added * 2 }
             return worst.causes.isEmpty ? alike.max { rank($0) < rank($1) } ?? worst : worst
         }
-        let current = all.first { $0.meanNow != nil || $0.silence?.seconds.count ?? .max < Int(nowSeconds) }
+        let isStorePart = { (one: LatencyDiagnosis) in one.source == .store && one.scope.subject != .ownReads }
+        let wholeFirst = all.filter { !isStorePart($0) } + all.filter(isStorePart)
+        let current = wholeFirst.first { $0.meanNow != nil || $0.silence?.seconds.count ?? .max < Int(nowSeconds) }
         if let first = current ?? all.first { return first }
         return judge(cluster.kind == .attached && history.source != .ledger ? .members(.walFsync) : .calls(.put))
     }

@@ -1,0 +1,130 @@
+import QuarterdeckModel
+
+/// The recent metrics of a cluster, for its `Assessment`. A value without clock or I/O. All lists are bounded by time.
+package struct ClusterHistory: Sendable {
+    /// The growth of a member's counters between two readings of `/metrics`.
+    struct Counts: Sendable {
+        var member: MemberID
+        var at: Moment
+        var spanMilliseconds: Int64
+        var failedProposals: Int
+        var activity: MemberActivity
+    }
+
+    private static let latencyMilliseconds: Int64 = 120_000
+    private static let sizeMilliseconds = (interval: Int64(60_000), kept: Int64(20 * 60_000))
+    /// An election follows its cause within this time, and the members' metrics report it.
+    private static let consequenceMilliseconds: Int64 = 15_000
+
+    private(set) var cluster: ClusterState
+    private(set) var latency = LatencyHistory()
+    private(set) var counts: [Counts] = []
+    private(set) var sizes: [(at: Moment, bytes: [MemberID: Int64])] = []
+    /// The faults of a playground that are on.
+    private(set) var faults: [Fault] = []
+    /// The changes of the leader that the user has not caused: as seen here, and as the members count them.
+    private(set) var elections: [(at: Moment, terms: Int)] = []
+    private(set) var reportedElections: [(at: Moment, member: MemberID, count: Int)] = []
+    /// The last time at which the cluster was seen without a leader, or with a new one.
+    private(set) var leaderlessAt: Moment?
+    private var term: Term?
+    /// The last action of the user that may have caused an election.
+    private var actedAt: Moment?
+
+    package init(_ cluster: ClusterState) { self.cluster = cluster }
+
+    package mutating func receive(_ event: DataEvent, at now: Moment) {
+        switch event {
+        case .cluster(let state): take(state, at: now)
+        case .metrics(let samples): for sample in samples { take(sample, at: now) }
+        case .faults(let active):
+            // The end of a fault may cause an election too.
+            if isUserAtWork(at: now) { actedAt = now }
+            faults = active.map(\.fault)
+        case .events(let events): if events.contains(where: \.isUserAction) { actedAt = now }
+        case .members(.deployment(_?)): actedAt = now
+        default: break
+        }
+        latency.hear(event, cluster: cluster, at: now)
+    }
+
+    /// Takes the duration of one of the observer's probes.
+    package mutating func record(_ probe: LatencyKey.What, of member: MemberID, microseconds: Int, at now: Moment) {
+        latency.record(microseconds.clamped(to: Bounds.count), LatencyKey(probe, node: member), now.second)
+    }
+
+    /// Slow motion has stretched all durations, and its elections are the user's.
+    package mutating func slowMotionEnded(at now: Moment) {
+        latency.forget(before: .max)
+        (counts, elections, reportedElections, actedAt, leaderlessAt) = ([], [], [], now, now)
+    }
+
+    /// The member's recent fsyncs. An idle etcd writes rarely, so its time is longer than that of our own nodes.
+    package func fsyncs(of member: MemberID, at now: Moment) -> LatencyHistogram? {
+        let keys = latency.keys(.walFsync, nodes: [member])
+        let seconds = keys[0].what == .scraped(.walFsync) ? Self.latencyMilliseconds / 1_000 : 10
+        let end = latency.series[keys[0]]?.fine.last?.second ?? now.second
+        return latency.sum(keys, end - seconds..<end + 1)?.histogram
+    }
+
+    private mutating func take(_ state: ClusterState, at now: Moment) {
+        if state.historyNumber != cluster.historyNumber {
+            let active = faults
+            self = ClusterHistory(state)
+            faults = active
+        }
+        cluster = state
+        if let new = state.leader?.term {
+            if let old = term, new > old {
+                leaderlessAt = now
+                if !isUserAtWork(at: now) { elections.append((now, Int(min(1_000, new.rawValue - old.rawValue)))) }
+            }
+            term = max(new, term ?? new)
+        } else if term != nil, state.members.contains(where: { $0.hearsLeader == false }) {
+            leaderlessAt = now
+        }
+        forgetOld(at: now)
+    }
+
+    private mutating func take(_ sample: MetricsSample, at now: Moment) {
+        counts.append(
+            Counts(
+                member: sample.node, at: now, spanMilliseconds: sample.spanMilliseconds,
+                failedProposals: sample.proposalsFailed, activity: sample.activity ?? MemberActivity()))
+        guard sample.leaderChanges > 0, !isUserAtWork(at: now) else { return }
+        reportedElections.append((now, sample.node, sample.leaderChanges))
+    }
+
+    /// Also drops what seems to be in the future, after the clock was set back.
+    private mutating func forgetOld(at now: Moment) {
+        func isOld(_ at: Moment, _ limit: Int64) -> Bool { !(0..<limit).contains(now - at) }
+        counts.removeAll { isOld($0.at, 60_000) }
+        elections.removeAll { isOld($0.at, Thresholds.leaderChanges.milliseconds) }
+        reportedElections.removeAll { isOld($0.at, Thresholds.leaderChanges.milliseconds) }
+        leaderlessAt = leaderlessAt.map { min($0, now) }
+        guard sizes.last.map({ isOld($0.at, Self.sizeMilliseconds.interval) }) ?? true else { return }
+        sizes.removeAll { isOld($0.at, Self.sizeMilliseconds.kept) }
+        sizes.append((now, cluster.members.reduce(into: [:]) { $0[$1.id] = $1.limitedBytes }))
+        latency.forget(before: now.second - Self.latencyMilliseconds / 1_000)
+    }
+
+    /// Whether the user has caused the elections of this moment. Those that a slow disk or link causes are a finding.
+    private func isUserAtWork(at now: Moment) -> Bool {
+        let isSplit = faults.contains { fault in
+            switch fault {
+            case .cut, .isolate, .partition, .pause, .kill, .stop, .tornTail: true
+            case .wire, .disk, .clock, .client, .data: false
+            }
+        }
+        return isSplit || actedAt.map { now - $0 < Self.consequenceMilliseconds } ?? false
+    }
+}
+
+extension ClusterEvent {
+    fileprivate var isUserAction: Bool {
+        switch kind {
+        case .memberDown(_, _, byYou: true, _), .paused, .resumed, .isolated, .rejoined, .transferRequested: true
+        default: false
+        }
+    }
+}

@@ -1,0 +1,118 @@
+import QuarterdeckModel
+
+/// Judges counters and sizes: refused calls, failed proposals, leader changes, and the growth of the database.
+struct CountRules {
+    private static let recentMilliseconds: Int64 = 6_000
+    /// The file grows in steps, so a shorter time shows no rate.
+    private static let shortestGrowthMilliseconds: Int64 = 10 * 60_000
+
+    let history: ClusterHistory
+    let now: Moment
+
+    private var members: [MemberState] { history.cluster.members }
+
+    private func recent(of member: MemberState) -> [ClusterHistory.Counts] {
+        history.counts.filter { $0.member == member.id && now - $0.at < Self.recentMilliseconds }
+    }
+
+    private static func rate(_ rows: [ClusterHistory.Counts], _ value: (ClusterHistory.Counts) -> Int) -> Double {
+        let milliseconds = rows.reduce(0) { $0 + $1.spanMilliseconds }
+        return rows.reduce(0) { $0 + Double(value($1)) } * 1_000 / Double(max(1, milliseconds))
+    }
+
+    /// A second, for all members together.
+    func rate(of metric: MemberActivity.Figure) -> Int {
+        Bounds.count(members.reduce(0) { $0 + Self.rate(recent(of: $1)) { $0.activity[metric] } })
+    }
+
+    // MARK: Refused calls
+
+    private var mostlyRefused: (noun: String, metric: MemberActivity.Figure, refused: Int, all: Int)? {
+        // The alarm is the problem then.
+        guard history.cluster.alarms.isEmpty else { return nil }
+        let kinds: [(String, MemberActivity.Figure, MemberActivity.Figure, Int)] = [
+            ("writes", .refusedWrites, .servedWrites, Thresholds.refusalsPerSecond.writes),
+            ("reads", .refusedReads, .servedReads, Thresholds.refusalsPerSecond.reads),
+            ("logins", .refusedLogins, .servedLogins, 2 * Thresholds.refusalsPerSecond.writes),
+        ]
+        for (noun, metric, other, least) in kinds {
+            let (refused, served) = (rate(of: metric), rate(of: other))
+            if refused >= least, refused > served { return (noun, metric, refused, refused + served) }
+        }
+        return nil
+    }
+
+    var hasNewRefusals: Bool { mostlyRefused != nil }
+
+    /// Expired tokens cause a burst of refusals, so they must last for several samples.
+    var refusals: [Alert] {
+        guard let (noun, metric, refused, all) = mostlyRefused else { return [] }
+        let seconds = members.flatMap(recent).filter { $0.activity[metric] > 0 }.map(\.at.second)
+        guard Set(seconds).count >= 3 else { return [] }
+        let share = "\(Format.count(refused)) of \(Format.count(all)) a second"
+        return [
+            Alert(
+                .refusedCalls, .warning, since: now, reason: "The members refuse most \(noun) of clients (\(share)).",
+                remedy: "Check the clients' logins and roles, and the size and rate of their requests.")
+        ]
+    }
+
+    // MARK: Consensus
+
+    var leaderChanges: [Alert] {
+        guard let first = history.elections.first else { return [] }
+        // A poll may miss an election. A member also counts a leader that it has lost and found again.
+        let reported = Dictionary(history.reportedElections.map { ($0.member, $0.count) }, uniquingKeysWith: +)
+        let terms = history.elections.reduce(0) { $0 + $1.terms }
+        let count = max(history.elections.count, min(terms, reported.values.max() ?? 0))
+        guard count >= Thresholds.leaderChanges.count else { return [] }
+        return [
+            Alert(
+                .leaderChanges, .warning, since: first.at,
+                reason: "\(count) leader changes within \(Format.age(milliseconds: now - first.at)).",
+                remedy: "Look at the disks, the load and the network of the members.")
+        ]
+    }
+
+    /// Both now and over the last minute, since one election fails many at once.
+    var failedProposals: [Alert] {
+        members.compactMap { member in
+            let all = history.counts.filter { $0.member == member.id }
+            let rate = min(Self.rate(all, \.failedProposals), Self.rate(recent(of: member), \.failedProposals))
+            guard rate > Double(Thresholds.failedProposalsPerSecond) else { return nil }
+            return Alert(
+                .failedProposals, .warning, subject: member.name, since: now,
+                reason: "\(member.name) fails \(Bounds.count(rate)) proposals a second.",
+                remedy: "Look for elections and for a lost quorum: both make proposals fail.")
+        }
+    }
+
+    // MARK: Sizes
+
+    var sizes: [Alert] { members.compactMap { growth(of: $0) ?? fragmentation(of: $0) } }
+
+    private func fragmentation(of member: MemberState) -> Alert? {
+        guard let size = member.dbSizeBytes, let used = member.dbSizeInUseBytes,
+            used > Thresholds.smallDatabaseBytes, used * 2 < size
+        else { return nil }
+        let (file, data) = (Format.bytes(Int(size)), Format.bytes(Int(used)))
+        return Alert(
+            .fragmentedDatabase, .warning, subject: member.name, since: now,
+            reason: "\(member.name)'s database takes \(file) of disk for \(data) of data.",
+            remedy: "Defragment one member after the other.")
+    }
+
+    private func growth(of member: MemberState) -> Alert? {
+        guard let size = member.limitedBytes, let quota = member.quotaBytes, size < quota,
+            let past = history.sizes.first(where: { $0.bytes[member.id] != nil }), let before = past.bytes[member.id],
+            now - past.at >= Self.shortestGrowthMilliseconds, size > before
+        else { return nil }
+        let left = Double(quota - size) / Double(size - before) * Double(now - past.at)
+        guard left < Double(Thresholds.growthMilliseconds) else { return nil }
+        let fact = "grew by \(Format.bytes(Int(size - before))) in \(Format.age(milliseconds: now - past.at))"
+        return Alert(
+            .databaseGrows, .warning, subject: member.name, since: past.at,
+            reason: "\(member.name)'s database \(fact): its quota is used up in \(Format.age(milliseconds: Int64(left))).",
+            remedy: "Find out who writes so much (view 2, Keys), and compact.")
+    }
+}

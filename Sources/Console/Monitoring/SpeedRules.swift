@@ -1,0 +1,219 @@
+import QuarterdeckModel
+
+/// Judges speed by levels alone, because an operator attaches after the trouble has begun.
+///
+/// The level of a metric is the median of its last samples. So one slow second is not a problem, and a problem ends a
+/// few seconds after its cause.
+struct SpeedRules {
+    private typealias Slot = LatencySeries.Slot
+
+    private static let sampleCounts = 3...5
+    /// Longer than three calls at the usual timeout.
+    private static let maxAgeSeconds: Int64 = 20
+    /// The calls that have waited for an election end within this time after it.
+    private static let electionSeconds: Int64 = 2
+
+    /// The newest sample of a metric is above its threshold.
+    private(set) var isSuspicious = false
+    /// Such a metric has too few samples yet.
+    private(set) var isUndecided = false
+    private let history: ClusterHistory
+    private let thresholds: Thresholds
+    private let now: Moment
+    private let members: [MemberState]
+    /// A problem ends only well below its threshold, so that it does not flap.
+    private let percent: Int
+
+    init(_ history: ClusterHistory, _ thresholds: Thresholds, at now: Moment) {
+        (self.history, self.thresholds, self.now) = (history, thresholds, now)
+        members = history.cluster.members.filter { $0.health == .up }
+        percent = history.cluster.metricAlerts?.contains(where: \.rule.isAboutSpeed) == true ? 80 : 100
+    }
+
+    /// One for each cause. Each begins with the time of whole calls, if those are slow.
+    mutating func alerts() -> [Alert] {
+        let calls = slowCalls()
+        let disks = members.compactMap { slowDisk(of: $0) }
+        // etcd's Status and its reads wait for a slow disk too.
+        var causes = disks.isEmpty ? slowMembers() : disks
+        if causes.isEmpty { causes = slowNetwork() }
+        if causes.isEmpty, calls != nil { causes = [otherCause] }
+        let load = calls == nil ? nil : heavyLoad
+        return causes.map { cause in
+            var alert = cause
+            let text = calls.map { "\($0): \(cause.reason)" } ?? cause.reason
+            let beside = cause.rule == .slowCalls ? nil : load.map { ", and \($0)" }
+            alert.reason = (text.hasPrefix("the ") ? "T" + text.dropFirst() : text) + (beside ?? "") + "."
+            return alert
+        }
+    }
+
+    // MARK: Levels
+
+    /// - Parameter spansElections: an election does not change this metric.
+    private func slots(_ keys: [LatencyKey], spansElections: Bool = false) -> [Slot] {
+        let start = spansElections ? nil : history.leaderlessAt.map { $0.second + Self.electionSeconds }
+        let all = history.latency.slots(keys, now.second - Self.maxAgeSeconds..<now.second + 1)
+        return all.filter { $0.histogram.total > 0 && $0.second - $0.span >= start ?? .min }
+            .suffix(Self.sampleCounts.upperBound)
+    }
+
+    /// nil: it is below the threshold, or not known.
+    private mutating func level(of slots: [Slot], above threshold: Int, _ value: (Slot) -> Int?) -> Int? {
+        let (values, threshold) = (slots.compactMap(value), threshold * percent / 100)
+        // A metric whose calls have ended must not stay slow.
+        guard let last = slots.last, let newest = values.last,
+            now.second - last.second <= 5 + Int64(newest / 1_000_000)
+        else { return nil }
+        let isEnough = values.count >= Self.sampleCounts.lowerBound
+        if newest > threshold { (isSuspicious, isUndecided) = (true, isUndecided || !isEnough) }
+        guard values.count(where: { $0 > threshold }) >= Self.sampleCounts.lowerBound else { return nil }
+        return values.filter { $0 > threshold }.median
+    }
+
+    private func slots(_ what: LatencyKey.What, of member: MemberState) -> [Slot] {
+        slots([LatencyKey(what, node: member.id)])
+    }
+
+    private func responseTime(of member: MemberState) -> Int? {
+        slots(.status, of: member).compactMap(\.histogram.mean).median
+    }
+
+    /// About the round trip from here to the nearest member.
+    private var distance: Int { members.flatMap { slots(.status, of: $0) }.compactMap(\.histogram.mean).min() ?? 0 }
+
+    private static func text(_ microseconds: Int) -> String { LatencyText.time(microseconds) }
+
+    private func alert(_ rule: Alert.Rule, of member: String?, _ fact: String, _ remedy: String) -> Alert {
+        Alert(rule, .warning, subject: member, since: now, reason: fact, remedy: remedy)
+    }
+
+    // MARK: Whole calls
+
+    /// The clients' own times come first. etcd before 3.7 does not report them by default.
+    private mutating func slowCalls() -> String? {
+        let (limit, distance) = (thresholds.callMicroseconds, distance)
+        let probes = slots(members.map { LatencyKey(.ownWrite, node: $0.id) })
+        // On an idle cluster, only further probes can show a slow disk.
+        _ = level(of: probes, above: distance + min(limit, thresholds.diskMicroseconds), \.histogram.mean)
+        let probe = level(of: probes, above: distance + limit, \.histogram.mean)
+        let (writes, reads) = (slowest([.put, .txn, .del]), slowest([.get]))
+        // Many quick reads must not hide a few large ones.
+        let lists = members.compactMap { level(of: slots(.reading, of: $0), above: limit) { $0.histogram.estimate(0.9) } }
+        return writes.map { "Writes take \(Self.text($0))" } ?? probe.map { "A test write takes \(Self.text($0))" }
+            ?? reads.map { "Reads take \(Self.text($0))" } ?? lists.max().map { "Some reads take \(Self.text($0))" }
+    }
+
+    private mutating func slowest(_ kinds: [CallKind]) -> Int? {
+        guard let source = history.latency.source, source != .store else { return nil }
+        return members.compactMap { member in
+            let keys = kinds.map { LatencyKey(.calls($0, source), node: member.id) }
+            return level(of: slots(keys), above: thresholds.callMicroseconds, \.histogram.mean)
+        }.max()
+    }
+
+    // MARK: Causes
+
+    private mutating func slowDisk(of member: MemberState) -> Alert? {
+        let (name, stall) = (member.name, Thresholds.fsyncStallMicroseconds)
+        let fsyncs = slots(history.latency.keys(.walFsync, nodes: [member.id]), spansElections: true)
+        let usual = level(of: fsyncs, above: thresholds.diskMicroseconds, \.histogram.mean)
+        if let time = usual ?? stalls(.walFsync, of: member, above: stall.warning) {
+            let fact = usual == nil ? "stalls (fsync over \(Self.text(time)))" : "is slow (fsync \(Self.text(time)))"
+            var found = alert(.slowFsync, of: name, "\(name)'s disk \(fact)", "Give etcd a fast disk of its own.")
+            if time > stall.critical { found.severity = .critical }
+            return found
+        }
+        return stalls(.backendCommit, of: member, above: Thresholds.commitStallMicroseconds).map {
+            alert(
+                .slowCommit, of: name, "\(name)'s database is slow (commits over \(Self.text($0)))",
+                "Look at its disk, and at how much is written at once.")
+        }
+    }
+
+    /// etcd's rule for the 99th percentile, over a minute. It needs several stalls, and a recent one.
+    /// - Returns: a lower bound of the longest.
+    private func stalls(_ metric: LatencySource, of member: MemberState, above threshold: Int) -> Int? {
+        let keys = history.latency.keys(metric, nodes: [member.id])
+        let threshold = max(threshold, thresholds.diskMicroseconds)
+        func tail(seconds: Int64) -> (count: Int, total: Int, longest: Int?) {
+            let sum = history.latency.sum(keys, now.second - seconds..<now.second + 1)?.histogram
+            let buckets = sum?.buckets.filter { $0.lower >= threshold && $0.count > 0 } ?? []
+            return (buckets.reduce(0) { $0 + $1.count }, sum?.total ?? 0, buckets.last?.lower)
+        }
+        guard tail(seconds: 12).count > 0 else { return nil }
+        let (count, total, longest) = tail(seconds: 60)
+        return count >= Self.sampleCounts.lowerBound && 100 * count >= total ? longest : nil
+    }
+
+    /// A long way from here to all members is not the cluster's problem, until calls nearly time out.
+    private mutating func slowMembers() -> [Alert] {
+        let call = thresholds.callMicroseconds
+        let limit = min(10 * call, (members.compactMap(responseTime).min() ?? 0) + 2 * call)
+        guard !isOneProcess else { return [] }
+        return members.compactMap { member in
+            level(of: slots(.status, of: member), above: limit, \.histogram.mean).map {
+                alert(
+                    .slowMember, of: member.name, "\(member.name) responds slowly (Status takes \(Self.text($0)))",
+                    "Look at its processor and memory, and at the network between here and it.")
+            }
+        }
+    }
+
+    /// Our leader reports its heartbeats. On etcd, a linearizable read at the leader takes one round trip.
+    private mutating func slowNetwork() -> [Alert] {
+        let hasFault = history.faults.contains { if case .wire = $0 { true } else { false } }
+        guard let leader = history.cluster.leader, members.count > 1, !isOneProcess || hasFault else { return [] }
+        let (limit, remedy) = (thresholds.networkMicroseconds, "Look at the network between the members.")
+        let followers = members.filter { $0.id != leader.id }
+        // A slow link delays every message, and a busy member only some.
+        func trip(_ what: LatencyKey.What, _ member: MemberState, rules: inout SpeedRules) -> Int? {
+            rules.level(of: rules.slots(what, of: member), above: limit) { $0.histogram.total > 2 ? $0.floor : $0.histogram.mean }
+        }
+        let links = followers.compactMap { member in trip(.trip, member, rules: &self).map { (member.name, $0) } }
+        if let time = links.count == followers.count ? links.map(\.1).min() : trip(.confirmation, leader, rules: &self) {
+            let fact = "the network between the members is slow (round trip \(Self.text(time)))"
+            return [alert(.slowPeers, of: leader.name, fact, remedy)]
+        }
+        let reported = links.isEmpty && !history.cluster.isPushed ? followers.compactMap { slowReads(at: $0) } : links
+        return reported.map { alert(.slowPeers, of: $0, "\($0)'s link is slow (round trip \(Self.text($1)))", remedy) }
+    }
+
+    /// A follower's linearizable read needs a round trip to the leader.
+    private mutating func slowReads(at member: MemberState) -> (String, Int)? {
+        level(of: slots(.confirmation, of: member), above: thresholds.networkMicroseconds, \.histogram.mean)
+            .map { (member.name, $0) }
+    }
+
+    /// Such nodes have no network between them.
+    private var isOneProcess: Bool { history.cluster.kind == .playground && history.cluster.engine == nil }
+
+    private var otherCause: Alert {
+        if let load = heavyLoad {
+            return alert(.slowCalls, of: nil, load, "Page large lists, and write less at once.")
+        }
+        guard isOneProcess, history.faults.isEmpty else {
+            let remedy = "Look at the members' processors, and at the parts of a call in Latency."
+            return alert(.slowCalls, of: nil, "the metrics show no cause", remedy)
+        }
+        return alert(.slowCalls, of: nil, "this machine is busy", "Stop other work on it, or lower the load.")
+    }
+
+    /// The heaviest client where the client statistics know it, or else the traffic of all.
+    private var heavyLoad: String? {
+        let (latency, recent) = (history.latency, now.second - 10..<now.second)
+        var loads: [(text: String, bytes: Int)] = []
+        for program in latency.programs.keys.sorted() {
+            for (verb, kinds) in [("reads", [CallKind.get]), ("writes", [.put, .txn])] {
+                let keys = kinds.flatMap { kind in members.map { LatencyKey(.program(program, kind), node: $0.id) } }
+                loads.append(("\(program) \(verb)", latency.rate(keys, recent, of: \.bytes) ?? 0))
+            }
+        }
+        if loads.allSatisfy({ $0.bytes < Thresholds.heavyBytesPerSecond }) {
+            let counts = CountRules(history: history, now: now)
+            loads = [("clients read", counts.rate(of: .sentBytes)), ("clients write", counts.rate(of: .receivedBytes))]
+        }
+        let heaviest = loads.filter { $0.bytes >= Thresholds.heavyBytesPerSecond }.max { $0.bytes < $1.bytes }
+        return heaviest.map { "\($0.text) \(Format.bytes($0.bytes)) a second" }
+    }
+}
