@@ -35,4 +35,22 @@ import Testing
         }
         #expect(sample.calls == nil && sample.storeWork?.mapValues(\.total) == ["txn": 10, "get": 10])
     }
+
+    private func requests(_ type: String, success: Bool = true, count: Int) -> String {
+        histogram("etcd_server_request_duration_seconds", "success=\"\(success)\",type=\"\(type)\"", count: count)
+    }
+
+    @Test func etcd37TimesWholeCallsByDefault() {
+        let sample = sample { count in
+            ["Put", "Range", "ReadonlyTxn", "Alarm"].map { requests($0, count: count) }.joined()
+                + requests("Range", success: false, count: count)
+        }
+        #expect(sample.calls?.mapValues(\.total) == ["put": 10, "get": 20])
+        #expect(sample.calls?["get"]?.mean == 7_000)
+    }
+
+    @Test func anIdleEtcd37IsKnownToTimeWholeCalls() {
+        let sample = sample { _ in requests("ClusterMemberAttrSet", count: 1) }
+        #expect(sample.calls?.isEmpty == true)
+    }
 }

@@ -4,10 +4,13 @@ import QuarterdeckModel
 struct CallReading: Sendable {
     /// Whole calls. etcd has it with `--metrics extensive`.
     static let handling = "grpc_server_handling_seconds_"
+    /// Whole calls, by default since etcd 3.7. It lacks RangeStream, so `handling` is preferred.
+    private static let requesting = "etcd_server_request_duration_seconds_"
     /// The store's part: of writes since etcd 3.5, of reads since 3.6.
     private static let applying = "etcd_server_apply_duration_seconds_"
     private static let ranging = "etcd_server_range_duration_seconds_"
-    /// The names of methods and of applied requests are the same.
+    /// The names of methods and of applied requests are the same. The type `ReadonlyTxn` is left out, because its
+    /// time excludes consensus: etcd 3.7.1 recorded 0.08 ms for calls of 860 ms.
     private static let kinds: [Substring: CallKind] = [
         "Put": .put, "Range": .get, "Txn": .txn, "DeleteRange": .del, "LeaseGrant": .lease, "LeaseRevoke": .lease,
     ]
@@ -16,6 +19,7 @@ struct CallReading: Sendable {
 
     /// nil: the page has no such series.
     private var calls: Histograms?
+    private var requests: Histograms?
     private var storeWork: Histograms?
 
     private static let methodMarks = kinds.keys.map { Array("{grpc_method=\"\($0)\"".utf8) }
@@ -38,6 +42,9 @@ struct CallReading: Sendable {
         func kind(_ label: String) -> CallKind? { MetricsReading.label(label, series).flatMap { Self.kinds[$0] } }
         if name.hasPrefix(Self.handling) {
             add(kind("grpc_method"), to: &calls)
+        } else if name.hasPrefix(Self.requesting) {
+            // Failed calls count, as they do in `handling`. A timeout is the slowest call of all.
+            add(kind("type"), to: &requests)
         } else if name.hasPrefix(Self.applying) {
             add(kind("op"), to: &storeWork)
         } else if name.hasPrefix(Self.ranging) {
@@ -52,7 +59,7 @@ struct CallReading: Sendable {
             for (kind, histogram) in now { grown[kind.rawValue] = MetricsReading.difference(histogram, old?[kind]) }
             return grown.filter { $0.value.total > 0 }
         }
-        sample.calls = calls.map { growth($0, before?.calls) }
+        sample.calls = calls.map { growth($0, before?.calls) } ?? requests.map { growth($0, before?.requests) }
         sample.storeWork = storeWork.map { growth($0, before?.storeWork) }
     }
 }

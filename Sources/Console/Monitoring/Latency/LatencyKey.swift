@@ -31,7 +31,7 @@ package struct LatencyKey: Hashable, Sendable {
 /// Where the times of calls come from.
 package enum CallSource: Hashable, Sendable {
     case ledger
-    /// `grpc_server_handling_seconds`.
+    /// `grpc_server_handling_seconds`, or else `etcd_server_request_duration_seconds`.
     case server
     case workload
     /// etcd's times for applying and reading, which leave out consensus.

@@ -233,8 +233,8 @@ extension LatencyScreen {
             ]
         case (_, .server):
             return [
-                "Timed by the members (grpc_server_handling_seconds), for all programs together and in wide buckets.",
-                "Timed by the members: grpc_server_handling_seconds.",
+                "Timed by the members (whole calls, from /metrics), for all programs together and in wide buckets.",
+                "Timed by the members: whole calls, from /metrics.",
             ]
         case (_, .workload): return ["Timed by the workload, without its queue." + (hasCalls ? "" : " \(flag).")]
         case (.calls(let kind), .store):
