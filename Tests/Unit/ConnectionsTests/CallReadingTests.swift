@@ -53,4 +53,20 @@ import Testing
         let sample = sample { _ in requests("ClusterMemberAttrSet", count: 1) }
         #expect(sample.calls?.isEmpty == true)
     }
+
+    private static let stream = #"grpc_method="RangeStream",grpc_service="etcdserverpb.KV",grpc_type="server_stream""#
+
+    @Test func rangeStreamsAreGetsAndNoCallCountsTwice() {
+        let sample = sample { count in
+            let name = "grpc_server_handling_seconds"
+            return requests("Range", count: count) + histogram(name, #"grpc_method="Range""#, count: count)
+                + histogram(name, Self.stream, count: count)
+        }
+        #expect(sample.calls?.mapValues(\.total) == ["get": 20])
+    }
+
+    @Test func failedRangeStreamsAreCounted() {
+        let sample = sample { "grpc_server_handled_total{grpc_code=\"Unavailable\",\(Self.stream)} \($0)\n" }
+        #expect(sample.failedCalls == 10)
+    }
 }

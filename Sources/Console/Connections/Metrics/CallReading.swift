@@ -13,6 +13,7 @@ struct CallReading: Sendable {
     /// time excludes consensus: etcd 3.7.1 recorded 0.08 ms for calls of 860 ms.
     private static let kinds: [Substring: CallKind] = [
         "Put": .put, "Range": .get, "Txn": .txn, "DeleteRange": .del, "LeaseGrant": .lease, "LeaseRevoke": .lease,
+        "RangeStream": .get,
     ]
 
     typealias Histograms = [CallKind: MetricsReading.Cumulative]

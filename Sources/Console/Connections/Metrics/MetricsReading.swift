@@ -156,7 +156,8 @@ package struct MetricsReading: Sendable {
 
     /// Streams also end with these codes when their client leaves. The console's own calls for the state of the cluster are not those of clients.
     private static func isServersFault(_ series: Substring) -> Bool {
-        guard label("grpc_type", series) == "unary", ["etcdserverpb.KV", "etcdserverpb.Lease"].contains(label("grpc_service", series)) else { return false }
+        guard label("grpc_type", series) == "unary" || label("grpc_method", series) == "RangeStream",
+            ["etcdserverpb.KV", "etcdserverpb.Lease"].contains(label("grpc_service", series)) else { return false }
         // The recorder's own reads end at its time limit, and are counted apart.
         let code = label("grpc_code", series), isRead = label("grpc_method", series) == "Range"
         return ["Unavailable", "ResourceExhausted", "Internal", "DataLoss"].contains(code) || !isRead && ["DeadlineExceeded", "Unknown"].contains(code)

@@ -15,6 +15,7 @@ struct SeriesName {
     private(set) var method: String?
     /// The status of those calls, if it is an error.
     private(set) var errorCode: Substring?
+    /// Also true for RangeStream, which is one request with a response in parts.
     private(set) var isUnary = false
     private let words: [Substring]
 
@@ -35,7 +36,7 @@ struct SeriesName {
         guard words.first == "grpc", let call = label("grpc_method") else { return }
         method = (label("grpc_service")?.split(separator: ".").last.map { $0 + "." } ?? "") + String(call)
         errorCode = label("grpc_code").flatMap { $0 == "OK" ? nil : $0 }
-        isUnary = label("grpc_type") == "unary"
+        isUnary = label("grpc_type") == "unary" || call == "RangeStream"
     }
 
     private func label(_ key: String) -> Substring? {
