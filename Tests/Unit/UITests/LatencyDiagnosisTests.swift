@@ -250,6 +250,26 @@ import Testing
         #expect(run.history.slow.all.allSatisfy { $0.way != nil })
     }
 
+    @Test func aTraceOfEtcd37IsRead() throws {
+        let steps = [
+            #""'agreement among raft nodes before linearized reading'  (duration: 966.418848ms)""#,
+            #""'range keys from bolt db'  (duration: 2.496µs)""#,
+        ]
+        func read(_ operation: String) -> LoggedTrace? {
+            let fields: [(key: String, value: String)] = [
+                ("trace_id", "2118432001"), ("operation", operation), ("detail", "{range_begin:/a; range_end:; }"),
+                ("duration", "966.613395ms"), ("steps", "[\(steps.joined(separator: ","))]"),
+            ]
+            return LoggedTrace(message: "trace", fields: fields)
+        }
+        let trace = try #require(read("range"))
+        #expect(trace.kind == .get && trace.key == "/a" && trace.microseconds == 966_613)
+        #expect(trace.steps.map(\.microseconds) == [966_418, 2])
+        #expect(trace.steps.last?.title == "range keys from bolt db")
+        #expect(read("range_streaming") == trace)
+        #expect(read("linearizableReadLoop") == nil)
+    }
+
     @Test func aTraceOfEtcdIsRead() throws {
         let steps = [
             #""trace[7] 'agreement among raft nodes before linearized reading'  (duration: 1.2005s)""#,

@@ -139,6 +139,8 @@ struct LogWatch {
     private static func pattern(of line: LogLine, _ parts: LogText) -> UInt32 {
         var hash = 2_166_136_261 &+ UInt32(line.level.rawValue)
         var detail = parts.error
+        // Since etcd 3.7 the kind of a trace is not in its message.
+        if parts.message == "trace" { detail = parts.fields.first { $0.hasPrefix("operation=") } ?? "" }
         if let request = line.request {
             detail = parts.fields.first { $0.hasPrefix("response type=") }?.split(separator: "/").last ?? ""
             detail += request.operation

@@ -96,6 +96,8 @@ extension FactLists.Pattern {
 
     var isAftermath: Bool {
         let parts = LogText(first.example.lowercased())
+        // Since etcd 3.7 this is the whole message of a slow request's trace.
+        if parts.message == "trace" { return true }
         // The error of a slow request is its own.
         return parts.error.isEmpty || parts.message.contains("took too long")
             ? Self.outageWords.contains { parts.message.contains($0) }

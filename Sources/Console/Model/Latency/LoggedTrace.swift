@@ -11,6 +11,7 @@ package struct LoggedTrace: Hashable, Codable, Sendable {
     private static let textLimit = 256
     private static let kinds: [Substring: CallKind] = [
         "put": .put, "range": .get, "transaction": .txn, "delete_range": .del, "compact": .other,
+        "range_streaming": .get,
     ]
 
     package var kind: CallKind
@@ -23,15 +24,18 @@ package struct LoggedTrace: Hashable, Codable, Sendable {
     /// - Returns: nil for any other line, and for the traces of etcd's own loops.
     package init?(message: String, fields: [(key: String, value: String)]) {
         func field(_ name: String) -> String { fields.first { $0.key == name }?.value ?? "" }
-        guard message.hasPrefix("trace["), let kind = message.split(separator: " ").last.flatMap({ Self.kinds[$0] }),
+        guard message == "trace" || message.hasPrefix("trace[") else { return nil }
+        // Before etcd 3.7 the message names the operation: `trace[1] put`.
+        let operation = message == "trace" ? field("operation") : message
+        guard let kind = operation.split(separator: " ").last.flatMap({ Self.kinds[$0] }),
             let took = Self.microseconds(field("duration")[...])
         else { return nil }
         (self.kind, microseconds) = (kind, took)
         let detail = ForeignText.masked(field("detail"))
         let named = ["{key:", "{range_begin:"].first(where: detail.hasPrefix).map { detail.dropFirst($0.count) } ?? ""
         key = String(named[..<(named.firstRange(of: "; ")?.lowerBound ?? named.startIndex)].prefix(Self.textLimit))
-        // `trace[1] 'title' {fields} (duration: 1.5ms)`
-        steps = field("steps").split(separator: "\"trace[").prefix(Self.stepLimit).compactMap { step in
+        // `"trace[1] 'title' {fields} (duration: 1.5ms)"`. etcd 3.7 omits `trace[1]`.
+        steps = field("steps").split(separator: ")\"").prefix(Self.stepLimit).compactMap { step in
             let parts = step.split(separator: "'")
             guard parts.count >= 3, let mark = step.ranges(of: "(duration: ").last,
                 let took = Self.microseconds(step[mark.upperBound...].prefix { $0 != ")" })
