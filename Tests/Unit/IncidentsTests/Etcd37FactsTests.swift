@@ -34,4 +34,8 @@ import Testing
         #expect(found.map(\.count).sorted() == [1, 2])
         for row in found { #expect(FactLists.Pattern(rows: [row], isNew: true).isAftermath) }
     }
+
+    @Test func tracesOfOurOwnProbesAreLeftOut() {
+        #expect(patterns(of: [trace("range", key: "quarterdeck/read-check")]).isEmpty)
+    }
 }

@@ -48,7 +48,7 @@ struct LogWatch {
     mutating func add(_ line: LogLine, of name: String) {
         guard line.source == nil || isOfMember(line, name), line.level > .debug else { return }
         // The recorder's own reads are slow in any trouble.
-        guard line.request?.key.hasPrefix("quarterdeck/") != true else { return }
+        guard line.request?.key.hasPrefix("quarterdeck/") != true, line.trace?.isProbe != true else { return }
         let parts = LogText(line.text)
         let id = Self.pattern(of: line, parts)
         if pasts[id] == nil {

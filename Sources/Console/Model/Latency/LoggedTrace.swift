@@ -20,6 +20,9 @@ package struct LoggedTrace: Hashable, Codable, Sendable {
     package var microseconds: Int
     package var steps: [Step]
 
+    /// Whether it is the periodic read of a console or a recorder.
+    package var isProbe: Bool { key == "quarterdeck/read-check" }
+
     /// - Parameter fields: of the line's JSON. `steps` has its notation.
     /// - Returns: nil for any other line, and for the traces of etcd's own loops.
     package init?(message: String, fields: [(key: String, value: String)]) {

@@ -238,7 +238,7 @@ package struct LatencyHistory: Hashable, Sendable {
     }
 
     private mutating func take(_ line: LogLine) {
-        guard let trace = line.trace else { return }
+        guard let trace = line.trace, !trace.isProbe else { return }
         slow.add(
             SlowCall(
                 at: max(0, line.at.bounded.microseconds - Int64(trace.microseconds)), microseconds: trace.microseconds,
