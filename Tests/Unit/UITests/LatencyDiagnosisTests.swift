@@ -270,6 +270,11 @@ import Testing
         #expect(read("linearizableReadLoop") == nil)
     }
 
+    @Test func onlyEtcdBefore37NeedsExtensiveMetrics() {
+        #expect(CallSource.advice(forVersions: ["3.6.13", "3.7.1"]).contains("extensive"))
+        #expect(!CallSource.advice(forVersions: ["3.7.1", "3.10.0"]).contains("extensive"))
+    }
+
     @Test func aTraceOfEtcdIsRead() throws {
         let steps = [
             #""trace[7] 'agreement among raft nodes before linearized reading'  (duration: 1.2005s)""#,

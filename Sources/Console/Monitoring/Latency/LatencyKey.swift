@@ -36,6 +36,16 @@ package enum CallSource: Hashable, Sendable {
     case workload
     /// etcd's times for applying and reading, which leave out consensus.
     case store
+
+    /// How to get the times of whole calls from members of these versions. A sentence without its full stop.
+    package static func advice(forVersions versions: [String]) -> String {
+        let needsFlag = versions.contains { version in
+            let numbers: [Int] = version.split(separator: ".").prefix(2).map { Int($0) ?? 0 }
+            return numbers.lexicographicallyPrecedes([3, 7])
+        }
+        return needsFlag || versions.isEmpty
+            ? "etcd's --metrics extensive times whole calls" : "Times of whole calls need access to /metrics"
+    }
 }
 
 /// A figure that each member reports about itself.

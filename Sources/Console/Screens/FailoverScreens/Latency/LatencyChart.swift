@@ -219,7 +219,7 @@ extension LatencyScreen {
 
     /// Names who has timed the calls, and what would time more of them.
     private func sourceTexts(_ diagnosis: LatencyDiagnosis) -> [String] {
-        let flag = "etcd's --metrics extensive times whole calls"
+        let flag = CallSource.advice(forVersions: cluster.members.compactMap(\.version))
         let hasCalls = latency.source == .ledger || latency.source == .server
         switch (diagnosis.scope.subject, diagnosis.source) {
         case (.members, _): return ["Timed by each member." + (hasCalls ? "" : " \(flag)."), "Timed by each member."]
