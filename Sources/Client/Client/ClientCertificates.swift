@@ -22,6 +22,7 @@ final class ClientCertificates {
     private let loop: any EventLoop
     private let settings: ClientConfiguration.TLS
     private let logger: Logger
+    private var protocols = ["h2"]
     private var loaded: LoadedCertificates?
     private var reading = Reading.none
     private var timer: Scheduled<Void>?
@@ -38,6 +39,14 @@ final class ClientCertificates {
         }
     }
 
+    /// For other protocols than gRPC. The first connection reads the files.
+    init(loop: any EventLoop, configuration: ClientConfiguration, protocols: [String]) {
+        self.loop = loop
+        settings = configuration.tls ?? .init()
+        logger = configuration.logger
+        self.protocols = protocols
+    }
+
     /// Calls `answer` with what a new connection should use, at once or later.
     func context(_ answer: @escaping Answer) {
         if let loaded, !settings.hasFiles { return answer(.success(loaded.context)) }
@@ -46,12 +55,12 @@ final class ClientCertificates {
         case .late(let context): answer(.success(context))
         case .none:
             reading = .running([answer])
-            let settings = self.settings, before = loaded
+            let settings = self.settings, before = loaded, protocols = self.protocols
             let bound = NIOLoopBound(self, eventLoop: loop)
             if before != nil { timer = loop.scheduleTask(in: ClientCertificates.patience) { bound.value.giveUpWaiting() } }
             NIOSingletons.posixBlockingThreadPool.runIfActive(eventLoop: loop) { () -> Result<LoadedCertificates, EtcdError> in
                 do throws(EtcdError) {
-                    guard let before else { return .success(try LoadedCertificates(settings)) }
+                    guard let before else { return .success(try LoadedCertificates(settings, protocols: protocols)) }
                     return .success(try before.renewed(settings))
                 } catch {
                     return .failure(error)

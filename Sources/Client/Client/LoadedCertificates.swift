@@ -11,11 +11,13 @@ struct LoadedCertificates: Sendable {
     private var used: PEMBytes
     /// Why it could not.
     private(set) var fault: EtcdError?
+    private let protocols: [String]
 
-    init(_ settings: ClientConfiguration.TLS) throws(EtcdError) {
+    init(_ settings: ClientConfiguration.TLS, protocols: [String] = ["h2"]) throws(EtcdError) {
+        self.protocols = protocols
         found = try PEMBytes(settings)
         used = found
-        context = try found.context(settings)
+        context = try found.context(settings, protocols: protocols)
     }
 
     /// Looks at the files again. A renewal replaces them one after the other: until certificate and key belong together, the old pair stays.
@@ -24,7 +26,7 @@ struct LoadedCertificates: Sendable {
         new.found = try PEMBytes(settings)
         if new.found == found { return self }
         do throws(EtcdError) {
-            new.context = try new.found.context(settings)
+            new.context = try new.found.context(settings, protocols: protocols)
             new.used = new.found
             new.fault = nil
         } catch {
@@ -34,7 +36,7 @@ struct LoadedCertificates: Sendable {
             newAuthorities.authorities = new.found.authorities
             newPair.authorities = used.authorities
             for part in [newAuthorities, newPair] where part != used {
-                guard let context = try? part.context(settings) else { continue }
+                guard let context = try? part.context(settings, protocols: protocols) else { continue }
                 (new.context, new.used) = (context, part)
                 break
             }

@@ -8,6 +8,23 @@ import Testing
 @testable import QuarterdeckTestServers
 
 @Suite(.enabled(if: TestCertificates.canMake)) struct CertificateReaderTests {
+    @Test func metricsFollowRenewedCertificates() async throws {
+        let (old, new) = (try TestCertificates(), try TestCertificates())
+        defer { for set in [old, new] { set.remove() } }
+        var configuration = quick(try Endpoint("https://member.invalid:2379"))
+        configuration.tls = .init(caFile: old.authority, certificateFile: old.certificate, keyFile: old.key)
+        let probe = MetricsProbe(configuration), endpoint = configuration.endpoints[0]
+        func changesContext(_ source: String, _ target: String) async throws -> Bool {
+            let before = try await probe.tlsContext(for: endpoint)
+            try String(contentsOfFile: source, encoding: .utf8).write(toFile: target, atomically: true, encoding: .utf8)
+            let after = try await probe.tlsContext(for: endpoint)
+            return before !== after
+        }
+        #expect(try await changesContext(new.certificate, old.certificate) == false, "its key is still missing")
+        #expect(try await changesContext(new.key, old.key))
+        #expect(try await changesContext(new.authority, old.authority))
+    }
+
     @Test func onlyTheAuthorityInUseCountsAndItsDatesAreKept() async throws {
         let (certificates, other) = (try TestCertificates(), try TestCertificates())
         defer { for set in [certificates, other] { set.remove() } }

@@ -26,30 +26,23 @@ package struct MetricsProbe: Sendable {
     private static let timeout = TimeAmount.seconds(2)
 
     private let configuration: ClientConfiguration
-    private let context: Result<TLSContext, EtcdError>?
+    private let credentials: RenewableTLS?
 
     /// - Parameter endpoints: the expected endpoints. Others may be fetched later if they need no TLS, or if one of these does.
     package init(_ configuration: ClientConfiguration, endpoints: [Endpoint] = []) {
         self.configuration = configuration
         let needsTLS = configuration.tls != nil || (configuration.endpoints + endpoints).contains { $0.isTLS == true }
-        context = needsTLS ? MetricsProbe.makeContext(configuration) : nil
-    }
-
-    private static func makeContext(_ configuration: ClientConfiguration) -> Result<TLSContext, EtcdError> {
-        do throws(EtcdError) {
-            return .success(try configuration.tlsContext(protocols: ["http/1.1"]))
-        } catch {
-            return .failure(error)
-        }
+        credentials = needsTLS ? RenewableTLS(configuration, protocols: ["http/1.1"]) : nil
     }
 
     /// nil: without TLS.
-    private func tlsContext(for endpoint: Endpoint) throws(Failure) -> TLSContext? {
+    func tlsContext(for endpoint: Endpoint) async throws(Failure) -> TLSContext? {
         guard endpoint.isTLS ?? (configuration.tls != nil) else { return nil }
-        switch context {
-        case .success(let context)?: return context
-        case .failure(let error)?: throw Failure(description: "\(error)")
-        case nil: throw Failure(description: "it needs TLS")
+        guard let credentials else { throw Failure(description: "it needs TLS") }
+        do {
+            return try await credentials.context()
+        } catch {
+            throw Failure(description: "\(error)")
         }
     }
 
@@ -63,7 +56,7 @@ package struct MetricsProbe: Sendable {
     ) async throws(Failure) -> Page {
         let tunnel = path == "/metrics" ? configuration.route as? TunnelRoute : nil
         let endpoint = tunnel?.metricsEndpoint(of: endpoint) ?? endpoint
-        let tls = try tlsContext(for: endpoint)
+        let tls = try await tlsContext(for: endpoint)
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let promise = loop.makePromise(of: Page.self)
         let host = MetricsProbe.host(endpoint)
