@@ -221,6 +221,8 @@ public struct ClusterState: Hashable, Codable, Sendable {
     package var isGuest: Bool?
     /// Changes when the store was restored or replaced, so that terms and revisions may repeat. nil: it never was.
     package var historyNumber: Int?
+    /// When the newest leader won. nil: this console has not seen an election.
+    package var electedAt: Moment?
     /// nil: no observer runs, as in a simulation or a recording of an earlier version.
     package var checks: ClusterChecks?
     /// The problems that metrics over time show. nil: not assessed, as in a recording of an earlier version.

@@ -58,6 +58,16 @@ import Testing
               isLearner: false, latencyMicroseconds: 300)
     }
 
+    @Test func aNodeThatHasJustVotedWorks() {
+        var tracker = Self.playground()
+        tracker.receive(Self.event(1, .dead(reason: "killed"), 5_000))
+        let samples = [Self.sample(2, .leader, term: 3, leader: 2, 6_000), Self.sample(3, .follower, term: 3, 6_000)]
+        tracker.receive(samples, at: Self.at(6_000))
+        let kinds = tracker.state.problems(at: Self.at(6_100)).map(\.kind)
+        #expect(kinds == [.down(1)])
+        #expect(tracker.state.verdict(at: Self.at(9_000))[3]?.state == .cutOff)
+    }
+
     /// A state overtook the events that led to it.
     @Test func candidacyThatIsWonAlreadyIsNoLossOfTheLeader() {
         var tracker = Self.playground()

@@ -677,6 +677,7 @@ package struct ClusterTracker: Sendable {
         (lossNoticed, isLossReported) = (nil, false)
         // The first leadership on an attached cluster began before the console started.
         if previous == nil, hosted.isEmpty { return }
+        state.electedAt = now
         // Polling does not show the first commit, only when the new leader was seen, with the accuracy of one period.
         let isPushed = streaming.contains(id)
         let gap: Int64? = isPushed ? nil : gapStart.map { max(0, now - $0) }

@@ -81,6 +81,8 @@ package struct ClusterEvidence: Hashable, Sendable {
     /// nil: no observer has run.
     package var checks: ClusterChecks?
     package var hasAlarm = false
+    /// When the newest leader won. nil: not known.
+    package var electedAt: Moment?
 
     package init(_ members: [MemberEvidence], faults: [Fault] = [], isOwned: Bool = false) {
         self.members = members
@@ -96,6 +98,7 @@ extension ClusterState {
         let reports = members.map { evidence(of: $0, leader: leader?.id) }
         var all = ClusterEvidence(reports, faults: faults, isOwned: kind == .playground)
         (all.checks, all.hasAlarm) = (checks, !alarms.isEmpty)
+        all.electedAt = electedAt
         return all
     }
 

@@ -243,14 +243,29 @@ private struct Judge {
     /// Longer than any sensible heartbeat, since the member itself reports that all is well.
     private static let oneWayLimitMilliseconds: Int64 = 10_000
 
+    /// The time for a new leader's first heartbeat, and for the member's next report to this console.
+    private static let victoryMilliseconds: Int64 = 1_000
+
+    /// A voter learns the result of an election after the winner does. It works in the meantime.
+    private func awaitsWinner(_ member: MemberEvidence, _ status: MemberEvidence.Status, isSlowed: Bool) -> Bool {
+        guard let electedAt = evidence.electedAt, (member.startedAt ?? electedAt) <= electedAt else { return false }
+        let limit = Judge.victoryMilliseconds
+        let recent = now.advanced(byMilliseconds: -limit)...now.advanced(byMilliseconds: limit)
+        if recent.contains(electedAt) { return true }
+        // In slow motion the heartbeat takes any time. The winner's term shows that the member took part.
+        guard isSlowed, let term = status.term else { return false }
+        return evidence.members.contains { $0.id == leaderID && $0.status?.term == term }
+    }
+
     private func answering(_ member: MemberEvidence, _ status: MemberEvidence.Status) -> (MemberVerdict.State, String?) {
         if leaderID == member.id { return (.leader, nil) }
         if status.role == .leader { return (.cutOff, "they follow \(leaderID.map(name) ?? "another leader") in a later term") }
         // The leader's first heartbeat reaches a new process within a second. In slow motion it takes any time.
         let isSlowed = evidence.checks?.isSuspended == true
         let isNew = isSlowed || member.startedAt.map { (0..<1_000).contains(now - $0) } ?? false
-        if hasLeader, status.hasLeader == false, isNew { return (.starting, nil) }
-        if hasLeader, status.hasLeader == false { return (.cutOff, "it has no leader, and they have one") }
+        let missesLeader = hasLeader && status.hasLeader == false && !awaitsWinner(member, status, isSlowed: isSlowed)
+        if missesLeader, isNew { return (.starting, nil) }
+        if missesLeader { return (.cutOff, "it has no leader, and they have one") }
         // One direction of its links may be broken: then heartbeats arrive, and its answers are lost.
         if hasLeader, let contact = contacts(member).first, contact.peer.quietMilliseconds ?? 0 >= Judge.oneWayLimitMilliseconds {
             return (.cutOff, "\(name(contact.reporter)) receives nothing from it")
