@@ -68,6 +68,15 @@ import Testing
         #expect(tracker.state.verdict(at: Self.at(9_000))[3]?.state == .cutOff)
     }
 
+    @Test func clocksInOneProcessDifferOnlyAfterAFault() {
+        var tracker = Self.playground()
+        tracker.setClock(ClockOffset(milliseconds: 0, toleranceMilliseconds: 100), of: 1)
+        tracker.setClock(ClockOffset(milliseconds: -5_000, toleranceMilliseconds: 100), of: 2)
+        #expect(!tracker.state.problems(at: Self.at(10)).contains { $0.kind == .clocks })
+        tracker.receive(.clockFault(2), at: Self.at(20))
+        #expect(tracker.state.problems(at: Self.at(20)).contains { $0.kind == .clocks })
+    }
+
     /// A state overtook the events that led to it.
     @Test func candidacyThatIsWonAlreadyIsNoLossOfTheLeader() {
         var tracker = Self.playground()

@@ -46,6 +46,7 @@ package struct ClusterTracker: Sendable {
         // From the owner of the nodes.
         case process(NodeEvent)
         case willEnd(MemberID)
+        case clockFault(MemberID)
         // From other parts of the session.
         case event(ClusterEvent.Kind)
         case outage(OutageNews)
@@ -94,6 +95,10 @@ package struct ClusterTracker: Sendable {
     private var ownDoing: Set<MemberID> = []
     /// Members that refuse our connections while their peers receive data from them.
     private var firewalled: Set<MemberID> = []
+    /// Nodes that have had a clock fault injected.
+    private var faultyClocks: Set<MemberID> = []
+    /// The measured offsets of the other embedded nodes. An offset may arrive before the report of its fault.
+    private var ignoredOffsets: [MemberID: ClockOffset] = [:]
 
     package init(_ state: ClusterState, now: Moment) {
         self.state = state
@@ -138,6 +143,9 @@ package struct ClusterTracker: Sendable {
         case .clock(let id, let offset): setClock(offset, of: id)
         case .process(let event): receive(event)
         case .willEnd(let id): willChange(id)
+        case .clockFault(let id):
+            faultyClocks.insert(id)
+            if let offset = ignoredOffsets.removeValue(forKey: id) { setClock(offset, of: id) }
         case .event(let kind): note(kind, at: now)
         case .outage(let news): receive(news)
         case .revision(let revision): sawRevision(revision)
@@ -187,7 +195,12 @@ package struct ClusterTracker: Sendable {
 
     /// - Parameter isRough: the member's own stream has a more exact value, which takes precedence.
     package mutating func setClock(_ clock: ClockOffset, of id: MemberID, isRough: Bool = false) {
-        if let index = index(id), !isRough || !streaming.contains(id) { state.members[index].clock = clock.bounded }
+        guard let index = index(id), !isRough || !streaming.contains(id) else { return }
+        state.members[index].clock = clock.bounded
+        // Nodes in one process read one clock, so their offsets only measure how busy the machine is.
+        guard isHosted(id), state.engine == nil, !faultyClocks.contains(id) else { return }
+        ignoredOffsets[id] = clock
+        state.members[index].clock?.milliseconds = 0
     }
 
     // MARK: Polled

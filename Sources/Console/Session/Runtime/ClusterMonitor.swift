@@ -79,6 +79,10 @@ final class ClusterMonitor: Sendable {
         case .changes(_, let revision):
             state.withLock { $0.revisions.saw(revision, at: Clock.now()) }
             observer.send(.report(.revision(revision)))
+        case .faults(let faults):
+            for active in faults {
+                if case .clock(let node, _) = active.fault { observer.send(.report(.clockFault(node))) }
+            }
         // `quarterdeck apply` on this machine restarts members on purpose.
         case .members(.deployment(_?)):
             for member in cluster.members { excuse(member.id, seconds: 60) }
