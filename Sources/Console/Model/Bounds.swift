@@ -145,6 +145,7 @@ extension MemberState {
         result.sampledAt = sampledAt?.bounded
         result.quotaBytes = quotaBytes?.clamped(to: 0...Int64(Bounds.bytes.upperBound))
         result.clock = clock?.bounded
+        result.fatalLine = fatalLine?.bounded
         result.peers = peers?.map(\.bounded)
         switch health {
         case .starting, .up: break

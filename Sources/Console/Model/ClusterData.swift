@@ -113,6 +113,8 @@ public struct MemberState: Hashable, Codable, Sendable {
     public var clock: ClockOffset?
     /// Its connections to the other members, from its own metrics. nil: they were not read.
     public var peers: [PeerContact]?
+    /// nil: its log is not followed or has no such line, or the member has run since.
+    package var fatalLine: FatalLine?
 
     public init(id: MemberID, name: String, endpoint: String, role: Role = .unknown, health: Health = .starting) {
         self.id = id

@@ -77,6 +77,32 @@ import Testing
         #expect(tracker.state.problems(at: Self.at(20)).contains { $0.kind == .clocks })
     }
 
+    @Test(arguments: [
+        ("no space left on device", "Free space"), ("member e2 has already been bootstrapped", "has lost its data"),
+        ("address already in use", "Fix the error"),
+    ])
+    func aDeadMemberShowsItsFatalLineUntilItRuns(error: String, advice: String) throws {
+        var tracker = Self.attached()
+        for id in [1, 2, 3] as [MemberID] {
+            tracker.receive(Self.status(id, leader: 1, term: 2), at: Self.at(10), toleranceMilliseconds: nil)
+        }
+        let lines = ["failed  stacktrace=main.go  error=\(error)", "goroutine 1 [running]:"].map {
+            LogLine(at: Self.at(20), node: 0, level: .critical, part: "etcdmain", text: $0, source: "e2")
+        }
+        tracker.receive(.logs(lines), at: Self.at(20))
+        for (id, kind) in [(2, .down(2)), (3, .noQuorum)] as [(MemberID, Problem.Kind)] {
+            tracker.missed(id, reason: "connection refused", isRefusal: true, at: Self.at(30))
+            let status = Self.status(1, leader: kind == .noQuorum ? 0 : 1, term: 2)
+            tracker.receive(status, at: Self.at(30), toleranceMilliseconds: nil)
+            let found = tracker.state.problems(at: Self.at(40)).first { $0.kind == kind }
+            let problem = try #require(found)
+            #expect(problem.cause.hasSuffix("e2 logged: \"failed  error=\(error)\"."))
+            #expect(problem.remedy.contains(advice))
+        }
+        tracker.receive(Self.status(2, leader: 1, term: 2), at: Self.at(50), toleranceMilliseconds: nil)
+        #expect(tracker.state.members[1].fatalLine == nil)
+    }
+
     /// A state overtook the events that led to it.
     @Test func candidacyThatIsWonAlreadyIsNoLossOfTheLeader() {
         var tracker = Self.playground()

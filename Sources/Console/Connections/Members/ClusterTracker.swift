@@ -51,6 +51,7 @@ package struct ClusterTracker: Sendable {
         case event(ClusterEvent.Kind)
         case outage(OutageNews)
         case revision(Revision)
+        case logs([LogLine])
     }
 
     package private(set) var state: ClusterState
@@ -95,6 +96,7 @@ package struct ClusterTracker: Sendable {
     private var ownDoing: Set<MemberID> = []
     /// Members that refuse our connections while their peers receive data from them.
     private var firewalled: Set<MemberID> = []
+    private var fatalLines = FatalLines()
     /// Nodes that have had a clock fault injected.
     private var faultyClocks: Set<MemberID> = []
     /// The measured offsets of the other embedded nodes. An offset may arrive before the report of its fault.
@@ -149,6 +151,9 @@ package struct ClusterTracker: Sendable {
         case .event(let kind): note(kind, at: now)
         case .outage(let news): receive(news)
         case .revision(let revision): sawRevision(revision)
+        case .logs(let lines):
+            for line in lines { fatalLines.add(line, at: now) }
+            for (place, member) in state.members.enumerated() { state.members[place].fatalLine = fatalLines[member] }
         }
     }
 
@@ -168,6 +173,7 @@ package struct ClusterTracker: Sendable {
             var member = index(new.id).map { state.members[$0] } ?? MemberState(id: new.id, name: new.name, endpoint: new.endpoint)
             member.name = new.name.isEmpty ? Format.hex(new.id) : new.name
             member.endpoint = new.endpoint
+            member.fatalLine = fatalLines[member]
             if new.isLearner { member.role = .learner } else if member.role == .learner { member.role = .follower }
             return member
         }
@@ -283,7 +289,14 @@ package struct ClusterTracker: Sendable {
         updateLeaderReports()
     }
 
+    private mutating func clearFatalLine(_ index: Int, at now: Moment) {
+        let member = state.members[index]
+        fatalLines.clear(member, at: now)
+        state.members[index].fatalLine = fatalLines[member]
+    }
+
     private mutating func isUp(_ index: Int, at now: Moment) {
+        clearFatalLine(index, at: now)
         let member = state.members[index]
         switch member.health {
         case .down: report(.memberUp(member: member.name, afterMilliseconds: downSince.removeValue(forKey: member.id).map { now - $0 }), at: now)
@@ -619,6 +632,7 @@ package struct ClusterTracker: Sendable {
 
     private mutating func process(_ process: NodeProcessState, _ index: Int, at now: Moment) {
         let member = state.members[index]
+        if process == .running { clearFatalLine(index, at: now) }
         switch (process, member.health) {
         case (.dead(let reason), .down(let since, let old)):
             if reason != old { state.members[index].health = .down(since: since, reason: reason) }

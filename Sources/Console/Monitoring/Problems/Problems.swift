@@ -51,13 +51,15 @@ private struct Inspection {
         if case .lost(let since, let reason) = cluster.connection {
             let cause = "N\(ConnectionState.silence(reason).dropFirst())."
             let remedy = "Start the members, or look at the network between here and them."
-            return [Problem(.unanswered, .critical, since: since, cause: cause, remedy: remedy)]
+            let problem = Problem(.unanswered, .critical, since: since, cause: cause, remedy: remedy)
+            return [addingFatalLines(to: problem)]
         }
         guard !cluster.members.isEmpty else { return [login].compactMap(\.self) }
         let quorum = quorumProblem
         var list = [quorum].compactMap(\.self) + alarms + [login].compactMap(\.self)
         // Without a quorum its line names those that are missing.
         if quorum?.kind != .noQuorum { list += verdict.members.compactMap(awayProblem) }
+        list = list.map { addingFatalLines(to: $0) }
         list += [unseen].compactMap(\.self) + verdict.members.compactMap(unreachable) + cluster.members.compactMap(joining)
         if !cluster.alarms.contains(where: { $0.kind == "NOSPACE" }) { list += [size].compactMap(\.self) }
         list += (cluster.metricAlerts ?? []).map(Problem.init)
@@ -138,6 +140,32 @@ private struct Inspection {
     }
 
     // MARK: Members that the cluster lacks
+
+    /// Quotes the fatal log lines of the members that a problem is about, and corrects its advice.
+    private func addingFatalLines(to problem: Problem) -> Problem {
+        var away = cluster.members.filter { !$0.isUp && verdict[$0.id]?.works != true }
+        var hasQuorum = false
+        switch problem.kind {
+        case .down(let id):
+            away.removeAll { $0.id != id }
+            hasQuorum = verdict.quorum.facts.holds
+        case .noQuorum, .unanswered: break
+        default: return problem
+        }
+        var result = problem
+        var remedies: [String] = []
+        for member in away {
+            guard let line = member.fatalLine else { continue }
+            result.cause += " \(member.name) logged: \"\(line.text)\"."
+            let general = "Fix the error that \(member.name) logged, then start it again."
+            remedies.append(member.fatalRemedy(hasQuorum: hasQuorum) ?? general)
+        }
+        guard !remedies.isEmpty else { return problem }
+        let others = away.filter { $0.fatalLine == nil }.map(\.name)
+        if !others.isEmpty { remedies.append("Start \(names(others)) again.") }
+        result.remedy = remedies.joined(separator: " ")
+        return result
+    }
 
     private func awayProblem(_ member: MemberVerdict) -> Problem? {
         let outlook = member.isVoter ? ". \(outlook)" : "."

@@ -79,6 +79,9 @@ final class ClusterMonitor: Sendable {
         case .changes(_, let revision):
             state.withLock { $0.revisions.saw(revision, at: Clock.now()) }
             observer.send(.report(.revision(revision)))
+        case .logs(let lines):
+            let relevant = lines.filter { $0.level == .critical || FatalLine.isCleared(by: $0) }
+            if !relevant.isEmpty { observer.send(.report(.logs(relevant))) }
         case .faults(let faults):
             for active in faults {
                 if case .clock(let node, _) = active.fault { observer.send(.report(.clockFault(node))) }

@@ -97,6 +97,7 @@ extension Guide {
             .heading("1  Start them again"),
             .text("If the data of \(missing.isEmpty ? "the others" : missing) are whole, start enough of them as they were. Nothing is lost."),
         ]
+        parts += away.compactMap { $0.fatalRemedy(hasQuorum: false) }.map { Part.text($0) }
         guard let survivor else {
             parts += [.heading("2  From a snapshot"), .text("No member answers. With a snapshot, build a new cluster: a line on each machine.")]
             self.init(

@@ -14,11 +14,13 @@ extension MembersScreen {
         case .noSpace, .nearlyFull: return spaceSteps
         case .corrupt: return corruptionSteps
         case .noQuorum, .noLeader:
+            // The advice of the problem says what must precede a restart.
+            if cluster.members.contains(where: { !$0.isUp && $0.fatalLine != nil }) { return [] }
             let away = verdict.members.filter { $0.isVoter && !$0.works }.map(\.name)
             return away.isEmpty ? [] : [RepairStep(text: "start \(away.joined(separator: " or ")) again", isManual: true)]
         case .down(let id):
             // Another member may run behind a firewall. The advice of the problem covers that.
-            guard let member = cluster.members.first(where: { $0.id == id }),
+            guard let member = cluster.members.first(where: { $0.id == id }), member.fatalLine == nil,
                 verdict[id]?.hasEnded == true || cluster.kind == .playground
             else { return [] }
             let verb = condition(of: member) == .paused ? "resume" : "start"
@@ -123,7 +125,10 @@ extension Problem {
             }
         }
         if kind == .noQuorum, let effect = cause.firstRange(of: ": writes ") {
-            return ("W" + cause[cause.index(effect.lowerBound, offsetBy: 3)...], String(cause[..<effect.lowerBound]) + ".")
+            // Fatal log lines may follow the effect. They belong to the reason.
+            let tail = cause[effect.upperBound...]
+            let stop = tail.firstRange(of: ". ").map { tail.index(after: $0.lowerBound) } ?? tail.endIndex
+            return ("Writes \(tail[..<stop])", "\(cause[..<effect.lowerBound]).\(tail[stop...])")
         }
         let first = String(cause[..<end]) + ".", rest = String(cause[cause.index(end, offsetBy: 2)...])
         return switch kind {
