@@ -231,6 +231,8 @@ public struct ClusterState: Hashable, Codable, Sendable {
     package var metricAlerts: [Alert]?
     /// The TLS settings of this console, for the etcdctl lines that it shows. nil: it does not use TLS.
     package var tls: ClientTLS?
+    /// The user of this console, for the same lines. nil: it does not log in with a password.
+    package var user: String?
 
     public init(name: String, kind: Kind, mode: WriteMode = .readWrite, connection: ConnectionState = .connecting, members: [MemberState] = []) {
         self.name = name
@@ -249,8 +251,10 @@ package struct ClientTLS: Hashable, Codable, Sendable {
     package var authority: String?
     package var certificate: String?
     package var key: String?
+    package var skipsVerification: Bool?
 
-    package init(authority: String?, certificate: String?, key: String?) {
+    package init(authority: String?, certificate: String?, key: String?, skipsVerification: Bool? = nil) {
+        self.skipsVerification = skipsVerification
         (self.authority, self.certificate, self.key) = (authority, certificate, key)
     }
 }

@@ -59,7 +59,8 @@ struct CheckProblems {
     }
 
     private func problem(_ check: Check) -> Problem {
-        let names = Format.list(check.members.map { verdict[$0]?.name ?? Format.hex($0) })
+        let listed = Format.list(check.members.map { verdict[$0]?.name ?? Format.hex($0) })
+        let names = listed.isEmpty ? "the members" : listed
         func problem(_ severity: Problem.Severity, _ effect: String? = nil, remedy: String) -> Problem {
             let kind = check.topic == .progress ? check.members.first.map(Problem.Kind.behind) : nil
             // A sentence keeps the spelling of a member's name or an address.
@@ -85,7 +86,7 @@ struct CheckProblems {
                 : "Save a snapshot of \(names), then remove it and add it anew."
             return problem(.critical, "Clients get different answers from different members.", remedy: remedy)
         case .users:
-            let remedy = "Compare `etcdctl user list` and `role get` at each member, and replace the one that differs."
+            let remedy = "Compare the users and roles of each member, and replace the one that differs."
             return problem(.critical, "A client may be refused by one member and not by another.", remedy: remedy)
         case .connections:
             let remedy = "Look at the certificates, the open files and the firewall of \(names)."
@@ -107,7 +108,10 @@ struct CheckProblems {
             let remedy = "Look at the network, the firewall and the peer certificates of \(names)."
             return problem(.warning, "The next election may fail.", remedy: remedy)
         case .restarts: return problem(.warning, remedy: "Read its log to see why it ends.")
-        case .clientCertificates, .peerCertificates:
+        case .clientCertificates:
+            let remedy = "Issue it again from an authority that the clients trust, with its address and serverAuth."
+            return problem(.warning, "The next connection of a client may fail.", remedy: remedy)
+        case .peerCertificates:
             let remedy = "Issue it again from the peers' authority, with its address, serverAuth and clientAuth."
             return problem(.warning, "The next connection between the members may fail.", remedy: remedy)
         }

@@ -120,7 +120,8 @@ final class ClusterMonitor: Sendable {
         if !output.samples.isEmpty { mailbox.post(.metrics(output.samples)) }
         if !output.reads.isEmpty { mailbox.post(.timings(output.reads)) }
         if let (status, endpoint) = output.leader { history?.polled(status, at: endpoint) }
-        guard let cluster = output.state else { return }
+        guard var cluster = output.state else { return }
+        cluster.user = client.configuration.user
         mailbox.post(.cluster(cluster))
         let refusal: String? = if case .refused(_, let reason) = cluster.connection { reason } else { nil }
         let wasRefused = state.withLock { state in
@@ -209,6 +210,6 @@ extension ClientConfiguration {
         return ClientTLS(
             authority: tls?.caFile ?? tls?.caPEM.map { _ in "CA.crt" },
             certificate: tls?.certificateFile ?? tls?.certificatePEM.map { _ in "CLIENT.crt" },
-            key: tls?.keyFile ?? tls?.keyPEM.map { _ in "CLIENT.key" })
+            key: tls?.keyFile ?? tls?.keyPEM.map { _ in "CLIENT.key" }, skipsVerification: tls?.skipsVerification)
     }
 }

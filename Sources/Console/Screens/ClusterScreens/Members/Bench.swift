@@ -149,6 +149,12 @@ extension MembersScreen {
             guard isHere else { continue }
             if case .failed(let reason) = step.progress { lines += Format.wrapped(reason, width - 2).map { [Span("  \($0)", .bad)] } }
             if let holdup = procedure.holdup { lines += Format.wrapped("waits: \(holdup.reason)", width - 2).map { [Span("  \($0)", .warn)] } }
+            // The person may have to run a step that waits or has failed.
+            let showsComplete = !procedure.isWorking && ClusterLines(cluster: cluster).needsCredentials
+            if showsComplete, let line = completeLine(of: step.job) {
+                lines += Format.wrapped(line, width - 2).map { [Span("  \($0)", .faint)] }
+                continue
+            }
             if !isWide, let line = line(of: step.job) { lines.append([Span("  " + Format.fitted(line, width - 2), .faint)]) }
         }
         return lines

@@ -57,25 +57,82 @@ struct ClusterLines {
         return MemberURL(isTLS: usesTLSForClients, host: peer.host, port: max(1, peer.port - distance))
     }
 
-    /// With the scheme and the certificates, since it may be run in a shell that has none of etcdctl's variables.
-    func snapshot(of member: MemberState) -> String {
-        let url = (cluster.tls == nil || member.endpoint.contains("://") ? "" : "https://") + member.endpoint
-        let files = [("CACERT", cluster.tls?.authority), ("CERT", cluster.tls?.certificate), ("KEY", cluster.tls?.key)]
-        let variables = files.compactMap { name, path in path.map { "ETCDCTL_\(name)=\(EtcdctlText.word($0)) " } }
-        let act = MemberAct.saveSnapshot(of: member.id, endpoint: url, path: "backup.db")
-        return variables.joined() + (act.etcdctl ?? "")
+    // MARK: etcdctl
+
+    /// The user for etcdctl, which asks for the password. nil: the cluster is not known to need one.
+    var user: String? {
+        let refusals = cluster.members.compactMap(\.refusal)
+        if refusals.contains(where: { $0.contains("permission denied") }) { return "root" }
+        return cluster.user ?? (refusals.contains { $0.contains("user name is empty") } ? "root" : nil)
     }
 
-    /// Builds the data directory of one member of a new cluster.
-    func restore(_ member: MemberState) -> String {
-        let urls = (member.peerURLs ?? []).joined(separator: ",")
-        return "\(restorer) snapshot restore backup.db --name \(EtcdctlText.word(member.name)) --data-dir \(EtcdctlText.word(member.name + ".restored"))"
-            + " --initial-advertise-peer-urls \(EtcdctlText.word(urls)) --initial-cluster \(EtcdctlText.word(founders)) --initial-cluster-token restored"
+    var needsCredentials: Bool { cluster.tls != nil || user != nil }
+
+    /// The line of an act with endpoints and credentials, for a shell that has none of etcdctl's variables. It sets
+    /// variables, since etcdctl refuses a flag whose variable is set as well.
+    func complete(_ act: MemberAct) -> String? {
+        var voters = cluster.members.filter { $0.isUp && $0.role != .learner }
+        var command = act.etcdctl
+        switch act {
+        case .defragment(let id, let endpoint):
+            return MemberAct.defragment(id, endpoint: url(endpoint)).etcdctl.map { credentials + $0 }
+        case .saveSnapshot(let id, let endpoint, let path):
+            let save = MemberAct.saveSnapshot(of: id, endpoint: url(endpoint), path: path)
+            return save.etcdctl.map { credentials + $0 }
+        case .remove(let id): voters.removeAll { $0.id == id }
+        // `--cluster` of etcdctl 3.6 lists the members without logging in, which fails with authentication on.
+        case .compareHistories: command = "etcdctl endpoint hashkv"
+        default: break
+        }
+        guard let command, !voters.isEmpty else { return nil }
+        let endpoints = voters.map { url($0.endpoint) }.joined(separator: ",")
+        return "\(credentials)ETCDCTL_ENDPOINTS=\(EtcdctlText.word(endpoints)) \(command)"
     }
 
-    private var founders: String {
-        cluster.members.filter { $0.role != .learner }.flatMap { member in (member.peerURLs ?? []).map { "\(member.name)=\($0)" } }.joined(separator: ",")
+    private func url(_ endpoint: String) -> String {
+        cluster.tls == nil || endpoint.contains("://") ? endpoint : "https://" + endpoint
     }
 
-    func forceNewCluster(_ member: MemberState) -> String { "\(server) --name \(EtcdctlText.word(member.name)) --force-new-cluster ..." }
+    private var credentials: String {
+        let tls = cluster.tls
+        let skips: String? = tls?.skipsVerification == true ? "true" : nil
+        let values: [(String, String?)] = [
+            ("CACERT", tls?.authority), ("CERT", tls?.certificate), ("KEY", tls?.key),
+            ("INSECURE_SKIP_TLS_VERIFY", skips), ("USER", user),
+        ]
+        let variables = values.compactMap { name, value in value.map { "ETCDCTL_\(name)=\(EtcdctlText.word($0)) " } }
+        return variables.joined()
+    }
+
+    // MARK: Without a quorum
+
+    /// nil: it would need a login, and a login needs a quorum.
+    func snapshot(of member: MemberState) -> String? {
+        user == nil ? complete(.saveSnapshot(of: member.id, endpoint: member.endpoint, path: "backup.db")) : nil
+    }
+
+    static let rescue = "quarterdeck snapshot rescue DATA_DIR backup.db"
+
+    private var founders: [MemberState] { cluster.members.filter { $0.role != .learner && $0.hasStarted } }
+
+    /// False: the cluster has not listed its members, so their names here are only addresses or IDs.
+    var knowsFounders: Bool { !founders.isEmpty && founders.allSatisfy { $0.peerURLs?.isEmpty == false } }
+
+    /// The lines that build the data directories of a new cluster, or one line with placeholders in capitals.
+    var restores: [String] {
+        guard knowsFounders else { return [restore("NAME", urls: ["PEER_URL"], members: ["MEMBERS"])] }
+        let members: [String] = founders.flatMap { member in (member.peerURLs ?? []).map { "\(member.name)=\($0)" } }
+        return founders.map { restore($0.name, urls: $0.peerURLs ?? [], members: members) }
+    }
+
+    private func restore(_ name: String, urls: [String], members: [String]) -> String {
+        let words: [String] = [
+            "\(restorer) snapshot restore backup.db",
+            "--name", EtcdctlText.word(name), "--data-dir", EtcdctlText.word(name + ".restored"),
+            "--initial-advertise-peer-urls", EtcdctlText.word(urls.joined(separator: ",")),
+            "--initial-cluster", EtcdctlText.word(members.joined(separator: ",")),
+            "--initial-cluster-token restored --bump-revision 1000000000 --mark-compacted",
+        ]
+        return words.joined(separator: " ")
+    }
 }

@@ -99,26 +99,52 @@ extension Guide {
         ]
         parts += away.compactMap { $0.fatalRemedy(hasQuorum: false) }.map { Part.text($0) }
         guard let survivor else {
-            parts += [.heading("2  From a snapshot"), .text("No member answers. With a snapshot, build a new cluster: a line on each machine.")]
-            self.init(
-                Guide.quorumTitle, parts + voters.map { .command(lines.restore($0)) } + [.text("Then start each on its restored directory, with --initial-cluster-state new.")])
+            parts += [
+                .heading("2  From a snapshot"),
+                .text("No member answers. Use a backup, or make a snapshot from the DATA_DIR of a stopped member:"),
+                .command(ClusterLines.rescue),
+            ]
+            self.init(Guide.quorumTitle, parts + Guide.restoring(lines))
             return
         }
+        let name = survivor.name
+        let warning =
+            "Only if the others are lost: writes that \(name) does not have are lost too, "
+            + "and the others must never start again on their old data."
+        parts.append(.heading("2  Continue with \(name) alone"))
+        if let save = lines.snapshot(of: survivor) {
+            parts += [.text("\(warning) First save a snapshot (b):"), .command(save), .text("Stop \(name).")]
+        } else {
+            parts += [
+                .text(warning),
+                .text("A login needs a quorum, so etcdctl cannot save a snapshot now."),
+                .text("Stop \(name), and run this on its machine, with its data directory as DATA_DIR:"),
+                .command(ClusterLines.rescue),
+            ]
+        }
         parts += [
-            .heading("2  Continue with \(survivor.name) alone"),
-            .text(
-                "Only if the others are lost: writes that \(survivor.name) does not have are lost too, and the others must never start again on their old data. First save a snapshot (b):"
-            ),
-            .command(lines.snapshot(of: survivor)),
-            .text("Stop \(survivor.name), and start it once with its usual flags and one more:"),
-            .command(lines.forceNewCluster(survivor)),
-            .text("It leads a cluster of one then. Start it again without the flag, and add the others here (A) with empty data directories."),
+            .text("Start it once with its usual flags and --force-new-cluster. It leads a cluster of one then."),
+            .text("Start it again without that flag, and add the others here (A) with empty data directories."),
             .heading("3  Build a new cluster from the snapshot"),
-            .text("A line on each machine, with a copy of the file:"),
         ]
-        parts += voters.map { .command(lines.restore($0)) }
-        parts.append(.text("Then start each on its restored directory with --initial-cluster-state new, and the same --initial-cluster and token."))
-        self.init(Guide.quorumTitle, parts)
+        self.init(Guide.quorumTitle, parts + Guide.restoring(lines))
+    }
+
+    private static func restoring(_ lines: ClusterLines) -> [Part] {
+        var parts: [Part] = [.text("Stop all members. Run a line on each machine, with a copy of the file:")]
+        parts += lines.restores.map { Part.command($0) }
+        if !lines.knowsFounders {
+            parts += [
+                .text("The cluster has not listed its members. Take NAME and PEER_URL from each member's flags."),
+                .text("MEMBERS is NAME=PEER_URL of every member, separated by commas."),
+            ]
+        }
+        parts += [
+            .text("Then start each with its usual flags, and its restored directory as --data-dir."),
+            .text("The raised revision makes clients such as Kubernetes read all keys again."),
+        ]
+        if !lines.isOwn { parts.append(.text("If --bump-revision is unknown, use etcd's newest patch release.")) }
+        return parts
     }
 
     init(upgrading cluster: ClusterState) {

@@ -5,6 +5,12 @@ struct RepairStep: Hashable, Sendable {
     var text: String
     var command: String?
     var isManual = false
+    /// The source of the complete line, which `y` copies.
+    var act: MemberAct?
+}
+
+extension RepairStep {
+    init(_ text: String, _ act: MemberAct?) { self.init(text: text, command: act?.etcdctl, act: act) }
 }
 
 extension MembersScreen {
@@ -26,7 +32,7 @@ extension MembersScreen {
             let verb = condition(of: member) == .paused ? "resume" : "start"
             return [RepairStep(text: "\(verb) \(member.name) again", isManual: true)]
         case .notStarted(let id): return [RepairStep(text: "start \(cluster.members.first { $0.id == id }.map(shownName) ?? "it")", isManual: true)]
-        case .caughtUp(let id): return [RepairStep(text: "make \(name(of: id)) a voter", command: MemberAct.promote(id).etcdctl)]
+        case .caughtUp(let id): return [RepairStep("make \(name(of: id)) a voter", MemberAct.promote(id))]
         case .check, .behindProxy: return []
         case .unanswered, .loginRefused, .otherAlarm, .cutOff, .unseen, .unreachable, .behind, .versions, .badRelease, .clocks, .neverCompacted, .noRights, .alert: return []
         }
@@ -41,23 +47,26 @@ extension MembersScreen {
             case .defragment(let id):
                 guard id == defragmented.first else { return nil }
                 let order = defragmented.count > 1 ? ", one by one" : ""
-                return RepairStep(text: "defragment \(defragmented.map(name(of:)).joined(separator: ", "))\(order)", command: "etcdctl defrag")
+                let text = "defragment \(defragmented.map(name(of:)).joined(separator: ", "))\(order)"
+                return RepairStep(text: text, command: "etcdctl defrag", act: memberAct(of: step.job))
             case .recover: return RepairStep(text: procedure.text(step), isManual: true)
-            default: return RepairStep(text: procedure.text(step), command: line(of: step.job))
+            default: return RepairStep(procedure.text(step), memberAct(of: step.job))
             }
         }
     }
 
     private var corruptionSteps: [RepairStep] {
-        let disarm = RepairStep(text: "disarm the alarm", command: MemberAct.disarm(kind: "CORRUPT").etcdctl)
+        let disarm = RepairStep("disarm the alarm", MemberAct.disarm(kind: "CORRUPT"))
         guard let comparison = state.comparison else {
-            let compare = RepairStep(text: "compare the histories of the members", command: "etcdctl endpoint hashkv --cluster")
+            var compare = RepairStep("compare the histories of the members", MemberAct.compareHistories)
+            if ClusterLines(cluster: cluster).user != nil { compare.command = "etcdctl endpoint hashkv" }
             return [compare, RepairStep(text: "replace the member that differs: remove it, add and start another"), disarm]
         }
-        if comparison.isEqual { return [RepairStep(text: "the members hold the same now: disarm the alarm", command: disarm.command)] }
+        if comparison.isEqual { return [RepairStep("the members hold the same now: disarm the alarm", disarm.act)] }
         let voters = Set(cluster.members.filter { $0.role != .learner }.map(\.id))
         guard let outlier = comparison.outliers(among: voters)?.first else { return [] }
-        return [RepairStep(text: "\(name(of: outlier)) differs from the majority: replace it", command: MemberAct.remove(outlier).etcdctl), disarm]
+        let text = "\(name(of: outlier)) differs from the majority: replace it"
+        return [RepairStep(text, MemberAct.remove(outlier)), disarm]
     }
 
     /// Whether the evidence allows the advice to replace a member. Its process has ended, so neither our network nor a

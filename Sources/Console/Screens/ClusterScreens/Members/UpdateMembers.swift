@@ -265,23 +265,43 @@ extension MembersScreen {
 
     /// The text that `y` copies.
     var lineToCopy: String? {
-        if panel == .bench, let procedure = state.procedure, let index = procedure.current ?? procedure.steps.indices.last { return line(of: procedure.steps[index].job) }
+        if panel == .bench, let procedure = state.procedure {
+            let index = procedure.current ?? procedure.steps.indices.last
+            return index.flatMap { completeLine(of: procedure.steps[$0].job) }
+        }
+        if panel == .bench, state.deployment == nil, let problem = selectedProblem {
+            return repairSteps(for: problem).first?.act.flatMap { ClusterLines(cluster: cluster).complete($0) }
+        }
         guard panel == .memberTable, let member = selectedMember else { return nil }
         return member.hasStarted ? "\(Format.hex(member.id))" : ClusterLines(cluster: cluster).start(newMember(member))
     }
 
-    /// The command that does the same.
+    /// The command that does the same, in its short form.
     func line(of job: Procedure.Job) -> String? {
-        func id(_ new: NewMember) -> MemberID { cluster.members.first { Set($0.peerURLs ?? []) == Set(new.peerURLs) }?.id ?? 0 }
-        return switch job {
-        case .compact(let revision): MemberAct.compact(revision: revision).etcdctl
-        case .defragment(let member): MemberAct.defragment(member, endpoint: cluster.members.first { $0.id == member }?.endpoint ?? "").etcdctl
-        case .disarm(let kind): MemberAct.disarm(kind: kind).etcdctl
-        case .remove(let member): MemberAct.remove(member).etcdctl
-        case .add(let new): MemberAct.add(new).etcdctl
-        case .start(let new): ClusterLines(cluster: cluster).start(new)
-        case .recover: nil
-        case .promote(let new): id(new) == 0 ? nil : MemberAct.promote(id(new)).etcdctl
+        if case .start(let new) = job { return ClusterLines(cluster: cluster).start(new) }
+        return memberAct(of: job)?.etcdctl
+    }
+
+    /// The same with endpoints and credentials.
+    func completeLine(of job: Procedure.Job) -> String? {
+        guard let act = memberAct(of: job) else { return line(of: job) }
+        return ClusterLines(cluster: cluster).complete(act)
+    }
+
+    /// nil: a person does the job, or its member is not listed.
+    func memberAct(of job: Procedure.Job) -> MemberAct? {
+        switch job {
+        case .compact(let revision): return MemberAct.compact(revision: revision)
+        case .defragment(let id):
+            let member = cluster.members.first { $0.id == id && $0.hasStarted }
+            return member.map { MemberAct.defragment(id, endpoint: $0.endpoint) }
+        case .disarm(let kind): return MemberAct.disarm(kind: kind)
+        case .remove(let id): return MemberAct.remove(id)
+        case .add(let new): return MemberAct.add(new)
+        case .start, .recover: return nil
+        case .promote(let new):
+            let member = cluster.members.first { Set($0.peerURLs ?? []) == Set(new.peerURLs) }
+            return member.map { MemberAct.promote($0.id) }
         }
     }
 }

@@ -1,0 +1,37 @@
+import Testing
+
+@testable import QuarterdeckClusterScreens
+@testable import QuarterdeckModel
+
+@Suite struct AdviceTests {
+    private static func cluster() -> ClusterState {
+        let members = ([1, 2] as [UInt64]).map {
+            MemberState(id: MemberID($0), name: "m\($0)", endpoint: "h\($0):2379", role: .follower, health: .up)
+        }
+        var cluster = ClusterState(name: "c", kind: .attached, connection: .connected, members: members)
+        cluster.tls = ClientTLS(authority: "ca.pem", certificate: nil, key: nil)
+        cluster.user = "admin"
+        return cluster
+    }
+
+    @Test(arguments: [false, true]) func withPasswordsTheGuideRescuesAndHasNoEmptyValue(isListed: Bool) {
+        var cluster = Self.cluster()
+        if isListed { Sample.tellAll(&cluster) }
+        let commands = Guide(withoutQuorum: cluster, cluster.verdict(at: Moment(milliseconds: 0)), "").commands
+        #expect(commands.first == "quarterdeck snapshot rescue DATA_DIR backup.db")
+        #expect(commands.count == (isListed ? 3 : 2))
+        for line in commands.dropFirst() {
+            #expect(line.hasSuffix("--bump-revision 1000000000 --mark-compacted"))
+            #expect(line.contains(isListed ? "--name m" : "--name NAME"))
+            #expect(!line.contains("''"))
+        }
+    }
+
+    @Test func completeLinesHaveEndpointsAndCredentials() {
+        let lines = ClusterLines(cluster: Self.cluster())
+        let start = "ETCDCTL_CACERT=ca.pem ETCDCTL_USER=admin ETCDCTL_ENDPOINTS=https://h1:2379"
+        #expect(lines.complete(.defragment(1, endpoint: "h1:2379")) == "\(start) etcdctl defrag")
+        #expect(lines.complete(.compareHistories) == "\(start),https://h2:2379 etcdctl endpoint hashkv")
+        #expect(lines.complete(.remove(2))?.hasPrefix("\(start) etcdctl member remove") == true)
+    }
+}
