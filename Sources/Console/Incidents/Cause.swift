@@ -49,8 +49,8 @@ struct OpenQuestion: Hashable {
     var measurement: String
 
     var sentences: String {
-        "No known cause is proven. The facts allow \(Format.list(candidates.map(\.phrase), "or")), and causes that "
-            + "Quarterdeck does not know. This would help to decide: \(measurement)."
+        "The facts allow \(Format.list(candidates.map(\.phrase), "or")), among other causes. "
+            + "This would help to decide: \(measurement)."
     }
 }
 

@@ -18,7 +18,7 @@ struct Diagnosis {
         /// Whole sentences.
         var statement: String {
             let consequence = elections.first.map { ", so \($0.text)" } ?? ""
-            let rest = [suspect.question?.sentences, suspect.openFact.map { "Not explained: \($0)." }]
+            let rest = [suspect.question?.sentences, suspect.openFact.map { "Just before: \($0)." }]
             let sentences = ["\(suspect.fact)\(consequence)."] + suspect.details + rest
             return sentences.compactMap(\.self).joined(separator: " ")
         }
@@ -35,7 +35,6 @@ struct Diagnosis {
     /// Beside a known cause, a coincidence or a question must concern so many seconds of harm.
     private static let leastSeconds = 3
 
-    private static let noCause = "No known cause fits."
     private static let generalAdvice =
         "Begin with the first row of each list above, and read the logs of the members at that time."
 
@@ -234,7 +233,6 @@ struct Diagnosis {
         suspect.openFact = oddities.timelyFirst(for: span).first { unexplained.contains($0.text) }?.text
         if suspect.openFact != nil { suspect.question = nil }
         suspect.advice = [Self.generalAdvice]
-        if suspect.question == nil { suspect.details = [Self.noCause] }
         if main.kind == .noAnswer {
             suspect.details.append("The cluster may have been down, or only the recorder's way to it.")
         } else if main.kind == .unseen {
@@ -259,9 +257,7 @@ struct Diagnosis {
         case _ where finding.kind == .loginRefused:
             suspect.details = ["This does not show that other clients were refused."]
             suspect.advice = ["Give the recorder a login that the cluster accepts, and start it again."]
-        default:
-            suspect.details = [noCause]
-            suspect.advice = [generalAdvice]
+        default: suspect.advice = [generalAdvice]
         }
         return suspect
     }

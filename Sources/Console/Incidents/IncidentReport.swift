@@ -66,7 +66,7 @@ struct IncidentReport {
         let others = diagnosis.explanations.dropFirst().map { "From \(time($0.start)) on: \($0.statement)" }
         let lists = lists
         return Report(
-            title: title(incident.start), summary: "\(harm(of: incident)) \(verdict(diagnosis))",
+            title: title(incident.start), summary: opening(incident, diagnosis),
             sections: lists.first + [
                 .init("Cause", [conclusion].compactMap(\.self)),
                 .init("Other causes", others), .init("What clients felt", felt), .init("Time line", timeLine),
@@ -96,14 +96,17 @@ struct IncidentReport {
         return shown.map { "\($0.text) (\(times($0)))".asSentence }.joined(separator: " ")
     }
 
-    private func verdict(_ diagnosis: Diagnosis) -> String {
+    private func opening(_ incident: Incident, _ diagnosis: Diagnosis) -> String {
         let suspects = diagnosis.explanations.map(\.suspect)
         let first = suspects[0]
-        let open = suspects.lazy.compactMap(\.openFact).first.map { " Not explained: \($0)." } ?? ""
-        if first.question != nil { return "No known cause is proven." + open }
-        if first.attribution.cause == .unknown { return first.details.joined(separator: " ") + open }
-        let share = suspects.count == 1 && open.isEmpty ? "the facts" : "a part of the facts"
-        return "A known cause fits \(share). \(first.fact).\(open)"
+        var sentences = [harm(of: incident)]
+        if first.attribution.cause == .unknown {
+            sentences += first.details
+        } else if first.question == nil {
+            sentences.append("\(first.fact).")
+        }
+        if let fact = suspects.compactMap(\.openFact).first { sentences.append("Just before: \(fact).") }
+        return sentences.distinct.joined(separator: " ")
     }
 
     var ruledOut: [Coverage.Exclusion] {

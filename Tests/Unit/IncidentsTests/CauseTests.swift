@@ -15,7 +15,7 @@ import Testing
             night.report(at: 720).markdown == """
                 # shop, 2026-12-25 03:12:00 UTC
 
-                n2 replaced n1 as the leader, in term 3 (03:12:00). A known cause fits the facts. \
+                n2 replaced n1 as the leader, in term 3 (03:12:00). \
                 The disk of n1 was slow: fsync on n1 took 1,900 ms.
 
                 ## What changed
