@@ -52,7 +52,7 @@ struct Diagnosis {
         open = incident.findings.filter(\.isHarm).flatMap { Self.divide($0, within: incident.onset) }
         guard !open.isEmpty else {
             var suspect = Self.warning(incident.main)
-            if incident.main.kind == .refusedCalls { suspect.openFact = oddities.unexplained(by: suspect).first?.text }
+            if incident.main.kind == .refusedCalls { suspect.openFact = oddities.unexplained(by: suspect).headline }
             explanations = [Explanation(suspect: suspect, start: incident.start, weight: 0)]
             return
         }
@@ -115,13 +115,18 @@ struct Diagnosis {
         guard isSubstantial || explanations.isEmpty && 2 * explained.count >= open.count else { return false }
         var suspect = suspect
         let unexplained = oddities.unexplained(by: suspect)
-        if let oddity = unexplained.first {
+        if !unexplained.isEmpty {
             let cause = suspect.attribution.cause
             guard suspect.question == nil, cause.isSeen || cause == .slowDisk else {
                 objections += unexplained
                 return false
             }
-            suspect.openFact = oddity.text
+            suspect.openFact = unexplained.headline
+        }
+        if suspect.attribution.cause == .processEnded, let name = suspect.attribution.member,
+            oddities.contains(where: { $0.text.contains("member \(name) was removed") })
+        {
+            suspect.advice = ["\(name) was removed from the cluster. If that was not planned, read its log."]
         }
         open.removeAll { [self] in explains(suspect, $0, elections: elections) }
         add(Explanation(suspect: suspect, elections: elections, start: start, weight: explained.count))
@@ -230,8 +235,9 @@ struct Diagnosis {
         var suspect = Suspect(.unknown, nil, during: span, String(main.text.asSentence.dropLast()))
         suspect.question = evidence.question(about: harm, during: span)
         let unexplained = Set((oddities.unexplained(by: suspect) + objections).map(\.text))
-        suspect.openFact = oddities.timelyFirst(for: span).first { unexplained.contains($0.text) }?.text
-        if suspect.openFact != nil { suspect.question = nil }
+        let remaining = oddities.timelyFirst(for: span).filter { unexplained.contains($0.text) }
+        suspect.openFact = remaining.headline
+        if !remaining.isEmpty { suspect.question = nil }
         suspect.advice = [Self.generalAdvice]
         if main.kind == .noAnswer {
             suspect.details.append("The cluster may have been down, or only the recorder's way to it.")
@@ -260,6 +266,17 @@ struct Diagnosis {
         default: suspect.advice = [generalAdvice]
         }
         return suspect
+    }
+}
+
+extension [Oddity] {
+    /// The row to quote in the opening. Watch traffic is skipped: watchers move to another member in any outage.
+    fileprivate var headline: String? {
+        for oddity in self {
+            if case .calls(let method) = oddity.kind, method.hasPrefix("Watch.") { continue }
+            return oddity.text
+        }
+        return nil
     }
 }
 

@@ -121,6 +121,36 @@ import Testing
         #expect(night.report(at: 60)["Cause"].contains("Just before: n2 logged"))
     }
 
+    @Test func aRemovedMemberIsNotBlamedOnTheOOMKiller() {
+        let recorded = night { night in
+            night.cluster.members[2].health = .down(since: night.now, reason: "connection refused")
+            night.pass(5)
+            night.cluster.members.removeLast()
+        }
+        let advice = recorded.report(at: 60)["What to do"]
+        #expect(advice.contains("n3 was removed") && !advice.contains("OOM"))
+    }
+
+    @Test func inferredMembersAreNeitherAddedNorRemoved() {
+        let recorded = night { night in
+            let listed = night.cluster.members
+            night.cluster.members = [MemberState(id: 9, name: "10.0.0.1:2379", endpoint: "10.0.0.1:2379")]
+            night.pass(5)
+            night.cluster.members = listed
+        }
+        #expect(recorded.report(at: 60)["What changed"].hasPrefix("No change"))
+    }
+
+    @Test func watchTrafficStaysOutOfTheOpening() {
+        let series = #"grpc_server_msg_sent_total{grpc_method="Watch",grpc_service="etcdserverpb.Watch"}"#
+        let recorded = night { night in
+            night.delay(1, 2, 3, for: 10)
+            night.pass(10) { $0.series = SeriesSample(growth: [series: 200]) }
+        }
+        let report = recorded.report(at: 60)
+        #expect(report["Counters"].contains("Watch.Watch") && !report.summary.contains("Watch.Watch"))
+    }
+
     @Test func aRestartDoesNotExplainAnOutageThatOutlastsIt() {
         let night = night { night in
             night.log("n2", "received signal; shutting down")

@@ -13,6 +13,8 @@ struct ChangeWatch {
     }
 
     private var members: [MemberID: Known] = [:]
+    /// Whether `members` were inferred from the endpoints, because the member list could not be read.
+    private var wasInferred = false
     private var certificates: [String: (end: Moment, hasExpired: Bool)] = [:]
 
     func name(_ id: MemberID) -> String { members[id]?.name ?? Format.hex(id) }
@@ -30,6 +32,10 @@ struct ChangeWatch {
         guard state.connection == .connected, !state.members.isEmpty else { return dates }
         let before = exchange(&members, with: [:])
         let voters = Format.plural(Int64(state.members.count { $0.role != .learner }), "voter")
+        // An inferred member is named after its endpoint, and its ID may be a placeholder.
+        let isInferred = state.members.contains { $0.peerURLs == nil && $0.name.contains(":") }
+        let isComparable = !before.isEmpty && !isInferred && !wasInferred
+        wasInferred = isInferred
         var changes = dates
         for member in state.members {
             let old = before[member.id]
@@ -40,14 +46,14 @@ struct ChangeWatch {
             members[member.id] = new
             if let old {
                 changes += Self.changes(from: old, to: new, at: now)
-            } else if !before.isEmpty {
+            } else if isComparable {
                 let place = member.peerURLs?.first.map { " at \($0)" } ?? ""
                 let role = member.role == .learner ? "learner" : "member"
                 let text = "\(role) \(member.name) was added\(place), which makes \(voters)"
                 changes.append(ClusterChange(.members, at: now, text))
             }
         }
-        for (id, old) in before.sorted(by: { $0.key < $1.key }) where members[id] == nil {
+        for (id, old) in before.sorted(by: { $0.key < $1.key }) where isComparable && members[id] == nil {
             changes.append(ClusterChange(.members, at: now, "member \(old.name) was removed, which leaves \(voters)"))
         }
         return changes
