@@ -27,6 +27,16 @@ struct Blindness {
         confirmed = byMember(findings.of(.silent, .down, .slowReads))
     }
 
+    /// Whether the recorder's own pause or refused login accounts for the whole episode.
+    func explains(_ episode: ProblemEpisode) -> Bool {
+        let margin = Self.marginMilliseconds
+        let lag = episode.isDegradation ? Incident.lagMilliseconds : margin
+        let start = (episode.from...episode.from).widened(before: 2 * margin, after: margin)
+        let lockout = episode.rule == .refusedCalls ? lockedOut.first(overlapping: start) : nil
+        guard let own = lockout ?? gaps.first(overlapping: start) else { return false }
+        return episode.until - own.upperBound <= lag
+    }
+
     /// nil: the finding shows nothing about the cluster.
     func corrected(_ finding: Finding) -> Finding? {
         let near = finding.span.widened(before: Self.marginMilliseconds, after: Self.marginMilliseconds)

@@ -35,7 +35,7 @@ struct Diagnosis {
     /// Beside a known cause, a coincidence or a question must concern so many seconds of harm.
     private static let leastSeconds = 3
 
-    private static let generalAdvice =
+    static let generalAdvice =
         "Begin with the first row of each list above, and read the logs of the members at that time."
 
     /// The one that explains the most harm is first. Never empty.
@@ -46,7 +46,7 @@ struct Diagnosis {
     /// The oddities for which a suspect was dropped.
     private var objections: [Oddity] = []
 
-    init(of incident: Incident, _ evidence: Evidence, oddities: [Oddity]) {
+    init(of incident: Incident, _ evidence: Evidence, oddities: [Oddity], problem: ProblemEpisode?) {
         self.evidence = evidence
         self.oddities = oddities
         open = incident.findings.filter(\.isHarm).flatMap { Self.divide($0, within: incident.onset) }
@@ -66,13 +66,16 @@ struct Diagnosis {
             evidence.compactions, evidence.slowProcesses(isBusy: true), evidence.slowCommits, evidence.silences,
             cuts.filter { $0.question != nil }, evidence.transfers,
         ]
-        for suspect in order.joined() { consider(suspect) }
+        // A slow disk or link that the console has measured replaces the guesses.
+        let measured = problem.flatMap { Self.slowComponent(in: $0, members: evidence.members) }
+        for suspect in order.joined() where measured == nil || suspect.question == nil { consider(suspect) }
+        if let measured { consider(measured) }
         // A snapshot follows another cause, and lengthens its harm.
         for suspect in evidence.snapshots where harm.contains(where: { explains(suspect, $0, elections: []) }) {
             guard !consider(suspect), !explanations.isEmpty else { continue }
             add(Explanation(suspect: suspect, start: suspect.span.lowerBound, weight: 0))
         }
-        admitTheRest()
+        admitTheRest(mayGuess: problem?.isDegradation != true)
         explanations.sort { $0.weight > $1.weight }
     }
 
@@ -85,6 +88,17 @@ struct Diagnosis {
     }
 
     var questions: [OpenQuestion] { explanations.compactMap(\.suspect.question) }
+
+    /// The disk or the network, if the console's problem is about one of them.
+    private static func slowComponent(in problem: ProblemEpisode, members: [MemberState]) -> Suspect? {
+        let causes: [Alert.Rule: Cause] = [.slowFsync: .slowDisk, .slowCommit: .slowDisk, .slowPeers: .slowNetwork]
+        guard let rule = problem.rule, let cause = causes[rule] else { return nil }
+        let member = members.first(where: { $0.name == problem.subject })?.name
+        let span = problem.span.widened(before: Incident.chainMilliseconds)
+        var suspect = Suspect(cause, member, during: span, problem.title)
+        suspect.reach = .cluster
+        return suspect
+    }
 
     // MARK: Harm
 
@@ -224,7 +238,7 @@ struct Diagnosis {
     // MARK: Without a suspect
 
     /// States the harm that nothing explains, with the candidates for it.
-    private mutating func admitTheRest() {
+    private mutating func admitTheRest(mayGuess: Bool) {
         guard let first = open.min(by: { $0.span.lowerBound < $1.span.lowerBound }),
             explanations.isEmpty || Self.seconds(of: open) >= Self.leastSeconds
         else { return }
@@ -233,7 +247,7 @@ struct Diagnosis {
         let main =
             [Finding.Kind.noAnswer, .election, .slowReads].lazy.compactMap { harm.of($0).first }.first ?? first.finding
         var suspect = Suspect(.unknown, nil, during: span, String(main.text.asSentence.dropLast()))
-        suspect.question = evidence.question(about: harm, during: span)
+        if mayGuess { suspect.question = evidence.question(about: harm, during: span) }
         let unexplained = Set((oddities.unexplained(by: suspect) + objections).map(\.text))
         let remaining = oddities.timelyFirst(for: span).filter { unexplained.contains($0.text) }
         suspect.openFact = remaining.headline
@@ -255,10 +269,9 @@ struct Diagnosis {
         switch cause {
         case .quota:
             suspect.details = ["At 100% puts are refused."]
-            suspect.advice = ["Compact and defragment, or raise --quota-backend-bytes.", Evidence.spaceAdvice]
+            suspect.advice = [Evidence.spaceAdvice]
         case .clock:
             suspect.details = ["Certificates, tokens and the times in logs depend on them; elections do not."]
-            suspect.advice = ["Synchronise the clocks (chrony, systemd-timesyncd)."]
         case .compaction: suspect.advice = Evidence.compactionAdvice(isFrequent: true)
         case _ where finding.kind == .loginRefused:
             suspect.details = ["This does not show that other clients were refused."]

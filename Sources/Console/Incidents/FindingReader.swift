@@ -13,6 +13,7 @@ struct FindingReader {
     static let silenceMilliseconds: Int64 = 8_000
 
     var list = FindingList()
+    private(set) var timeline = ProblemTimeline()
     /// The places in `list` of the states that hold now.
     private var open: Set<Int> = []
     /// The places of findings that later evidence has disproved.
@@ -82,8 +83,11 @@ struct FindingReader {
             guard let start = member.startedAt, let old = starts.updateValue(start, forKey: member.id) else { continue }
             if start - old > 2_000 { list.add(.restart(of: member.name, at: min(start, now))) }
         }
+        let verdict = state.verdict(at: now)
+        let problems = state.problems(verdict, at: now)
+        timeline.read(problems, at: now)
         var holding: Set<Int> = []
-        for var finding in FindingReader.troubles(of: state, at: now) {
+        for var finding in FindingReader.troubles(of: state, verdict, problems, at: now) {
             finding.isOver = false
             holding.insert(list.add(finding))
         }
@@ -92,10 +96,11 @@ struct FindingReader {
         open = state.connection == .connected ? holding : open.union(holding)
     }
 
-    private static func troubles(of state: ClusterState, at now: Moment) -> [Finding] {
-        let verdict = state.verdict(at: now)
+    private static func troubles(
+        of state: ClusterState, _ verdict: ClusterVerdict, _ problems: [Problem], at now: Moment
+    ) -> [Finding] {
         var found = zip(state.members, verdict.members).compactMap { trouble(of: $0, $1, at: now) }
-        for problem in state.problems(verdict, at: now) {
+        for problem in problems {
             // The first sentence of a cause states the fact.
             let fact = String(
                 problem.cause.firstRange(of: ". ").map { problem.cause[..<$0.lowerBound] } ?? problem.cause.dropLast())

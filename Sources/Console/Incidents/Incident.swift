@@ -3,11 +3,13 @@ import QuarterdeckModel
 /// A time in which clients suffered, or a state that needs attention.
 struct Incident {
     /// Harm that begins this soon after other harm belongs to it.
-    private static let chainMilliseconds: Int64 = 8_000
+    static let chainMilliseconds: Int64 = 8_000
     /// Harm that begins in the midst of older harm has a cause of its own.
-    private static let freshMilliseconds: Int64 = 60_000
+    static let freshMilliseconds: Int64 = 60_000
     /// Continuous trouble is split into incidents of this length.
     static let longestMilliseconds: Int64 = 10 * 60_000
+    /// The console's metrics show a slowdown for up to this long after its end.
+    static let lagMilliseconds: Int64 = 20_000
 
     /// By their start. Never empty.
     private(set) var findings: [Finding]
@@ -23,8 +25,8 @@ struct Incident {
         span = span.joined(with: finding.span)
     }
 
-    /// - Parameter findings: by their start.
-    static func all(in findings: [Finding]) -> [Incident] {
+    /// Both lists are sorted by their start.
+    static func all(in findings: [Finding], problems: [ProblemEpisode]) -> [Incident] {
         var incidents: [Incident] = []
         /// By member: the incident in which it was away last.
         var absences: [String?: (place: Int, until: Moment)] = [:]
@@ -63,8 +65,28 @@ struct Incident {
                 warnings.append(Incident(finding))
             }
         }
-        return (incidents + warnings).map { (start: $0.start, incident: $0) }.sorted { $0.start < $1.start }
-            .map(\.incident)
+        incidents += warnings
+        for episode in problems where episode.isDegradation { insert(episode.finding, into: &incidents) }
+        return incidents.map { (start: $0.start, incident: $0) }.sorted { $0.start < $1.start }.map(\.incident)
+    }
+
+    /// Makes a degradation an incident, unless an incident of the same time covers it or can be extended.
+    private static func insert(_ degradation: Finding, into incidents: inout [Incident]) {
+        let alike: [Finding.Kind] = [.slowReads, .slowCalls, .slowFsync, .slowWrites, .refusedCalls]
+        for index in incidents.indices {
+            let span = incidents[index].span
+            guard span.lowerBound - degradation.from <= chainMilliseconds,
+                degradation.from - span.upperBound <= chainMilliseconds,
+                degradation.from - span.lowerBound <= freshMilliseconds, degradation.until >= span.lowerBound
+            else { continue }
+            let main = incidents[index].main
+            if alike.contains(main.kind) {
+                incidents[index].span = span.lowerBound...max(span.upperBound, degradation.until)
+                return
+            }
+            if main.isHarm, degradation.until - span.upperBound <= lagMilliseconds { return }
+        }
+        incidents.append(Incident(degradation))
     }
 
     private func isContinued(by finding: Finding) -> Bool {
@@ -86,7 +108,7 @@ struct Incident {
         return span.lowerBound...min(span.upperBound, end)
     }
 
-    /// The finding that names it in a list.
+    /// The worst finding. It names the incident if the console showed no problem.
     var main: Finding {
         let order: [Finding.Kind] = [
             .corrupt, .noSpace, .down, .restart, .silent, .cutOff, .noAnswer, .election, .noLeader, .slowReads,

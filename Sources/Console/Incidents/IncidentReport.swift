@@ -1,6 +1,6 @@
 import QuarterdeckModel
 
-/// The page about one moment. The harm and the three lists of facts come first, and then the causes that explain them.
+/// The page about one moment. The console's problem, the harm and the three lists come first, and then the causes.
 struct IncidentReport {
     /// A cause is looked for this long before the first finding, and measurements may come this long after the last.
     private static let marginMilliseconds: Int64 = 15_000
@@ -15,6 +15,8 @@ struct IncidentReport {
     private let zone: Int
     let incident: Incident?
     let diagnosis: Diagnosis?
+    /// The console's worst problem during the incident.
+    private let problem: ProblemEpisode?
     /// The time that the page is about.
     private let span: ClosedRange<Moment>
     /// All findings of that time.
@@ -40,12 +42,16 @@ struct IncidentReport {
         self.zone = zone
         self.incident = incident
         self.span = span
-        findings = all.filter { $0.touches(span) || own.contains($0) }
+        let problem = incident.flatMap { history.problem(of: $0) }
+        self.problem = problem
+        // An incident that only the console has detected has one finding, which is not stored.
+        let derived = Array(own.subtracting(all))
+        findings = (all.filter { $0.touches(span) || own.contains($0) } + derived).byStart
         let changes = history.summaries.flatMap { $0.changes ?? [] }
         let facts = FactLists(events.facts, older: changes, during: span, core: incident?.onset)
         self.facts = facts
         diagnosis = incident.map {
-            Diagnosis(of: $0, Evidence(events, findings: all), oddities: facts.oddities(beside: all))
+            Diagnosis(of: $0, Evidence(events, findings: all), oddities: facts.oddities(beside: all), problem: problem)
         }
         coverage = Coverage(events, during: span, header: history.header)
     }
@@ -72,7 +78,7 @@ struct IncidentReport {
                 .init("Other causes", others), .init("What clients felt", felt), .init("Time line", timeLine),
                 .init("Evidence", evidence.count < timeLine.count ? lines(evidence) : []),
                 .init("Ruled out", ruledOut.map(\.line)), .init("Will it happen again?", outlook(incident)),
-                .init("What to do", suspects.flatMap(\.advice).distinct),
+                .init("What to do", advice(suspects)),
                 lists.more, .init("Not seen", notSeen(at: incident.onset)),
             ])
     }
@@ -93,16 +99,27 @@ struct IncidentReport {
         let checks = findings.of(.failedCheck).filter { !$0.text.contains("linearizable reads") }
         let leaderless = incident.findings.of(.noLeader).filter { $0.span.milliseconds >= 3_000 }
         let shown = ([incident.main] + checks + leaderless + incident.findings.of(.failedWrites)).distinct.prefix(2)
-        return shown.map { "\($0.text) (\(times($0)))".asSentence }.joined(separator: " ")
+        let sentences: [String] = shown.map { "\($0.text) (\(times($0)))".asSentence }
+        guard let problem else { return sentences.joined(separator: " ") }
+        return incident.main.text == problem.title ? "Seen: \(times(incident.main))." : sentences[0]
+    }
+
+    /// The console's advice comes first, and replaces the advice for guesses.
+    private func advice(_ suspects: [Suspect]) -> [String] {
+        guard let problem else { return suspects.flatMap(\.advice).distinct }
+        let proven: [String] = suspects.filter { $0.question == nil }.flatMap(\.advice)
+        return ([problem.remedy] + proven).distinct.filter { $0 != Diagnosis.generalAdvice }
     }
 
     private func opening(_ incident: Incident, _ diagnosis: Diagnosis) -> String {
         let suspects = diagnosis.explanations.map(\.suspect)
         let first = suspects[0]
-        var sentences = [harm(of: incident)]
+        var sentences: [String] = []
+        if let problem { sentences = [problem.cause, problem.remedy] }
+        sentences.append(harm(of: incident))
         if first.attribution.cause == .unknown {
             sentences += first.details
-        } else if first.question == nil {
+        } else if first.question == nil, "\(first.fact)." != incident.main.text.asSentence {
             sentences.append("\(first.fact).")
         }
         if let fact = suspects.compactMap(\.openFact).first { sentences.append("Just before: \(fact).") }
@@ -115,7 +132,9 @@ struct IncidentReport {
             guard history.span.contains(moment), !findings.contains(where: \.isBlindness) else { return [] }
             return coverage.ruledOut(besides: findings, at: quietSpan.inner)
         }
-        let named = (diagnosis.causes + diagnosis.questions.flatMap(\.candidates)).map(\.cause)
+        var named = (diagnosis.causes + diagnosis.questions.flatMap(\.candidates)).map(\.cause)
+        // The console's thresholds are lower than those of the findings.
+        if let problem, problem.isDegradation, problem.rule != .refusedCalls { named += [.slowDisk, .slowNetwork] }
         return coverage.ruledOut(besides: findings, at: incident.onset).filter { !named.contains($0.cause) }
     }
 

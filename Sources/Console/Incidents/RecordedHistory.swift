@@ -4,6 +4,8 @@ import QuarterdeckModel
 package struct RecordedHistory {
     /// A person who names a time is this far off at most.
     private static let nearMilliseconds: Int64 = 5 * 60_000
+    /// A list reads the lines of earlier versions for this many of the newest incidents. Each may cost a whole file.
+    private static let rereadLimit = 20
 
     /// Of its newest file.
     let header: RecordingHeader
@@ -14,6 +16,10 @@ package struct RecordedHistory {
     /// Trouble, gaps and omissions, by their start.
     let findings: [Finding]
     let incidents: [Incident]
+    private let problems: [ProblemEpisode]
+    private let blindness: Blindness
+    /// The times of the files whose summaries do not have the console's problems.
+    private let olderFiles: SpanSet
 
     package init(
         header: RecordingHeader, summaries: [RecordingSummary],
@@ -24,6 +30,7 @@ package struct RecordedHistory {
         self.summaries = summaries
         self.events = events
         var list = FindingList()
+        var timeline = ProblemTimeline()
         var marks: [String: RecordingSummary.Mark] = [:]
         var lastEnd: Moment?
         for summary in summaries {
@@ -35,14 +42,20 @@ package struct RecordedHistory {
             }
             for finding in marks.events(until: summary.firstMarks ?? [:], across: gap) { list.add(finding) }
             for finding in summary.findings { list.add(finding) }
+            for episode in summary.problems ?? [] { timeline.add(episode) }
             if summary.lastMarks?.values.contains(where: { $0.leadingTerm != nil }) == true {
                 for name in marks.keys { marks[name]?.leadingTerm = nil }
             }
             marks = summary.lastMarks.map { marks.merging($0) { $1.filled(from: $0) } } ?? [:]
             lastEnd = summary.end
         }
-        findings = list.all.compactMap(Blindness(list.all).corrected).byStart
-        incidents = Incident.all(in: findings)
+        let blindness = Blindness(list.all)
+        self.blindness = blindness
+        findings = list.all.compactMap(blindness.corrected).byStart
+        problems = timeline.episodes.filter { !blindness.explains($0) }
+        let older: [RecordingSummary] = summaries.filter { $0.problems == nil }
+        olderFiles = SpanSet(older.map { $0.start...max($0.start, $0.end) })
+        incidents = Incident.all(in: findings, problems: problems)
     }
 
     /// A recording that is in memory as a whole.
@@ -56,7 +69,24 @@ package struct RecordedHistory {
 
     /// The incidents, oldest first.
     package var rows: [(title: String, span: ClosedRange<Moment>)] {
-        incidents.map { ($0.main.text, $0.start...$0.span.upperBound) }
+        incidents.indices.map { index -> (title: String, span: ClosedRange<Moment>) in
+            let incident = incidents[index]
+            let worst = problem(of: incident, mayReadLines: incidents.count - index <= Self.rereadLimit)
+            return (title: worst?.title ?? incident.main.text, span: incident.start...incident.span.upperBound)
+        }
+    }
+
+    /// The console's worst problem during the incident. For files of earlier versions it comes from their states.
+    func problem(of incident: Incident, mayReadLines: Bool = true) -> ProblemEpisode? {
+        guard mayReadLines, olderFiles.overlaps(incident.onset) else { return incident.worstProblem(among: problems) }
+        // The margins show whether a problem is older than the incident, and whether it lasts.
+        let time = incident.onset.widened(before: 90_000, after: 30_000)
+        var timeline = ProblemTimeline()
+        for recorded in events(time) where time.contains(recorded.at) {
+            guard case .cluster(let state) = recorded.event else { continue }
+            timeline.read(state.problems(at: recorded.at), at: recorded.at)
+        }
+        return incident.worstProblem(among: timeline.episodes.filter { !blindness.explains($0) })
     }
 
     /// A sentence for each thing that a limit or damage has cut from the recording.

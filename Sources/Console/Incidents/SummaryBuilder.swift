@@ -5,6 +5,7 @@ import QuarterdeckModel
 package struct SummaryBuilder {
     /// Enough for trouble that lasts the whole time. More would make the header of a file slow to read.
     private static let findingLimit = 500
+    private static let problemLimit = 100
     private static let prefixLimit = 40
     /// A report finds the changes near its own time in the lines. These are for the reports on later times.
     private static let changeLimit = 20
@@ -57,6 +58,8 @@ package struct SummaryBuilder {
         summary.lastMarks = last
         summary.findings = reader.findings.filter { $0.isTrouble || $0.isBlindness }
         summary.omitFindings(beyond: Self.findingLimit, "the file of that time has too many")
+        let longest = reader.timeline.episodes.sorted { $0.span.milliseconds > $1.span.milliseconds }
+        summary.problems = longest.prefix(Self.problemLimit).sorted { $0.from < $1.from }
         return summary
     }
 }

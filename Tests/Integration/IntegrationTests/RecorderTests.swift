@@ -58,11 +58,12 @@ extension Integration.RecorderTests {
             try terminal.wait("the election from before the console's start", seconds: 30) { $0.text.contains("↑ no leader") && $0.text.contains("3/3") }
             // The view opens on the present while there is trouble. Its last row is the oldest incident.
             terminal.send("!")
-            try terminal.wait(for: "\(leader.name) did not run")
+            try terminal.wait(for: "\(leader.name) has been down")
             terminal.send("g")
             try terminal.wait(for: "Counters that moved")
             terminal.send("G")
-            try terminal.wait(for: "The process of \(leader.name) ended")
+            // The opening may wrap anywhere in "The process of n1 ended."
+            try terminal.wait(for: " ended.")
             terminal.send(.enter)
             try terminal.wait("the member that was down", seconds: 30) { $0.text.contains("REPLAY") && $0.text.contains("2/3") }
             terminal.send("$")
@@ -77,7 +78,7 @@ extension Integration.RecorderTests {
             try await eventually("a new file") { !next.lines.isEmpty && !next.lines.contains("/who") }
             next.process.signal(SIGTERM)
             #expect(try await next.process.exit() == 0 && next.lines.isEmpty)
-            #expect(try await next.report("--list").contains("\(leader.name) did not run"))
+            #expect(try await next.report("--list").contains("\(leader.name) has been down"))
             let replay = try PseudoTerminal([quarterdeck, "replay", next.folder])
             try replay.wait("the end of the recording") { $0.text.contains("‖ replay") && $0.text.contains("3/3") }
         }

@@ -196,7 +196,7 @@ import Testing
             night.pass(15) { $0.series = SeriesSample(growth: [Self.calls("Range", code: "Unauthenticated"): 20]) }
             night.cluster.connection = .connected
         }
-        #expect(night.history.rows.map(\.title) == ["the cluster refused the recorder's login"])
+        #expect(night.history.rows.map(\.title) == ["The cluster does not accept the login: authentication failed"])
         #expect(night.report(at: 65)["What clients felt"] == "Not known.")
     }
 

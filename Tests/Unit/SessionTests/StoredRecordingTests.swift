@@ -39,6 +39,7 @@ import Testing
     @Test func aRecordersDirectoryOfFormat4HasItsCause() throws {
         let document = try lastIncident(of: RecordingFolder(path: place + "/recorder-d0e494ca").history())
         #expect(document.cause == "process-ended" && document.member == "n3")
+        #expect(document.opening?.hasPrefix("n3 has been down") == true)
     }
 
     @Test func aRecordingHasItsFrames() throws {

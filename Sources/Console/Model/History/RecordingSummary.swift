@@ -65,6 +65,8 @@ public struct RecordingSummary: Hashable, Codable, Sendable {
     public var writes = WriteSample()
     /// Oldest first. nil: none, or not recorded.
     package var changes: [ClusterChange]?
+    /// The console's problems, by their start. nil: not recorded.
+    package var problems: [ProblemEpisode]?
 
     package init(start: Moment, end: Moment) { (self.start, self.end) = (start, end) }
 
@@ -72,6 +74,7 @@ public struct RecordingSummary: Hashable, Codable, Sendable {
         var result = RecordingSummary(start: start.bounded, end: max(start, end).bounded)
         (result.findings, result.sizes, result.writes) = (findings.map(\.bounded), sizes.map(\.bounded), writes.bounded)
         result.changes = changes?.map(\.bounded)
+        result.problems = problems?.map(\.bounded)
         result.firstMarks = firstMarks?.mapValues(\.bounded)
         result.lastMarks = lastMarks?.mapValues(\.bounded)
         return result
