@@ -204,8 +204,8 @@ let console = [
     module(
         "Console/Connections",
         [
-            "Base", "Client", "Crypto", "Ledger", "Model", "Monitoring", "Platform", "Processes", "System", "TLS", "Tunnels", "YAML",
-            "NIOCore", "NIOHTTP1", "NIOPosix",
+            "Base", "Client", "Crypto", "Ledger", "Model", "Monitoring", "Platform", "Processes", "System", "TLS",
+            "Tunnels", "YAML", "NIOCore", "NIOHTTP1", "NIOPosix",
         ]),
     module(
         "Console/Screens/KeyScreens",
@@ -216,7 +216,9 @@ let console = [
     module(
         "Console/Screens/ClusterScreens",
         ["Base", "KeyScreens", "Ledger", "Model", "Monitoring", "ScreenKit", "Widgets", "Algorithms"]),
-    module("Console/Screens/FailoverScreens", ["Base", "KeyScreens", "Ledger", "Model", "Monitoring", "ScreenKit", "Widgets"]),
+    module(
+        "Console/Screens/FailoverScreens",
+        ["Base", "KeyScreens", "Ledger", "Model", "Monitoring", "ScreenKit", "Widgets"]),
     module(
         "Console/Tools/Backup",
         [
@@ -267,8 +269,8 @@ let console = [
         "Console/Session",
         [
             "Auth", "Backup", "Base", "CProcesses", "Client", "Connections", "HTTP", "Incidents", "Kubernetes",
-            "Ledger", "Model", "Monitoring", "Platform", "Playground", "Processes", "Replica", "Server", "Simulation", "Store",
-            "System", "Transfer", "Shop", "Values", "YAML", "Algorithms", "HeapModule",
+            "Ledger", "Model", "Monitoring", "Platform", "Playground", "Processes", "Replica", "Server", "Simulation",
+            "Store", "System", "Transfer", "Shop", "Values", "YAML", "Algorithms", "HeapModule",
         ]),
     module(
         "Console/Terminal",
@@ -280,10 +282,9 @@ let console = [
         "Console/App",
         [
             "Apply", "Backup", "Base", "COpenSSL", "CProcesses", "Client", "Connections", "Ctl", "Exporter", "HTTP",
-            "Incidents", "Ledger", "Model", "Monitoring", "Platform", "Playground", "Processes", "Procfile", "ProgramTest", "Replica",
-            "KeyScreens", "Rescue", "ScreenKit",
-            "Serve", "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "Tunnels", "UI", "Widgets",
-            "YAML", "ArgumentParser", "CAllocator",
+            "Incidents", "Ledger", "Model", "Monitoring", "Platform", "Playground", "Processes", "Procfile",
+            "ProgramTest", "Replica", "KeyScreens", "Rescue", "ScreenKit", "Serve", "Server", "Session", "Simulation",
+            "System", "Terminal", "Transfer", "Tunnels", "UI", "Widgets", "YAML", "ArgumentParser", "CAllocator",
         ], linker: allocator),
     .executableTarget(
         name: "quarterdeck", dependencies: [dependency("App")], path: "Sources/Console/Main", linkerSettings: standalone
@@ -366,12 +367,12 @@ let suites = [
         "FuzzTests",
         [
             "App", "Auth", "Base", "CNcurses", "Client", "ClusterScreens", "Connections", "Crypto", "GRPC",
-            "GatewayJSON", "KeyScreens", "Kubernetes", "Log", "Model", "Playground", "Raft", "Replica", "ScreenKit",
-            "Serve", "Server", "Session", "Store", "TLS", "Terminal", "TestCertificates", "UI", "Widgets", "Wire",
-            "ArgumentParser", "Logging", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix",
+            "GatewayJSON", "KeyScreens", "Kubernetes", "Log", "Model", "Monitoring", "Playground", "Raft", "Replica",
+            "ScreenKit", "Serve", "Server", "Session", "Store", "TLS", "Terminal", "TestCertificates", "UI", "Widgets",
+            "Wire", "ArgumentParser", "Logging", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix",
         ], exclude: ["README.md", "Corpus"]),
     tests("GRPCTests", ["Base", "CNghttp2", "GRPC", "RawHTTP2", "Wire"]),
-    tests("IncidentsTests", ["Base", "Incidents", "Model"]),
+    tests("IncidentsTests", ["Base", "Incidents", "Model", "Monitoring"]),
     tests(
         "IntegrationTests", in: "Integration",
         [
@@ -412,8 +413,8 @@ let suites = [
     tests(
         "SessionTests",
         [
-            "Base", "Client", "Connections", "Frames", "Incidents", "Model", "Monitoring", "Playground", "Raft", "ScreenKit", "Serve",
-            "Server", "Session", "Simulation", "System", "TestServers", "UI", "Widgets", "Wire",
+            "Base", "Client", "Connections", "Frames", "Incidents", "Model", "Monitoring", "Playground", "Raft",
+            "ScreenKit", "Serve", "Server", "Session", "Simulation", "System", "TestServers", "UI", "Widgets", "Wire",
         ]),
     tests("SimulationTests", ["Auth", "Base", "Log", "Raft", "Replica", "Simulation", "Store"]),
     tests("StoreTests", ["Base", "Store"]),
@@ -427,8 +428,8 @@ let suites = [
     tests(
         "UITests",
         [
-            "Auth", "Base", "Client", "ClusterScreens", "FailoverScreens", "KeyScreens", "Ledger", "Model", "Monitoring", "ScreenKit",
-            "TestLedger", "UI", "Values", "Widgets", "Wire", "YAML",
+            "Auth", "Base", "Client", "ClusterScreens", "FailoverScreens", "KeyScreens", "Ledger", "Model",
+            "Monitoring", "ScreenKit", "TestLedger", "UI", "Values", "Widgets", "Wire", "YAML",
         ], exclude: ["Goldens"]),
 ]
 

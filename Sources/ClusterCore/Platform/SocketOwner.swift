@@ -1,3 +1,5 @@
+import Synchronization
+
 /// Finds the process that has one end of a TCP connection on this machine. Only Linux reports it, and only for
 /// processes of the same user, unless root asks.
 package enum SocketOwner {
@@ -46,7 +48,16 @@ package enum SocketOwner {
     }
 
     /// The kernel answers in 0.1 ms. Its tables in `/proc` take 7 ms each, and are for sandboxes without `sock_diag`.
-    private static func lookUp(_ from: End, _ to: End) -> Socket? { askKernel(from, to) ?? readTables(from, to) }
+    /// They grow with each connection of the last minute, so reading them for each closed one could stall a proxy.
+    private static func lookUp(_ from: End, _ to: End) -> Socket? {
+        guard let socket = askKernel(from, to) else {
+            return kernelAnswers.load(ordering: .relaxed) ? nil : readTables(from, to)
+        }
+        kernelAnswers.store(true, ordering: .relaxed)
+        return socket
+    }
+
+    private static let kernelAnswers = Atomic(false)
 
     /// See sock_diag(7).
     private static func askKernel(_ from: End, _ to: End) -> Socket? {

@@ -23,7 +23,8 @@ struct AlertLevelsFlag: ParsableArguments {
     @Option(
         name: .customLong("alert-levels"),
         help: ArgumentHelp(
-            "From which times on the cluster is slow. (default: call=100ms,disk=50ms,network=100ms)", valueName: "levels"))
+            "The times above which the cluster is slow. (default: call=100ms,disk=50ms,network=100ms)",
+            valueName: "levels"))
     var text: String?
 
     func validate() throws {

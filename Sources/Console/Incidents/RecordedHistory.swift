@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// A recording as reports read it.
 package struct RecordedHistory {

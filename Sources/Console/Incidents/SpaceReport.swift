@@ -122,7 +122,9 @@ struct SpaceReport {
         if let growing = top(named, by: SpaceReport.growth).first, SpaceReport.growth(growing) * 10 > used {
             lines.append("Look at the client that adds keys to \(growing.name). No compaction removes them: they need a lease, or a deletion.")
         }
-        if used > 0, used * 2 < now.bytes, now.bytes > Thresholds.smallDatabaseBytes { lines.append("Defragment one member after the other: most of the file is free.") }
+        if used > 0, used * 2 < now.bytes, now.bytes > Thresholds.smallDatabaseBytes {
+            lines.append("Defragment one member after the other: most of the file is free.")
+        }
         return lines
     }
 }

@@ -112,7 +112,8 @@ struct CountRules {
         let fact = "grew by \(Format.bytes(Int(size - before))) in \(Format.age(milliseconds: now - past.at))"
         return Alert(
             .databaseGrows, .warning, subject: member.name, since: past.at,
-            reason: "\(member.name)'s database \(fact): its quota is used up in \(Format.age(milliseconds: Int64(left))).",
+            reason:
+                "\(member.name)'s database \(fact): its quota is used up in \(Format.age(milliseconds: Int64(left))).",
             remedy: "Find out who writes so much (view 2, Keys), and compact.")
     }
 }

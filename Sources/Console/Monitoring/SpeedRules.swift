@@ -99,7 +99,9 @@ struct SpeedRules {
         let probe = level(of: probes, above: distance + limit, \.histogram.mean)
         let (writes, reads) = (slowest([.put, .txn, .del]), slowest([.get]))
         // Many quick reads must not hide a few large ones.
-        let lists = members.compactMap { level(of: slots(.reading, of: $0), above: limit) { $0.histogram.estimate(0.9) } }
+        let lists = members.compactMap {
+            level(of: slots(.reading, of: $0), above: limit) { $0.histogram.estimate(0.9) }
+        }
         return writes.map { "Writes take \(Self.text($0))" } ?? probe.map { "A test write takes \(Self.text($0))" }
             ?? reads.map { "Reads take \(Self.text($0))" } ?? lists.max().map { "Some reads take \(Self.text($0))" }
     }
@@ -168,10 +170,13 @@ struct SpeedRules {
         let followers = members.filter { $0.id != leader.id }
         // A slow link delays every message, and a busy member only some.
         func trip(_ what: LatencyKey.What, _ member: MemberState, rules: inout SpeedRules) -> Int? {
-            rules.level(of: rules.slots(what, of: member), above: limit) { $0.histogram.total > 2 ? $0.floor : $0.histogram.mean }
+            rules.level(of: rules.slots(what, of: member), above: limit) {
+                $0.histogram.total > 2 ? $0.floor : $0.histogram.mean
+            }
         }
         let links = followers.compactMap { member in trip(.trip, member, rules: &self).map { (member.name, $0) } }
-        if let time = links.count == followers.count ? links.map(\.1).min() : trip(.confirmation, leader, rules: &self) {
+        if let time = links.count == followers.count ? links.map(\.1).min() : trip(.confirmation, leader, rules: &self)
+        {
             let fact = "the network between the members is slow (round trip \(Self.text(time)))"
             return [alert(.slowPeers, of: leader.name, fact, remedy)]
         }

@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckTestSupport
 import Testing
 
 @testable import QuarterdeckTestProgram
@@ -11,6 +12,24 @@ extension Integration {
                 [quarterdeck, "attach"] + arguments + ["--alerts", "--for", "3s"], environment: ["HOME": scratch.path, "XDG_CONFIG_HOME": scratch.file("config")], in: scratch)
             let status = try await process.exit()
             return (status, process.output, process.errors)
+        }
+
+        /// A script finds its playground through the environment.
+        @Test func aSlowDiskIsAWarningForALateLook() async throws {
+            let script = #""$0" fault slow disk all 150ms && "$0" attach --alerts --alert-levels disk=50ms"#
+            let playground = [quarterdeck, "playground", "--base-port", "\(try TestPorts.base(3))"]
+            let process = try ChildProcess(playground + ["--", "sh", "-c", script, quarterdeck], in: Scratch())
+            let status = try await process.exit(seconds: 120)
+            #expect(status == 1 && process.output.contains("disk is slow"), "\(process.output)\(process.errors)")
+        }
+
+        @Test func aSilentEndpointIsNeverGood() async throws {
+            try await withServers(3) { cluster in
+                // It could be a forwarded port of one of the other two members.
+                let silent = "127.0.0.1:\(try TestPorts.free()[0])"
+                let result = try await report([cluster.endpoints[0] + "," + silent], cluster.scratch)
+                #expect(result.status == 3 && result.errors.contains("not known: \(silent)"), "\(result)")
+            }
         }
 
         @Test func theExitStatusSaysHowTheClusterIs() async throws {

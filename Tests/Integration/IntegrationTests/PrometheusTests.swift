@@ -81,7 +81,7 @@ extension Integration.PrometheusTests {
         ]
         for kind in kinds {
             let minutes = rules.filter { $0.name == kind.rule?.rawValue }.map(\.minutes)
-            #expect(minutes == [kind.patienceMilliseconds / 60_000], "\(kind)")
+            #expect(minutes == [kind.alertDelayMilliseconds / 60_000], "\(kind)")
         }
     }
 

@@ -47,6 +47,8 @@ struct TestBundle {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         var environment = ProcessInfo.processInfo.environment.filter { !Self.isSettingOfTheUser($0.key) }
         environment.merge(["HOME": folder, "QUARTERDECK_BINARY": program, "QUARTERDECK_TEST_SUITE": name]) { $1 }
+        // On a busy machine, a healthy cluster is rightly called slow. Tests of speed give levels of their own.
+        environment["QUARTERDECK_ALERT_LEVELS"] = "call=1m,disk=1m,network=1m"
 
         // `bound` ends the servers that a failed test leaves behind, and everything after a ^C.
         var command = [program, "bound", "--parent", "\(getpid())", "--tree", "tests", "--"]

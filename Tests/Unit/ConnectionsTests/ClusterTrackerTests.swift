@@ -184,7 +184,7 @@ import Testing
     }
 
     @Test func logWritesOfTheLastSecondsMakeThePercentile() {
-        var tracker = Self.playground()
+        var history = ClusterHistory(Self.playground().state)
         var fast = Self.sample(2, .follower, term: 4, 100), slow = fast
         var histogram = LatencyHistogram()
         histogram.record(microseconds: 900)
@@ -192,11 +192,11 @@ import Testing
         histogram = LatencyHistogram()
         histogram.record(microseconds: 90_000)
         slow.stages = [StageLatency(stage: .logWrite, histogram: histogram)]
-        tracker.receive([slow], at: Self.at(100))
-        tracker.receive([fast], at: Self.at(200))
-        #expect(tracker.state.members[1].fsyncMicroseconds.map { $0 >= 90_000 } == true)
-        tracker.receive([fast], at: Self.at(20_000))
-        #expect(tracker.state.members[1].fsyncMicroseconds.map { $0 < 1_200 } == true)
+        history.receive(.samples([slow, fast]), at: Self.at(100))
+        #expect(history.fsyncs(of: 2, at: Self.at(100))?.quantile(0.99) ?? 0 >= 90_000)
+        fast.atMicroseconds += 20_000_000
+        history.receive(.samples([fast]), at: Self.at(20_100))
+        #expect(history.fsyncs(of: 2, at: Self.at(20_100))?.quantile(0.99) ?? .max < 1_200)
     }
 
     @Test func whatHappenedBeforeTheConsoleIsNoNews() {
@@ -380,12 +380,14 @@ import Testing
         }
         var tracker = Self.attached()
         var before = page(10, 50)
+        var history = ClusterHistory(tracker.state)
         func read(_ next: MetricsReading, at milliseconds: Int64) {
             let now = Self.at(milliseconds)
-            tracker.receive(next.since(before, node: 1, at: now, spanMilliseconds: 5_000), of: 1, startedAt: next.startMoment, at: now)
+            history.receive(.metrics([next.since(before, node: 1, at: now, spanMilliseconds: 5_000)]), at: now)
+            tracker.setFsyncs(history.fsyncs(of: 1, at: now), of: 1)
             before = next
         }
-        tracker.receive(nil, of: 1, startedAt: before.startMoment, at: Self.at(0))
+        tracker.sawMetrics(of: 1, startedAt: before.startMoment)
         #expect(tracker.state.members[0].fsyncMicroseconds == nil, "what was before the console came is not of now")
         #expect(tracker.state.members[0].startedAt == Moment(milliseconds: 1_000_000))
         read(page(20, 50), at: 5_000)

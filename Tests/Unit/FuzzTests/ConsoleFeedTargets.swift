@@ -3,6 +3,7 @@ import QuarterdeckWire
 @testable import Client
 @testable import QuarterdeckConnections
 @testable import QuarterdeckModel
+@testable import QuarterdeckMonitoring
 @testable import QuarterdeckPlayground
 @testable import QuarterdeckScreenKit
 @testable import QuarterdeckSession
@@ -116,7 +117,10 @@ private enum FeedImages {
         let before = MetricsReading(first), sample = MetricsReading(second).since(before, node: 1, at: Moment(milliseconds: now / 1_000), spanMilliseconds: 1_000)
         precondition(sample == sample.bounded, "\(sample)")
         var tracker = tracker(), screen = Screen(.attached)
-        tracker.receive(sample, of: 1, startedAt: MetricsReading(second).startMoment, at: Moment(milliseconds: now / 1_000))
+        tracker.sawMetrics(of: 1, startedAt: MetricsReading(second).startMoment)
+        var history = ClusterHistory(tracker.state)
+        history.receive(.metrics([sample]), at: sample.at)
+        _ = Assessment(history, Thresholds(), at: sample.at)
         screen.tell(.cluster(tracker.state))
         screen.tell(.metrics([sample, sample]))
         screen.look([4, 0][raw.count % 2])

@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckIncidents
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import Testing
 
 /// A report and its row begin with the console's worst problem. Each incident begins at 03:12.
@@ -80,7 +81,7 @@ import Testing
 
     @Test(arguments: [true, false]) func onlyAnExpiredCertificateNamesAnIncident(hasExpired: Bool) {
         let night = Night.with { night in
-            let dates = AlertSample.Certificate(
+            let dates = CertificateDates(
                 subject: "n2's certificate", notBefore: Night.time(-9_000_000),
                 notAfter: Night.time(hasExpired ? 720 : 9_000))
             night.cluster.checks = ClusterChecks(certificates: [dates])

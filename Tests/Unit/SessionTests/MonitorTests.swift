@@ -22,7 +22,10 @@ private final class Watched {
 
     init(_ configuration: ClientConfiguration, metrics endpoints: [Endpoint] = []) throws {
         let client = try EtcdClient(configuration: configuration), mailbox = Mailbox()
-        let monitor = ClusterMonitor(client: client, cluster: ClusterState(name: "c", kind: .attached), host: nil, mailbox: mailbox, metricsEndpoints: endpoints)
+        var settings = Observer.Options(.console)
+        settings.metricsEndpoints = endpoints
+        let initial = ClusterState(name: "c", kind: .attached)
+        let monitor = ClusterMonitor(client: client, cluster: initial, host: nil, mailbox: mailbox, options: settings)
         (self.client, self.monitor, self.mailbox) = (client, monitor, mailbox)
         task = Task.detached { await monitor.run() }
     }

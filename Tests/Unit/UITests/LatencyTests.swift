@@ -267,12 +267,18 @@ extension Sample {
         #expect(screen.contains("! No puts have been answered for 5 s.") && screen.contains("[put 0/s]"), "\(screen)")
     }
 
-    @Test func anAlertThatThePresentContradictsIsNotShown() {
+    @Test func latencyOpensWithTheSameProblemAsOverview() {
         var session = Self.healthy().0
         let alert = Alert(
             .slowPeers, .warning, subject: "n3", since: session.model.now, reason: "n3's links are slow.", remedy: "")
+        var state = session.model.cluster
+        state.metricAlerts = [alert]
+        session.tell(.cluster(state))
         session.tell(.alerts(AlertNews(active: [alert])))
-        #expect(session.model.latencyScreen.clusterSentence.line.texts.contains("n3's links are slow."))
+        #expect(session.model.latencyScreen.sentence.line.texts.contains("n3's links are slow."))
+        // The notification ends some seconds after the problem.
+        state.metricAlerts = []
+        session.tell(.cluster(state))
         let sentence = session.model.latencyScreen.sentence
         #expect(sentence.line.texts[0].hasPrefix("Puts take") && sentence.next == nil)
     }

@@ -125,7 +125,9 @@ struct ClusterCalls: Sendable {
         return .refused(refusal)
     }
 
-    private func status(at endpoint: Endpoint, through client: EtcdClient, limit: TimeSpan? = nil) async -> Outcome<MemberStatus> {
+    private func status(at endpoint: Endpoint, through client: EtcdClient, limit: TimeSpan? = nil) async -> Outcome<
+        MemberStatus
+    > {
         let start = Clock.monotonicNanoseconds()
         let outcome = await call(endpoint, limit: limit ?? statusLimit) { try await client.status(options: $0) }
         if outcome.silence == nil { timeouts.record(nanoseconds: Clock.monotonicNanoseconds() - start, at: endpoint) }

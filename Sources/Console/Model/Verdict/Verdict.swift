@@ -259,6 +259,8 @@ private struct Judge {
 
     private func answering(_ member: MemberEvidence, _ status: MemberEvidence.Status) -> (MemberVerdict.State, String?) {
         if leaderID == member.id { return (.leader, nil) }
+        // The last leader learns of its successor a moment later too.
+        if status.role == .leader, awaitsWinner(member, status, isSlowed: false) { return (.follower, nil) }
         if status.role == .leader { return (.cutOff, "they follow \(leaderID.map(name) ?? "another leader") in a later term") }
         // The leader's first heartbeat reaches a new process within a second. In slow motion it takes any time.
         let isSlowed = evidence.checks?.isSuspended == true

@@ -2,6 +2,8 @@ import Base
 import QuarterdeckLedger
 import QuarterdeckModel
 
+import enum QuarterdeckModel.CallKind
+
 /// The latencies of the last hour: of the programs' calls, of the observer's own, and of the members' work. It takes
 /// the same events from a session and from a recording. All lists are bounded.
 package struct LatencyHistory: Hashable, Sendable {

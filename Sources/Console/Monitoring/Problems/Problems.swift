@@ -236,7 +236,9 @@ private struct Inspection {
     private var size: Problem? {
         // The size of a member that is away may be from before a compaction.
         let fullest = cluster.members.filter { $0.isUp && $0.quotaPercent != nil }.max { $0.quotaPercent! < $1.quotaPercent! }
-        guard let member = fullest, let share = member.quotaPercent, share >= Thresholds.fullPercent, let quota = member.quotaBytes else { return nil }
+        guard let member = fullest, let share = member.quotaPercent, share >= Thresholds.fullPercent,
+            let quota = member.quotaBytes
+        else { return nil }
         return Problem(
             .nearlyFull(member.id), share > Thresholds.nearlyFullPercent ? .critical : .warning, subject: member.name,
             cause: "\(member.name)'s database fills \(share)% of its quota of \(Format.bytes(Int(quota))). At 100% writes are refused.",
@@ -244,7 +246,9 @@ private struct Inspection {
     }
 
     private func lag(_ member: MemberState) -> Problem? {
-        guard verdict[member.id]?.works == true, member.isUp, member.role != .learner, let behind = cluster.lag(of: member), behind > Thresholds.noticeableEntries else {
+        guard verdict[member.id]?.works == true, member.isUp, member.role != .learner,
+            let behind = cluster.lag(of: member), behind > Thresholds.noticeableEntries
+        else {
             return nil
         }
         let isFar = behind > Thresholds.keptEntries
@@ -280,7 +284,10 @@ private struct Inspection {
         let clocks = cluster.members.filter { $0.clock != nil }.sorted { $0.clock!.milliseconds < $1.clock!.milliseconds }
         guard let first = clocks.first, let last = clocks.last, let low = first.clock, let high = last.clock else { return nil }
         // Certain only beyond what both may be wrong by.
-        guard high.milliseconds - low.milliseconds - high.toleranceMilliseconds - low.toleranceMilliseconds > Thresholds.clockLimitMilliseconds else { return nil }
+        guard
+            high.milliseconds - low.milliseconds - high.toleranceMilliseconds - low.toleranceMilliseconds
+                > Thresholds.clockLimitMilliseconds
+        else { return nil }
         let apart = Format.span(milliseconds: high.milliseconds - low.milliseconds)
         // The odd one is farther from the middle.
         let middle = clocks[(clocks.count - 1) / 2].clock?.milliseconds ?? 0, isBehind = middle - low.milliseconds > high.milliseconds - middle
@@ -292,7 +299,8 @@ private struct Inspection {
 
     /// etcd does not report whether automatic compaction is on. Only its absence shows, after some time.
     private var history: Problem? {
-        guard cluster.kind == .attached, let compacted = cluster.compactRevision, compacted <= 0, let revision = cluster.revision, revision.rawValue >= Thresholds.manyRevisions
+        guard cluster.kind == .attached, let compacted = cluster.compactRevision, compacted <= 0,
+            let revision = cluster.revision, revision.rawValue >= Thresholds.manyRevisions
         else {
             return nil
         }

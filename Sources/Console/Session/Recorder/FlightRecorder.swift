@@ -62,7 +62,7 @@ package final class FlightRecorder {
             timedClient = try EtcdClient(configuration: client.configuration)
         } catch { throw CommandFailure(description: "\(error)") }
         cluster = ClusterState(name: name, kind: .attached, mode: .readOnly)
-        (self.connection, sources, self.say) = (connection, logs, say)
+        (options, sources, self.say) = (try Observer.Options(.recorder, connection), logs, say)
         changes = ConsoleChanges(listeningIn: folder)
         lines = Lines(cluster, after: RecordingFolder(unchecked: folder), sources: logs.map(\.name))
     }

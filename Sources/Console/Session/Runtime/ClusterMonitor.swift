@@ -45,7 +45,8 @@ final class ClusterMonitor: Sendable {
             }
         }
         observer = LiveObserver(client, cluster: cluster, options: options, in: tasks) { host?.statuses() ?? [] }
-        feed = ObserverFeed(client: client, observer: observer, mailbox: mailbox, wantsFrames: options.pace == .console, in: tasks)
+        feed = ObserverFeed(
+            client: client, observer: observer, mailbox: mailbox, wantsFrames: options.pace == .console, in: tasks)
         observer.listen({ [weak self] in self?.post($0) }, onLost: { [weak self] in self?.lose($0, at: Clock.now()) })
         mailbox.subscribe { [weak self] in self?.receive($0) }
         mailbox.tap("monitor") { [weak self] in self?.receive($0) }

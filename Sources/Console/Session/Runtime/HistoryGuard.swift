@@ -111,8 +111,9 @@ final class HistoryGuard: Sendable {
         do {
             position = try await readPosition()
             (revision, reason) = (position.revision, position.regression(from: before.known))
-            if reason == nil, before.isInDoubt, try await before.witness?.contradiction(in: client) != nil {
-                reason = HistoryPosition.replaced
+            if reason == nil, before.isInDoubt, let found = try await before.witness?.contradiction(in: client) {
+                // The first read may still have reached the old cluster.
+                (position, reason) = (HistoryPosition(found), HistoryPosition.replaced)
             }
         } catch let error as EtcdError where Self.refusals.contains(where: error.isService) {
             // Without a read, only the leader's Status can decide.

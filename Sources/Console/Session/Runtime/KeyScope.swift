@@ -32,6 +32,8 @@ final class KeyScope: Sendable {
     /// - Parameter listener: called after each change, on any thread.
     func onChange(_ listener: @escaping @Sendable (KeyAccess) -> Void) { state.withLock { $0.onChange = listener } }
 
+    /// As the screen has it. `onChange` reports each change of this.
+    var reported: KeyAccess { state.withLock { $0.reported } }
     var access: KeyAccess { state.withLock { $0.access } }
 
     /// A client without a name has no separate permissions.

@@ -62,7 +62,7 @@ struct KeyFollowing: SessionPart {
         // Otherwise the first result would be a refusal.
         if scope.mayBeLimited { _ = try? await scope.learn(insteadOf: scope.access) }
         guard !Task.isCancelled else { return }
-        let access = scope.access
+        let access = scope.reported
         let all = access.keys.intervals, followed = all.prefix(Self.followLimit)
         if followed.count < all.count {
             mailbox.post(

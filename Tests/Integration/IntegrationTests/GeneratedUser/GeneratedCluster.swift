@@ -68,7 +68,7 @@ final class GeneratedCluster {
 
     func attach() async throws -> ConsoleBench {
         let endpoints = (1...3).map(endpoint)
-        guard kind != .etcd, nodeCount >= 3, let control else {
+        guard kind != .etcd, nodeCount == 3, !runsEtcd, let control else {
             return try ConsoleBench(endpoints, user: usesAuth ? Self.user : nil, mode: .readWrite)
         }
         var connection = ConnectionOptions(endpoints: endpoints)
@@ -135,6 +135,8 @@ final class GeneratedCluster {
         await client.close()
         let endpoints = try (1...nodeCount).filter { $0 != absent }.map { try Endpoint(endpoint($0)) }
         var configuration = ClientConfiguration(endpoints: endpoints)
+        // A busy machine causes elections of its own.
+        configuration.requestTimeout = .seconds(60)
         if usesAuth { (configuration.user, configuration.password) = ("root", Self.password) }
         client = try EtcdClient(configuration: configuration)
         for endpoint in endpoints {

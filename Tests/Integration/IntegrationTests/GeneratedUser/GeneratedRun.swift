@@ -179,6 +179,7 @@ final class GeneratedRun {
         let second = try await cluster.attach()
         do {
             try await compare(second)
+            try await agree(second) { _ in try WarningOracle.compareProblems(bench.model, second.model) }
         } catch {
             await second.end()
             throw Violation("new console", "\(error)\n\(second.screen)")

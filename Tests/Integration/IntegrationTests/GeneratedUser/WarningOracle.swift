@@ -53,6 +53,15 @@ struct WarningOracle {
         try Violation.unless(stale.isEmpty, "lasting warning", "\(stale.map(\.text)) with \(active)")
     }
 
+    /// A console that has just started does not know the events of the last minutes.
+    static func compareProblems(_ old: Model, _ new: Model) throws {
+        let kinds = [old, new].map { model in
+            Set(model.problems.filter { $0.severity > .note && warning(of: $0)?.lingers == false }.map(\.kind))
+        }
+        try Violation.unless(
+            kinds[0] == kinds[1], "problems", "the open console has \(kinds[0]), a new one \(kinds[1])")
+    }
+
     mutating func settle() { recent = active }
 
     private static func warnings(of model: Model) -> [Warning] {
@@ -78,7 +87,9 @@ struct WarningOracle {
     private static func warning(of problem: Problem) -> Warning? {
         var warning = Warning(text: "\(problem.kind): \(problem.cause)", causes: [])
         switch problem.kind {
-        case .badRelease, .alert(.slowFsync, _), .alert(.slowCommit, _), .alert(.slowPeers, _): return nil
+        case .badRelease: return nil
+        case .alert(let rule, _) where rule.isAboutSpeed: return nil
+        case .alert(.refusedCalls, _): warning.causes = [.outage]
         case .unanswered, .loginRefused, .versions: warning.causes = [.outage]
         case .noQuorum, .noLeader, .check(.reads, _), .check(.commits, _), .check(.login, _):
             warning.causes = [.node, .outage, .election]
@@ -86,7 +97,7 @@ struct WarningOracle {
             .check(.connections, _), .check(.answers, _):
             warning.causes = [.node, .outage]
         case .noSpace: warning.causes = [.quota]
-        case .notStarted: warning.causes = [.learner]
+        case .notStarted: warning.causes = [.learner, .outage]
         case .check(.endpoints, _): warning.causes = [.endpoint]
         case .check(.restarts, _): (warning.causes, warning.lingers) = ([.node, .outage], true)
         case .alert(.leaderChanges, _), .alert(.failedProposals, _):

@@ -20,6 +20,7 @@ struct ModelCluster {
     // The generator does not draw these.
     var databaseBytes: Int64 = 1 << 20
     var openFiles = 40
+    var roundTripMilliseconds = 0
     var authRevisions: [Int] = []
     var hasPages = true
     var isProxy = false
@@ -142,7 +143,8 @@ struct ModelCluster {
         case .login:
             let outcome = logIn()
             return (.login(outcome), outcome.silence == nil ? 1 : 5_000)
-        case .status(let endpoint): return timed(call(endpoint) { $0.answerStatus($1) }, Answer.status)
+        case .status(let endpoint), .patientStatus(let endpoint):
+            return timed(call(endpoint) { $0.answerStatus($1) }, Answer.status)
         case .members(let endpoint): return timed(call(endpoint) { $0.answerList($1) }, Answer.members)
         case .others(let known):
             let reached = Set((0..<8).compactMap { _ in reach(known.endpoint, isNew: true).value })
@@ -154,8 +156,11 @@ struct ModelCluster {
         case .reread(let endpoint): return timed(call(endpoint) { $0.read($1) }, Answer.read)
         case .timing(let endpoint, let withRead):
             let took = reach(endpoint).value.map { _ in 400 }
-            return (.timing(local: took, read: withRead ? took : nil), took == nil ? 2_000 : 1)
-        case .commit(let endpoint): return timed(call(endpoint) { $0.commit($1) }, Answer.commit)
+            let read = withRead ? took.map { $0 + 1_000 * roundTripMilliseconds } : nil
+            return (.timing(local: took, read: read), took == nil ? 2_000 : 1)
+        case .commit(let endpoint), .timedCommit(let endpoint):
+            let (answer, milliseconds) = timed(call(endpoint) { $0.commit($1) }, Answer.commit)
+            return (answer, milliseconds + Int64(roundTripMilliseconds))
         case .hash(let endpoint, let revision, _): return timed(call(endpoint) { $0.hash($1, revision) }, Answer.hash)
         case .page(let endpoint): return timed(call(endpoint, isNew: true) { $0.page($1) }, Answer.page)
         case .certificates(let port):

@@ -40,7 +40,9 @@ extension OverviewScreen {
         }
         // The rule for it is only about databases of some size.
         let shares = cluster.members.compactMap { member -> (name: String, percent: Int)? in
-            guard let size = member.dbSizeBytes, let used = member.dbSizeInUseBytes, used > Thresholds.smallDatabaseBytes else { return nil }
+            guard let size = member.dbSizeBytes, let used = member.dbSizeInUseBytes,
+                used > Thresholds.smallDatabaseBytes
+            else { return nil }
             return (member.name, Int(max(0, size - used) * 100 / max(1, size)))
         }
         if let worst = shares.max(by: { $0.percent < $1.percent }) {

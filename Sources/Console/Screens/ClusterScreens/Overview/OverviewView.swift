@@ -87,7 +87,8 @@ extension OverviewScreen {
             Column("ROUND TRIP", 10, .right, rank: 4, figure(trip, milliseconds, isHigh: { $0 >= Self.calmTripMicroseconds })),
             Column("LOG FSYNC", 9, .right, rank: 5) { row in
                 guard !row.isGone, let fsync = row.member.fsyncMicroseconds else { return .text(nil) }
-                return .text((row.member.isFsyncBound == true ? "≤" : "") + milliseconds(fsync), fsync > Thresholds.goodFsyncMicroseconds ? .warn : .dim)
+                let text = (row.member.isFsyncBound == true ? "≤" : "") + milliseconds(fsync)
+                return .text(text, fsync > Thresholds.goodFsyncMicroseconds ? .warn : .dim)
             },
             Column("DATABASE", 8, .right, rank: 6, figure(\.dbSizeBytes, { Format.bytes(Int($0)) })), Column("UP", 7, .right, rank: 3, upTime),
         ]

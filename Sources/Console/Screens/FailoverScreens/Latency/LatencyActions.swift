@@ -210,7 +210,7 @@ extension LatencyScreen {
             case .stage(let stage): stage.rawValue
             case .peers: "peerRoundTrip"
             case .scraped(let source): "metrics_\(source)"
-            case .workloadQueue, .reading, .trip, .localCall, .ownRead, .confirmation: "\(what)"
+            case .workloadQueue, .reading, .trip, .localCall, .status, .ownWrite, .ownRead, .confirmation: "\(what)"
             }
         }
         var text = "time_ms,what,node,seconds,count,p50_us,p90_us,p99_us,p999_us,max_us,mean_us\n"

@@ -104,7 +104,8 @@ private final class Mirror: Sendable {
                 }
             }
         }
-        var query = WatchQuery(.prefix(Key(prefix)), startRevision: history.revision + 1, wantsProgress: true)
+        var query = WatchQuery(.prefix(Key(prefix)), wantsProgress: true)
+        query.startRevision = Revision(history.revision.rawValue + 1)
         query.reportsAcceptance = true
         for try await batch in source.watch(query) {
             try await history.receive(batch)

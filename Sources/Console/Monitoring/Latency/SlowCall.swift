@@ -1,21 +1,9 @@
 import Base
 import Client
 import QuarterdeckLedger
+import QuarterdeckModel
 
-package enum CallKind: String, CaseIterable, Codable, Sendable {
-    case put, get, txn, del, lease, other
-
-    package var plural: String {
-        switch self {
-        case .put: "puts"
-        case .get: "gets"
-        case .txn: "transactions"
-        case .del: "deletions"
-        case .lease: "lease calls"
-        case .other: "other calls"
-        }
-    }
-}
+import enum QuarterdeckModel.CallKind
 
 /// The slowest call of a program in one second, or one that etcd has traced.
 package struct SlowCall: Hashable, Sendable {
@@ -109,22 +97,6 @@ package struct SlowCall: Hashable, Sendable {
         steps.append(Step(title: way.isRead ? "read on \(own)" : "apply on \(own)", start: begun, length: end - begun))
         let reply = isForwarded ? "\(own) → \(name(member)), reply" : "reply"
         return steps + [Step(title: reply, start: end, length: outside - lead)]
-    }
-}
-
-extension ObservedWay {
-    /// Of one sample of a node.
-    package static let limit = 32
-
-    var bounded: ObservedWay {
-        let span = 0...Int64(Bounds.count.upperBound)
-        var result = self
-        result.at = at.clamped(to: Bounds.microseconds)
-        for part in [\ObservedWay.queue, \.logWrite, \.consensus, \.work] {
-            result[keyPath: part] = self[keyPath: part].clamped(to: span)
-        }
-        for index in answers.indices { result.answers[index].after = answers[index].after.clamped(to: span) }
-        return result
     }
 }
 
