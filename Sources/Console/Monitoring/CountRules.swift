@@ -47,7 +47,8 @@ struct CountRules {
     /// Expired tokens cause a burst of refusals, so they must last for several samples.
     var refusals: [Alert] {
         guard let (noun, metric, refused, all) = mostlyRefused else { return [] }
-        let seconds = members.flatMap(recent).filter { $0.activity[metric] > 0 }.map(\.at.second)
+        let seconds = history.counts.filter { now - $0.at < 3 * Self.recentMilliseconds && $0.activity[metric] > 0 }
+            .map(\.at.second)
         guard Set(seconds).count >= 3 else { return [] }
         let share = "\(Format.count(refused)) of \(Format.count(all)) a second"
         return [

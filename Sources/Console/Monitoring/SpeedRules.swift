@@ -37,7 +37,9 @@ struct SpeedRules {
         // etcd's Status and its reads wait for a slow disk too.
         var causes = disks.isEmpty ? slowMembers() : disks
         if causes.isEmpty { causes = slowNetwork() }
-        if causes.isEmpty, calls != nil { causes = [otherCause] }
+        // A failed check reports commits that do not end at all.
+        let isStuck = history.cluster.checks?.failures.contains { $0.topic == .commits } == true
+        if causes.isEmpty, calls != nil, !isStuck { causes = [otherCause] }
         let load = calls == nil ? nil : heavyLoad
         return causes.map { cause in
             var alert = cause
@@ -63,7 +65,7 @@ struct SpeedRules {
         let (values, threshold) = (slots.compactMap(value), threshold * percent / 100)
         // A metric whose calls have ended must not stay slow.
         guard let last = slots.last, let newest = values.last,
-            now.second - last.second <= 5 + Int64(newest / 1_000_000)
+            now.second - last.second <= 7 + Int64(newest / 1_000_000)
         else { return nil }
         let isEnough = values.count >= Self.sampleCounts.lowerBound
         if newest > threshold { (isSuspicious, isUndecided) = (true, isUndecided || !isEnough) }
@@ -102,7 +104,7 @@ struct SpeedRules {
         let lists = members.compactMap {
             level(of: slots(.reading, of: $0), above: limit) { $0.histogram.estimate(0.9) }
         }
-        return writes.map { "Writes take \(Self.text($0))" } ?? probe.map { "A test write takes \(Self.text($0))" }
+        return writes.map { "Writes take \(Self.text($0))" } ?? probe.map { "A test commit takes \(Self.text($0))" }
             ?? reads.map { "Reads take \(Self.text($0))" } ?? lists.max().map { "Some reads take \(Self.text($0))" }
     }
 

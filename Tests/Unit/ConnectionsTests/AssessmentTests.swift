@@ -55,7 +55,7 @@ import Testing
     @Test func aSlowDiskIsAProblemUntilItIsFast() {
         var script = Script()
         script.run(3, probes: [.ownWrite: 230]) { $0.walFsync = times(110) }
-        #expect(script.reason == "A test write takes 230 ms: n1's disk is slow (fsync 110 ms).")
+        #expect(script.reason == "A test commit takes 230 ms: n1's disk is slow (fsync 110 ms).")
         #expect(script.cluster.health(at: script.now).status == .warning)
         script.run(5) { $0.walFsync = times(1_500, count: 1) }
         #expect(script.cluster.metricAlerts?.map(\.severity) == [.critical])
@@ -97,7 +97,7 @@ import Testing
     @Test func nodesInOneProcessBlameTheMachine() {
         var script = Script(.playground)
         script.run(3, probes: [.confirmation: 200, .ownWrite: 400, .status: 300])
-        #expect(script.reason == "A test write takes 400 ms: this machine is busy.")
+        #expect(script.reason == "A test commit takes 400 ms: this machine is busy.")
     }
 
     @Test func heavyReadsAreNamed() {

@@ -44,7 +44,7 @@ import Testing
         var state = session.model.cluster
         state.connection = .refused(since: session.model.now, reason: "authentication failed")
         session.tell(.cluster(state))
-        session.tell(.accounts(.refused(UserName("ann"), reason: "authentication failed")))
+        session.tell(.accounts(.refused(.root, reason: "authentication failed")))
         state.connection = .connected
         session.tell(.cluster(state))
         #expect(screen(session).contains("accepts the earlier login") && !screen(session).contains("failed"))

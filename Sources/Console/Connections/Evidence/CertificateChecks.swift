@@ -43,7 +43,9 @@ struct CertificateChecks: Sendable {
     {
         ports = sightings.flatMap { ports(of: $0, usesTLS: usesTLS) }
         var questions: [Question] = []
-        if ownAskedAt.map({ !(0..<Self.retryMilliseconds).contains(now - $0) }) ?? true {
+        // The files may have been renewed, so they are read again before the old dates count against them.
+        let endsSoon = own.contains { $0.alert(at: now) != nil }
+        if endsSoon || ownAskedAt.map({ !(0..<Self.retryMilliseconds).contains(now - $0) }) ?? true {
             ownAskedAt = now
             questions.append(.ownCertificates)
         }

@@ -23,9 +23,9 @@ package struct MetricsProbe: Sendable {
 
     /// A page has about 100 KB. Anything larger than this is not a metrics page.
     static let limitBytes = 4 << 20
-    private static let timeout = TimeAmount.seconds(2)
 
     private let configuration: ClientConfiguration
+    private var timeout: TimeAmount { .nanoseconds(configuration.requestTimeout.nanoseconds) }
     private let credentials: RenewableTLS?
 
     /// - Parameter endpoints: the expected endpoints. Others may be fetched later if they need no TLS, or if one of these does.
@@ -60,15 +60,15 @@ package struct MetricsProbe: Sendable {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let promise = loop.makePromise(of: Page.self)
         let host = MetricsProbe.host(endpoint)
-        let connected = configuration.connect(to: endpoint, tls: tls, on: loop, timeout: MetricsProbe.timeout) { pipeline in
+        let connected = configuration.connect(to: endpoint, tls: tls, on: loop, timeout: self.timeout) { pipeline in
             onConnect()
             try pipeline.addHTTPClientHandlers()
             try pipeline.addHandler(PageHandler(host: host, path: path, promise: promise))
         }
         connected.whenFailure { promise.fail($0) }
         connected.whenSuccess { channel in
-            let limit = channel.eventLoop.scheduleTask(in: MetricsProbe.timeout) {
-                promise.fail(Failure(description: "no whole page within \(MetricsProbe.timeout.nanoseconds / 1_000_000_000) s"))
+            let limit = channel.eventLoop.scheduleTask(in: self.timeout) {
+                promise.fail(Failure(description: "no whole page within \(self.timeout.nanoseconds / 1_000_000_000) s"))
                 channel.close(promise: nil)
             }
             channel.closeFuture.whenComplete { _ in limit.cancel() }

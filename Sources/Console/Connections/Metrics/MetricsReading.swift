@@ -142,14 +142,18 @@ package struct MetricsReading: Sendable {
         "etcd_network_disconnected_", "etcd_network_known_", "etcd_debugging_auth_", "process_open_", "process_max_fds",
     ].map { Array($0.utf8) } + ActivityReading.names.map { Array($0.utf8) }
 
+    private static let handlingMark = Array(CallReading.handling.utf8)
+    private static let handledMark = Array("grpc_server_handled_total".utf8)
+    private static let zeroMark = Array(" 0".utf8)
+
     /// Skips most lines early. Nearly all counts of calls are 0.
     private static func isWanted(_ line: UnsafeBufferPointer<UInt8>) -> Bool {
         switch line.first {
-        case UInt8(ascii: "e"), UInt8(ascii: "p"): prefixes.contains { line.starts(with: $0) }
+        case UInt8(ascii: "e"), UInt8(ascii: "p"): prefixes.contains(where: line.hasPrefix)
         case UInt8(ascii: "q"): line.starts(with: "quarterdeck_build_info".utf8)
         // etcd has these buckets for each of its methods, and most are not calls on keys or leases.
-        case UInt8(ascii: "g") where line.starts(with: CallReading.handling.utf8): CallReading.isAboutKeys(line)
-        case UInt8(ascii: "g"): !line.suffix(2).elementsEqual(" 0".utf8) && line.starts(with: "grpc_server_handled_total".utf8)
+        case UInt8(ascii: "g") where line.hasPrefix(handlingMark): CallReading.isAboutKeys(line)
+        case UInt8(ascii: "g"): !line.hasSuffix(zeroMark) && line.hasPrefix(handledMark)
         default: false
         }
     }
@@ -172,7 +176,12 @@ package struct MetricsReading: Sendable {
     }
 
     static func label(_ name: String, _ series: Substring) -> Substring? {
-        series.firstRange(of: name + "=\"").map { label in series[label.upperBound...].prefix { $0 != "\"" } }
+        let mark = name + "=\""
+        return series.withCString { text in
+            guard let start = strstr(text, mark)?.advanced(by: mark.utf8.count) else { return nil }
+            let value = UnsafeRawBufferPointer(start: start, count: Int(strcspn(start, "\"")))
+            return Substring(String(decoding: value, as: UTF8.self))
+        }
     }
 
     /// The changes since `before`. A restarted process counts from zero, so that all of its counts are new.

@@ -6,6 +6,8 @@ struct SeriesReading: Sendable {
     private static let limit = 2_000
     private static let longestLineBytes = 300
     private static let typeMark = Array("# TYPE ".utf8)
+    private static let sumMark = Array("_sum".utf8)
+    private static let countMark = Array("_count".utf8)
     private static let bucketMark = Array("_bucket".utf8)
 
     private enum Family { case counter, gauge, distribution }
@@ -22,12 +24,9 @@ struct SeriesReading: Sendable {
         let blank = UInt8(ascii: " ")
         // Most lines are buckets, or counts of calls that are 0.
         guard line[line.count - 1] != UInt8(ascii: "0") || line[line.count - 2] != blank else { return }
-        var nameEnd = 0
-        while nameEnd < line.count, line[nameEnd] != blank, line[nameEnd] != UInt8(ascii: "{") { nameEnd += 1 }
-        let name = line[..<nameEnd]
-        func ends(with suffix: some Collection<UInt8>) -> Bool { name.suffix(suffix.count).elementsEqual(suffix) }
-        if family == .distribution, !ends(with: "_sum".utf8), !ends(with: "_count".utf8) { return }
-        guard !ends(with: Self.bucketMark), let end = line.lastIndex(of: blank), end > 0,
+        let name = line.before(" ").before("{")
+        if family == .distribution, !name.hasSuffix(Self.sumMark), !name.hasSuffix(Self.countMark) { return }
+        guard !name.hasSuffix(Self.bucketMark), let end = line.lastIndex(of: blank), end > 0,
             let value = Double(String(decoding: line[(end + 1)...], as: UTF8.self)), value > 0, value.isFinite
         else { return }
         guard counters.count + gauges.count < Self.limit else { return omittedCount += 1 }
@@ -40,7 +39,7 @@ struct SeriesReading: Sendable {
     }
 
     private mutating func readComment(_ line: UnsafeBufferPointer<UInt8>) {
-        guard line.starts(with: Self.typeMark), let blank = line.lastIndex(of: UInt8(ascii: " ")) else { return }
+        guard line.hasPrefix(Self.typeMark), let blank = line.lastIndex(of: UInt8(ascii: " ")) else { return }
         family =
             switch String(decoding: line[(blank + 1)...], as: UTF8.self) {
             case "counter": .counter

@@ -18,7 +18,7 @@ extension Observer {
         for member in tracker.state.members { tracker.setFsyncs(history.fsyncs(of: member.id, at: now), of: member.id) }
     }
 
-    /// Times the probes that have succeeded.
+    /// Times the probes that have succeeded, and the commits that have waited for their whole timeout.
     mutating func recordDuration(of answer: Answer, to question: Question) {
         guard let askedAt = schedule.askedAt(question) else { return }
         let probe: (what: LatencyKey.What, endpoint: Endpoint)
@@ -27,6 +27,11 @@ extension Observer {
             probe = (.status, endpoint)
         case (.commit(let endpoint), .commit(.answered)), (.timedCommit(let endpoint), .commit(.answered)):
             probe = (.ownWrite, endpoint)
+        case (.commit(let endpoint), .commit(.unanswered(let silence))),
+            (.timedCommit(let endpoint), .commit(.unanswered(let silence))):
+            guard silence.cause == .unknown else { return }
+            probe = (.ownWrite, endpoint)
+        case (.page, _): return pageDurationMilliseconds = now - askedAt
         default: return
         }
         // A member that the user defragments or restarts may be slow.
@@ -38,7 +43,10 @@ extension Observer {
     mutating func askProbes() {
         guard assessment.wantsProbes, options.pace.isLasting || rounds.wantsVerdict else { return }
         let visits = directory.telling
-        for endpoint in pages.endpoints(for: visits) { schedule.ask(.page(endpoint), every: Self.intervalMilliseconds) }
+        // Pages are the costly probes, and must not keep a busy machine busy. A known problem needs fewer.
+        let least = (assessment.isOpen ? 1 : 2) * Self.intervalMilliseconds
+        let interval = (10 * pageDurationMilliseconds / 1_000 * 1_000).clamped(to: least...Pace.pageMilliseconds.quiet)
+        for endpoint in pages.endpoints(for: visits) { schedule.ask(.page(endpoint), every: interval) }
         for visit in visits {
             guard let status = visit.status, !status.isLearner, status.leader != .none else { continue }
             var probes: [Question] = [.status(visit.endpoint), .timing(visit.endpoint, withRead: true)]

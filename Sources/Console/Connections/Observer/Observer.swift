@@ -83,6 +83,8 @@ package struct Observer: Sendable {
     var history: ClusterHistory
     var assessment = Assessment()
     var assessedAt: Moment?
+    /// Of the last page of `/metrics`.
+    var pageDurationMilliseconds: Int64 = 0
     var output = Output()
     /// Whether a question was refused that another login might get answered.
     package private(set) var lacksRights = false

@@ -98,6 +98,16 @@ extension ClusterReader {
 
     private func sentence(of problem: Problem, next: ArraySlice<Problem>) -> Sentence {
         let more = next.count > 1 ? [[Span("\(next.count - 1) more in ", .dim), Span("6", .key, .bold)]] : []
+        // A member's fatal line does not fit behind the problem, and is its cause.
+        if case .down(let id) = problem.kind, let fatal = cluster.members.first(where: { $0.id == id })?.fatalLine {
+            var brief = problem
+            let quote = "\(name(of: id)) logged: \"\(fatal.text)\"."
+            brief.cause = problem.cause.replacing(" " + quote, with: "")
+            let end = Format.fittedTail(fatal.text, max(10, size.columns - 16))
+            let below = Sentence.Line(tone: .neutral, texts: [quote, "Its log: \(end)"])
+            let rest = next.isEmpty ? [] : [[Span("\(next.count) more in ", .dim), Span("6", .key, .bold)]]
+            return Sentence(line: Self.line(of: brief), facts: rest, next: below)
+        }
         return Sentence(line: Self.line(of: problem), facts: more, next: next.first.map(Self.line))
     }
 
