@@ -310,8 +310,9 @@ public final class GRPCClientSession: HTTP2Session {
         // What is not a gRPC answer (a proxy's error page, say) is not parsed.
         guard call.httpStatus == 200, call.isGRPC else { return }
         var offset = 0
-        let limit = min(maxReceiveMessageBytes, call.maxMessageBytes)
         while !call.isOver(in: self) {
+            // The receiver of a message may change it for the next one.
+            let limit = min(maxReceiveMessageBytes, call.maxMessageBytes)
             if let portions, let next = call.input.portion(bytes, &offset, leastBytes: portions.leastBytes) {
                 portions.receive(next.bytes, next.missing, stream)
                 continue

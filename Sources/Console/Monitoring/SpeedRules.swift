@@ -15,7 +15,7 @@ struct SpeedRules {
 
     /// The newest sample of a metric is above its threshold.
     private(set) var isSuspicious = false
-    /// Such a metric has too few samples yet.
+    /// Such a metric has too few samples yet, or a slow one may just have recovered.
     private(set) var isUndecided = false
     private let history: ClusterHistory
     private let thresholds: Thresholds
@@ -70,6 +70,7 @@ struct SpeedRules {
         let isEnough = values.count >= Self.sampleCounts.lowerBound
         if newest > threshold { (isSuspicious, isUndecided) = (true, isUndecided || !isEnough) }
         guard values.count(where: { $0 > threshold }) >= Self.sampleCounts.lowerBound else { return nil }
+        if newest <= threshold { isUndecided = true }
         return values.filter { $0 > threshold }.median
     }
 

@@ -7,6 +7,8 @@ struct RevisionClock {
     private struct Sighting {
         var revision: Revision
         var at: Moment
+        /// It came just after a pause of this console, so it may have waited in a buffer.
+        var isLate = false
     }
 
     /// Oldest first, revisions ascending. When the list is full, its older half is thinned out.
@@ -14,12 +16,16 @@ struct RevisionClock {
     private static let limit = 8_192
     /// If a revision was created between two observations that are further apart than this, its time is too inexact to show.
     private static let blurMilliseconds: Int64 = 2_000
+    /// The console polls each second, so a longer time without an observation is a pause or an outage.
+    private static let pauseMilliseconds: Int64 = 5_000
+    private var resumedAt: Moment?
 
     mutating func saw(_ revision: Revision, at moment: Moment) {
         guard let last = sightings.last else {
             sightings.append(Sighting(revision: revision, at: moment))
             return
         }
+        if moment - last.at > Self.pauseMilliseconds { resumedAt = moment }
         if revision == last.revision {
             // The same revision is still the newest one. Keep its first observation, and move the last one.
             if sightings.count > 1, sightings[sightings.count - 2].revision == revision {
@@ -28,7 +34,8 @@ struct RevisionClock {
                 sightings.append(Sighting(revision: revision, at: moment))
             }
         } else if revision > last.revision {
-            sightings.append(Sighting(revision: revision, at: moment))
+            let isLate = resumedAt.map { moment - $0 < 1_000 } ?? false
+            sightings.append(Sighting(revision: revision, at: moment, isLate: isLate))
         }
         if sightings.count > RevisionClock.limit {
             let half = sightings.count / 2
@@ -48,7 +55,7 @@ struct RevisionClock {
     func time(of revision: Revision) -> Moment? {
         // The first observation at or after the revision, and the one before.
         let low = sightings.partitioningIndex { $0.revision >= revision }
-        guard low > 0, low < sightings.count else { return nil }
+        guard low > 0, low < sightings.count, !sightings[low].isLate else { return nil }
         let found = sightings[low].at
         return found - sightings[low - 1].at <= RevisionClock.blurMilliseconds ? found : nil
     }

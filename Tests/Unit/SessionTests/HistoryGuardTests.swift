@@ -65,6 +65,14 @@ import QuarterdeckWire
         }
     }
 
+    @Test func revisionsThatWaitedForAPausedConsoleHaveNoTime() {
+        var clock = RevisionClock()
+        for (revision, at) in [(5, 0), (5, 20_000), (8, 20_010), (8, 21_000), (9, 22_000)] as [(Revision, Int64)] {
+            clock.saw(revision, at: Moment(milliseconds: at))
+        }
+        #expect(clock.time(of: 8) == nil && clock.time(of: 9) == Moment(milliseconds: 22_000))
+    }
+
     @Test func aRestoreWithARaisedRevisionHasANewLog() {
         let before = HistoryPosition(revision: 50, term: 3, index: 90)
         #expect(HistoryPosition(revision: 1_000, term: 2).regression(from: before) != nil)

@@ -1,4 +1,5 @@
 import Base
+import Client
 import Testing
 
 @testable import QuarterdeckKeyScreens
@@ -48,6 +49,45 @@ import Testing
         state.connection = .connected
         session.tell(.cluster(state))
         #expect(screen(session).contains("accepts the earlier login") && !screen(session).contains("failed"))
+    }
+
+    @Test func aRevisionOfANewHistoryHasItsOwnRow() throws {
+        var session = LeasesTests.play(.none)
+        session.type(":watch /x/\n")
+        let id = try #require(session.model.screens[WatchScreen.self].selected?.id)
+        for value in ["earlier", "current"] {
+            var kv = KeyValue()
+            (kv.key, kv.value) = (Array("/x/a".utf8), Array(value.utf8))
+            (kv.createRevision, kv.modRevision, kv.version) = (4, 4, 1)
+            session.tell(.newHistory(reason: "the cluster went back", revision: 3))
+            session.tell(.watch(id, .events([ReceivedEvent(WatchEvent(kind: .put, kv: kv), at: session.model.now)])))
+            session.wait(2_000)
+        }
+        #expect(screen(session).ranges(of: "earlier").count == 1, "\(screen(session))")
+    }
+
+    @Test func neitherAPauseNorAnElectionShowsHowOftenALeaseIsRenewed() {
+        func interval(secondSampleAt second: Int64, electedAt: Moment? = nil) -> Int64? {
+            var facts = LeaseFacts(heardAt: Moment(milliseconds: 0))
+            for at in [0, second].map({ Moment(milliseconds: 1_000 * $0) }) {
+                let state = LeaseState(id: 1, grantedSeconds: 10, leftSeconds: 9, sampledAt: at)
+                facts.hear(LeaseReading(id: 1, state: state), at: at, electedAt: electedAt)
+            }
+            return facts.intervalSeconds
+        }
+        #expect(interval(secondSampleAt: 3) == 3 && interval(secondSampleAt: 21) == nil)
+        #expect(interval(secondSampleAt: 3, electedAt: Moment(milliseconds: 2_500)) == nil)
+    }
+
+    @Test func aRefusedStatusIsNotAMissingLeader() {
+        var session = LeasesTests.play(.none)
+        var state = session.model.cluster
+        for index in state.members.indices {
+            state.members[index].refusal = "etcdserver: user name is empty"
+            (state.members[index].role, state.members[index].hearsLeader) = (.unknown, true)
+        }
+        session.tell(.cluster(state))
+        #expect(session.model.world.leader == nil && !session.model.lacksLeader)
     }
 
     @Test func onlyAChangedCountReadsALargeDirectoryAgain() {

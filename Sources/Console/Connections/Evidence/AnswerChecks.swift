@@ -11,6 +11,8 @@ struct AnswerChecks: Sendable {
         for sighting in sightings {
             // A member that the cluster has lost is a problem of its own.
             guard verdict[sighting.id]?.works == true else { continue }
+            // Authentication was switched on. The problems then ask for a login.
+            guard sighting.visit?.answer.refusal?.cause != .anonymous else { continue }
             let text: String
             if withStatus.contains(sighting.id), let reason = sighting.silence?.reason ?? sighting.visit?.refusal {
                 text = "\(sighting.name) has stopped answering this machine (\(reason))"

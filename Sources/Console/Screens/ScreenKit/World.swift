@@ -127,7 +127,11 @@ extension ClusterReader {
     package var hasLeader: Bool { cluster.connection == .connected && world.leader != nil }
 
     /// The servers answer, and no member leads.
-    package var lacksLeader: Bool { cluster.connection == .connected && hasClusterData && world.leader == nil && cluster.file == nil }
+    package var lacksLeader: Bool {
+        // Members that refuse Status still show that they have a leader.
+        if case .unnamed = world.verdict.leadership { return false }
+        return cluster.connection == .connected && hasClusterData && world.leader == nil && cluster.file == nil
+    }
 
     /// Puts are refused, and by some releases of etcd every transaction.
     package var lacksSpace: Bool { cluster.alarms.contains { $0.kind == "NOSPACE" } }

@@ -25,9 +25,8 @@ extension GeneratedRun {
         case .lease: try await grantLease()
         case .compact: try await compact()
         case .quiet:
-            // Time itself is the event: it exceeds the console's limit for a silent watch.
-            let end = Clock.uptime + .seconds(9)
-            try await cluster.wait("a quiet time") { Clock.uptime > end }
+            // It exceeds the console's limit for a silent watch.
+            try await pass(seconds: 9)
 
         case .kill, .pause, .isolate, .restart: try await impairNode(kind)
         case .moveLeader where canLoseNode:
@@ -49,6 +48,12 @@ extension GeneratedRun {
         case .replace: try await replace()
         case .moveLeader, .outage, .quota, .addLearner, .removeVoter, .expireTokens, .changeRole: break
         }
+    }
+
+    /// Here time itself is the event.
+    private func pass(seconds: Int) async throws {
+        let end = Clock.uptime + .seconds(seconds)
+        try await cluster.wait("\(seconds) s") { Clock.uptime >= end }
     }
 
     // MARK: Other clients
@@ -119,6 +124,8 @@ extension GeneratedRun {
         warnings.active.insert(.outage)
         try await fault(random.pick(from: ["kill all", "kill majority with leader", "isolate all", "pause all"]))
         try await browse()
+        // Long outages outlast the console's timeouts.
+        try await pass(seconds: random.pick(from: [0, 2, 8]))
         try await heal()
     }
 

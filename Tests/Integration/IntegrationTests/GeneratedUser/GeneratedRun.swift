@@ -99,7 +99,8 @@ final class GeneratedRun {
         warnings.observe(bench.model)
         let keys: [KeyPress.Code] = view == "2" ? [.down, .down, .up, .right, .right, .left] : [.down, .up, .tab]
         for _ in 0..<6 {
-            await bench.idle()
+            // Without a quorum the views repeat their reads, so the session never becomes idle.
+            if warnings.active.contains(.outage) { bench.pump() } else { await bench.idle() }
             bench.press(KeyPress(random.pick(from: keys)))
         }
         try Violation.unless(!bench.screen.isEmpty && bench.model.overlay == nil, "browsing", "it opens a question")

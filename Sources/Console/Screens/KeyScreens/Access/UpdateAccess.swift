@@ -24,7 +24,9 @@ extension AccessScreen {
         guard let control = state.control, let heard = state.heardAt else { return now }
         if replay != nil { return nil }
         if control.failure != nil { return heard.advanced(byMilliseconds: Self.retryMilliseconds) }
-        return control.revision == nil ? nil : heard.advanced(byMilliseconds: Self.checkMilliseconds)
+        // A user without the root role has only a few entries to read.
+        let isCostly = control.revision == nil && control.refusals.isEmpty
+        return isCostly ? nil : heard.advanced(byMilliseconds: Self.checkMilliseconds)
     }
 
     /// Everything is read again.

@@ -14,6 +14,9 @@ package struct LeaseFacts: Hashable, Sendable {
     var heardAt: Moment
     package var failure: String?
 
+    /// A little longer than the interval at which visible leases are read.
+    private static let maxGapMilliseconds: Int64 = 7_000
+
     package var isGone: Bool { state.map { $0.leftSeconds < 0 } ?? false }
 
     func leftSeconds(at now: Moment) -> Int64? { state?.secondsLeft(at: now) }
@@ -30,11 +33,13 @@ package struct LeaseFacts: Hashable, Sendable {
     /// When it will be gone unless it is renewed.
     var endsAt: Moment? { state.map { $0.sampledAt.advanced(byMilliseconds: 1_000 * ($0.leftSeconds + 1)) } }
 
-    package mutating func hear(_ reading: LeaseReading, at now: Moment) {
+    package mutating func hear(_ reading: LeaseReading, at now: Moment, electedAt: Moment? = nil) {
         heardAt = now
         failure = reading.failure
         if let state = reading.state {
-            let before = renewedAt
+            // Several renewals may lie between distant samples. And a new leader starts the time of all leases anew.
+            let isClose = self.state.map { state.sampledAt - $0.sampledAt <= Self.maxGapMilliseconds } ?? false
+            let before = renewedAt.flatMap { at in isClose && electedAt.map { at - $0 > 3_000 } != false ? at : nil }
             self.state = state
             if let before, let after = renewedAt, after - before > 1_500 { intervalSeconds = min(intervalSeconds ?? .max, (after - before) / 1_000) }
         }
@@ -141,8 +146,10 @@ package struct LeasesState: Hashable, Sendable {
         for id in ids where ended.contains(id) { facts[id] = nil }
     }
 
-    package mutating func hear(_ readings: [LeaseReading], at now: Moment) {
-        for reading in readings { facts[reading.id, default: LeaseFacts(heardAt: now)].hear(reading, at: now) }
+    package mutating func hear(_ readings: [LeaseReading], at now: Moment, electedAt: Moment? = nil) {
+        for reading in readings {
+            facts[reading.id, default: LeaseFacts(heardAt: now)].hear(reading, at: now, electedAt: electedAt)
+        }
         if facts.count > Self.factLimit {
             let near = Set(rows[min(rows.count, max(0, leases.top - 500))..<min(rows.count, leases.top + 500)])
             facts = facts.filter { near.contains($0.key) }

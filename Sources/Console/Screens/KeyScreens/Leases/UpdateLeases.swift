@@ -92,7 +92,7 @@ extension LeasesScreen {
         case .readings(let readings):
             state.batchAskedAt = nil
             let isFirst = state.facts.isEmpty
-            state.hear(readings, at: now)
+            state.hear(readings, at: now, electedAt: cluster.electedAt)
             // A short list is in order as soon as it is known what that is.
             if state.rows.count <= Self.sortedAtOnce, state.order != .ends || state.list?.source != .leader { state.rebuild(at: now) }
             if isFirst { state.leases.cursor.select(0) }
@@ -102,7 +102,7 @@ extension LeasesScreen {
             state.listAskedAt = nil
             state.listAt = nil
         case .examined(let request, let reading, let obstacle):
-            state.hear([reading], at: now)
+            state.hear([reading], at: now, electedAt: cluster.electedAt)
             guard var confirmation = overlay as? Confirmation, var question = confirmation.question as? RevokeLease, question.request == request else { return }
             (question.reading, question.obstacle) = (reading, obstacle)
             confirmation.question = question

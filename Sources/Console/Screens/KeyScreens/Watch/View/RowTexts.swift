@@ -108,9 +108,12 @@ struct RowTexts: Sendable {
         let revision: Revision
         let key: Key
         let isDropped: Bool
+        /// Revisions are used again after a restore.
+        let at: Moment
 
         init(_ change: KeptChange) {
             (revision, key, isDropped) = (change.event.revision, change.event.key, change.droppedBytes != nil)
+            at = change.event.at
         }
     }
 

@@ -34,7 +34,8 @@ extension WatchScreen {
         let remark =
             offers.failure.map { Span(" · not listed: \($0)", .warn) }
             ?? Span(offers.request != nil ? " · reading…" : offers.hasMore ? " · the first prefixes" : "", .dim)
-        let empty = replay != nil ? "A recording has no watches." : "This user may read no prefix. a opens any watch."
+        let rights = offers.hasRanges ? "This user may read ranges of keys." : "This user may read no prefix."
+        let empty = replay != nil ? "A recording has no watches." : rights + " a opens any watch."
         drawList(
             &canvas, rect, .watchList, title: [Span("Choose what to watch", .title, .bold)],
             right: [Span("none open", .dim)] + otherWatches + [
