@@ -18,7 +18,10 @@ extension Incident {
     /// The criteria, the most important first.
     private func priority(of episode: ProblemEpisode) -> [Int64] {
         let length = episode.span.milliseconds
-        let flags: [Bool] = [isRecent(episode), length >= Self.lastingMilliseconds, episode.isCritical]
+        let isLasting = length >= Self.lastingMilliseconds
+        // The moment without a leader must not hide its cause, even if that was short too.
+        let isElection = !isLasting && (episode.rule == .noLeader || episode.rule == .insufficientMembers)
+        let flags: [Bool] = [isRecent(episode), isLasting, !isElection, episode.isCritical]
         let values: [Int64] = flags.map { $0 ? 1 : 0 }
         return values + [Int64(-episode.rank), length]
     }

@@ -58,7 +58,9 @@ extension Integration.RecorderTests {
             try terminal.wait("the election from before the console's start", seconds: 30) { $0.text.contains("↑ no leader") && $0.text.contains("3/3") }
             // The view opens on the present while there is trouble. Its last row is the oldest incident.
             terminal.send("!")
-            try terminal.wait(for: "\(leader.name) has been down")
+            // The wording depends on whether the peers' metrics had reported the loss.
+            let titles = ["has been down", "has not answered"].map { "\(leader.name) \($0)" }
+            try terminal.wait("the incident") { screen in titles.contains { screen.text.contains($0) } }
             terminal.send("g")
             try terminal.wait(for: "Counters that moved")
             terminal.send("G")
@@ -78,7 +80,8 @@ extension Integration.RecorderTests {
             try await eventually("a new file") { !next.lines.isEmpty && !next.lines.contains("/who") }
             next.process.signal(SIGTERM)
             #expect(try await next.process.exit() == 0 && next.lines.isEmpty)
-            #expect(try await next.report("--list").contains("\(leader.name) has been down"))
+            let list = try await next.report("--list")
+            #expect(titles.contains { list.contains($0) }, "\(list)")
             let replay = try PseudoTerminal([quarterdeck, "replay", next.folder])
             try replay.wait("the end of the recording") { $0.text.contains("‖ replay") && $0.text.contains("3/3") }
         }

@@ -136,10 +136,9 @@ import Testing
             }
             night.pass(5)
             (night.cluster.members[0].health, night.cluster.members[0].role, night.cluster.members[0].startedAt) = (.up, .follower, night.now)
-            night.cluster.members[0].sampledAt = night.now
         }
         let titles = night.history.past(folder: nil).incidents.map(\.title)
-        #expect(titles.count == 1 && titles[0].hasPrefix("n1 has been down for 2 h (connection refused)"), "\(titles)")
+        #expect(titles.count == 1 && titles[0].hasPrefix("n1 has not answered for 2 h"), "\(titles)")
         #expect(night.cause(at: 4_000) == "process-ended n1")
         #expect(night.report(at: 4_000)["Time line"].contains("03:12:00 to 05:12:10: n1 did not run"))
     }

@@ -106,7 +106,7 @@ struct Night {
         add(.cluster(cluster))
         pass(seconds)
         cluster.members[index].health = .up
-        (cluster.members[index].startedAt, cluster.members[index].sampledAt) = (now, now)
+        cluster.members[index].startedAt = now
         add(.cluster(cluster))
         pass(5) { [id = cluster.members[index].id] in if $0.node == id { $0.activity?[.isRestarted] = 1 } }
     }

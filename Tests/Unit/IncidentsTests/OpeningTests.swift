@@ -79,6 +79,19 @@ import Testing
         #expect(report.summary.hasPrefix("\(problem.cause) \(problem.remedy)"))
     }
 
+    @Test func aLeaderThatReturnsAtOnceStillNamesItsIncident() {
+        let night = Night.with { night in
+            var leaderless = night.cluster
+            leaderless.members[0].health = .down(since: night.now, reason: "connection refused")
+            leaderless.members[0].role = .unknown
+            for index in 0..<3 { leaderless.members[index].hearsLeader = false }
+            night.add(.cluster(leaderless))
+            night.elect()
+            night.add(.cluster(night.cluster))
+        }
+        #expect(night.history.rows.map { $0.title.prefix(16) } == ["n1 has been down"])
+    }
+
     @Test(arguments: [true, false]) func onlyAnExpiredCertificateNamesAnIncident(hasExpired: Bool) {
         let night = Night.with { night in
             let dates = CertificateDates(
@@ -87,7 +100,7 @@ import Testing
             night.cluster.checks = ClusterChecks(certificates: [dates])
             night.restart(1, after: 20)
         }
-        let expected = hasExpired ? "n2's certificate has expired. Renew it" : "n2 has been down"
+        let expected = hasExpired ? "n2's certificate has expired. Renew it" : "n2 has not answered for 20 s"
         #expect(night.report(at: 720).summary.hasPrefix(expected))
     }
 }
