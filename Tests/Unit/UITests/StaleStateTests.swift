@@ -82,6 +82,7 @@ import Testing
     @Test func aRefusedStatusIsNotAMissingLeader() {
         var session = LeasesTests.play(.none)
         var state = session.model.cluster
+        state.kind = .attached
         for index in state.members.indices {
             state.members[index].refusal = "etcdserver: user name is empty"
             (state.members[index].role, state.members[index].hearsLeader) = (.unknown, true)
