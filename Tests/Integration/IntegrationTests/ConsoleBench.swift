@@ -93,7 +93,7 @@ final class ConsoleBench {
         repeat {
             count = commandCount
             await session.idle()
-            // Timers would start further commands for ever.
+            // Timers would start further commands forever.
             handleEvents()
         } while count != commandCount
     }

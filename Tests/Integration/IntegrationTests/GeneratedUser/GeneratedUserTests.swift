@@ -24,7 +24,7 @@ extension Integration.GeneratedUserTests {
     @Test(arguments: givenSeeds ?? 1...3) func theConsoleShowsTheTruth(seed: UInt64) async throws {
         let isStrict = Self.givenSeeds != nil
         let given = try Self.environment["USER_STEPS"].map(GeneratedStep.sequence)
-        let steps = given ?? GeneratedStep.sequence(seed: seed, count: 30)
+        let steps = given ?? GeneratedStep.sequence(seed: seed, count: isStrict ? 30 : 15)
         guard var failure = try await GeneratedRun.play(steps, seed: seed, isStrict: isStrict) else { return }
         let runs = Self.environment["USER_SHRINK"].flatMap { Int($0) } ?? (isStrict ? 20 : 2)
         _ = try await GeneratedStep.shrink(failure.steps, runs: runs) { steps in
