@@ -22,7 +22,7 @@ package struct AlertTimer: Sendable {
     }
 
     /// The most urgent first. nil: not known, because the cluster does not respond or runs in slow motion.
-    /// - Parameter isOnce: the caller looks only once, so it does not wait for a problem to last.
+    /// - Parameter isOnce: the caller checks only once, so it does not wait for a problem to last.
     package mutating func alerts(at now: Moment, isOnce: Bool = false) -> [Alert]? {
         problems(at: now).map { Self.alerts(of: $0, at: now, isOnce: isOnce) }
     }

@@ -1,6 +1,6 @@
 import QuarterdeckModel
 
-/// Judges counters and sizes: refused calls, failed proposals, leader changes, and the growth of the database.
+/// The rules for counters and sizes: refused calls, failed proposals, leader changes, and the growth of the database.
 struct CountRules {
     private static let recentMilliseconds: Int64 = 6_000
     /// The file grows in steps, so a shorter time shows no rate.

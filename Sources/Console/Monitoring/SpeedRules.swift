@@ -1,6 +1,6 @@
 import QuarterdeckModel
 
-/// Judges speed by levels alone, because an operator attaches after the trouble has begun.
+/// The rules for speed. They use levels alone, because an operator attaches after the trouble has begun.
 ///
 /// The level of a metric is the median of its last samples. So one slow second is not a problem, and a problem ends a
 /// few seconds after its cause.
@@ -151,7 +151,7 @@ struct SpeedRules {
         return count >= Self.sampleCounts.lowerBound && 100 * count >= total ? longest : nil
     }
 
-    /// A long way from here to all members is not the cluster's problem, until calls nearly time out.
+    /// A long round trip from here to all members is not the cluster's problem, until calls nearly time out.
     private mutating func slowMembers() -> [Alert] {
         let call = thresholds.callMicroseconds
         let limit = min(10 * call, (members.compactMap(responseTime).min() ?? 0) + 2 * call)

@@ -169,12 +169,12 @@ import Testing
 
     // MARK: With the observer
 
-    @Test(arguments: [Observer.Pace.console, .recorder, .onDemand()])
-    func eachConsumerFindsSlowLinksWithoutABaseline(pace: Observer.Pace) {
-        let bench = ObserverBench(TroubleCase(), pace) { $0.roundTripMilliseconds = 200 }
+    @Test(arguments: [Observer.Polling.console, .recorder, .onDemand()])
+    func eachConsumerFindsSlowLinksWithoutABaseline(polling: Observer.Polling) {
+        let bench = ObserverBench(TroubleCase(), polling) { $0.roundTripMilliseconds = 200 }
         func problems() -> [Alert.Rule?] {
             bench.run(seconds: 8)
-            return (pace.isLasting ? bench.health : bench.inspect()).problems.map(\.kind.rule)
+            return (polling.isContinuous ? bench.health : bench.inspect()).problems.map(\.kind.rule)
         }
         #expect(problems() == [.slowPeers])
         bench.cluster.roundTripMilliseconds = 0

@@ -44,8 +44,8 @@ import Testing
         #expect(await reader.read(at: port).value?.authority != nil)
 
         var checks = CertificateChecks()
-        let member = Sighting(member: KnownMember(id: 1, name: "n1", endpoints: [port]))
-        _ = checks.questions(about: [member], given: [port], usesTLS: true, at: Clock.now())
+        let member = ProbedMember(known: KnownMember(id: 1, name: "n1", endpoints: [port]))
+        _ = checks.probes(about: [member], given: [port], usesTLS: true, at: Clock.now())
         func read() async -> [CertificateDates] {
             checks.take(await reader.read(at: port), from: port, at: Clock.now())
             checks.take(own: reader.ofFiles())
@@ -56,7 +56,7 @@ import Testing
         try await server.stop()
         try FileManager.default.removeItem(atPath: other.authority)
         #expect(await read() == known)
-        _ = checks.questions(about: [], given: [], usesTLS: true, at: Clock.now())
+        _ = checks.probes(about: [], given: [], usesTLS: true, at: Clock.now())
         #expect(checks.certificates.map(\.subject) == ["the CA certificate \(other.authority)"], "n1 was removed")
     }
 }

@@ -31,7 +31,7 @@ import Testing
     @Test func theQuotaLimitsTheFileOfEtcdAndTheUsedBytesOfOurEngine() {
         for (start, percent) in [(Self.playground(), 1), (Self.attached(), 119)] as [(ClusterTracker, Int64)] {
             var tracker = start
-            let answer = ClusterTracker.StatusAnswer(
+            let answer = ClusterTracker.StatusResponse(
                 member: 1, leader: 1, term: 1, raftIndex: 9, appliedIndex: 9, revision: 5, version: "3.5.33", databaseBytes: 9_520_000, databaseInUseBytes: 80_000,
                 isLearner: false, latencyMicroseconds: 100, quotaBytes: 8_000_000)
             tracker.receive(answer, at: Self.at(10), toleranceMilliseconds: nil)
@@ -53,7 +53,7 @@ import Testing
         NodeSample(node: node, atMicroseconds: at(milliseconds).milliseconds * 1_000, role: role, term: term, leader: leader, commit: 10, applied: 9, lastIndex: 11)
     }
 
-    private static func status(_ member: MemberID, leader: MemberID, term: Term) -> ClusterTracker.StatusAnswer {
+    private static func status(_ member: MemberID, leader: MemberID, term: Term) -> ClusterTracker.StatusResponse {
         .init(member: member, leader: leader, term: term, raftIndex: 10, appliedIndex: 10, revision: 5, version: "3.5.16", databaseBytes: 1, databaseInUseBytes: 1,
               isLearner: false, latencyMicroseconds: 300)
     }
@@ -358,7 +358,7 @@ import Testing
     /// The leader was asked first, and its follower a moment later, under load.
     @Test func figuresOfDifferentMomentsMakeNoLag() {
         var tracker = Self.attached()
-        func status(_ member: MemberID, applied: UInt64) -> ClusterTracker.StatusAnswer {
+        func status(_ member: MemberID, applied: UInt64) -> ClusterTracker.StatusResponse {
             var answer = Self.status(member, leader: 1, term: 7)
             (answer.raftIndex, answer.appliedIndex) = (applied, applied)
             return answer

@@ -13,12 +13,12 @@ import Testing
     }
 
     private static func read(_ text: String, at seconds: Int64) -> Outcome<MemberPage> {
-        .answered(MemberPage(MetricsProbe.Page(text: text), at: Moment(milliseconds: seconds * 1_000)))
+        .success(MemberPage(MetricsProbe.Page(text: text), at: Moment(milliseconds: seconds * 1_000)))
     }
 
     /// A member that does not name itself.
-    private static func visit(_ text: String, of member: MemberID) throws -> Visit {
-        Visit(endpoint: try Endpoint(text), answer: .refused(Refusal(.rights, "denied")), expected: member)
+    private static func status(_ text: String, of member: MemberID) throws -> EndpointStatus {
+        EndpointStatus(endpoint: try Endpoint(text), response: .refused(Refusal(.rights, "denied")), expected: member)
     }
 
     /// One address for all, such as a load balancer's.
@@ -33,27 +33,27 @@ import Testing
         #expect(samples[2]?.node == 0xabc && samples[2]?.spanMilliseconds == 2_000)
     }
 
-    @Test func aPageWithoutANameGoesByItsPlace() throws {
-        let visits = [try Self.visit("http://a:1", of: 7), try Self.visit("http://b:1", of: 8)]
+    @Test func aPageWithoutANameIsAssignedByItsAddress() throws {
+        let statuses = [try Self.status("http://a:1", of: 7), try Self.status("http://b:1", of: 8)]
         let named = try ["http://a:2", "http://b:2"].map { try Endpoint($0) }
-        var pages = MetricsPages(named: named, given: visits.map(\.endpoint))
-        #expect(pages.endpoints(for: visits) == named)
-        _ = pages.take(Self.read(Self.page(of: nil, fsyncs: 1), at: 0), from: named[0], visits)
-        _ = pages.take(.refused(Refusal(.other, "HTTP 404")), from: named[1], visits)
+        var pages = MetricsPages(named: named, given: statuses.map(\.endpoint))
+        #expect(pages.endpoints(for: statuses) == named)
+        _ = pages.take(Self.read(Self.page(of: nil, fsyncs: 1), at: 0), from: named[0], statuses)
+        _ = pages.take(.refused(Refusal(.other, "HTTP 404")), from: named[1], statuses)
         #expect(Array(pages.series.keys) == [7])
-        #expect(pages.endpoints(for: visits) == named + [visits[1].endpoint], "the other one may have its own")
+        #expect(pages.endpoints(for: statuses) == named + [statuses[1].endpoint], "the other one may have its own")
     }
 
     @Test func theReasonIsKeptWhenNoPageCanBeRead() throws {
-        let visits = [try Self.visit("http://a:1", of: 7)]
+        let statuses = [try Self.status("http://a:1", of: 7)]
         var pages = MetricsPages(named: [], given: [])
-        #expect(pages.failure(for: visits) == nil)
-        _ = pages.take(.refused(Refusal(.other, "HTTP 404 for /metrics")), from: visits[0].endpoint, visits)
-        #expect(pages.failure(for: visits) == "http://a:1: HTTP 404 for /metrics")
+        #expect(pages.failure(for: statuses) == nil)
+        _ = pages.take(.refused(Refusal(.other, "HTTP 404 for /metrics")), from: statuses[0].endpoint, statuses)
+        #expect(pages.failure(for: statuses) == "http://a:1: HTTP 404 for /metrics")
     }
 
     /// Data that came in the last minute say nothing about the last seconds.
-    @Test func pagesThatAreFarApartProveNoLife() {
+    @Test func pagesThatAreFarApartDoNotProveActivity() {
         var contacts = PeerContacts()
         func quiet(_ milliseconds: Int64, _ received: Int) -> Int64? {
             let page = MetricsReading("etcd_network_peer_received_bytes_total{From=\"3\"} \(received)")
@@ -83,22 +83,22 @@ import Testing
 
     private static let refusal = Outcome<MemberStatus>.refused(Refusal(.userEmpty))
 
-    @Test func advertisedAddressesAreTriedUntilTheMemberAnswers() throws {
+    @Test func advertisedAddressesAreTriedUntilTheMemberResponds() throws {
         var directory = try Self.directory()
         #expect(directory.endpoints == directory.given)
         directory.setStatus(Self.refusal, at: directory.given[0], isForeign: false)
         #expect(directory.endpoints.map(\.shown) == ["10.0.0.1:2379", "10.9.9.9:2372", "10.0.0.2:2379"])
         directory.setStatus(Self.refusal, at: directory.endpoints[2], isForeign: false)
         #expect(directory.endpoints.map(\.shown) == ["10.0.0.1:2379", "10.0.0.2:2379"])
-        #expect(directory.visits.map(\.member) == [1, 2], "a refusal without a name is that of the address's member")
+        #expect(directory.statuses.map(\.member) == [1, 2], "a refusal without a name is that of the address's member")
     }
 
     @Test(arguments: [Silence.Cause.notListening, .noConnection, .stranger])
     func onlyARefusedConnectionProvesThatAMemberIsDown(cause: Silence.Cause) throws {
         var directory = try Self.directory(names: ["n1"])
-        directory.setStatus(.unanswered(Silence(cause, "why")), at: directory.given[0], isForeign: false)
+        directory.setStatus(.noResponse(Silence(cause, "why")), at: directory.given[0], isForeign: false)
         #expect(directory.absence(of: directory.members[0]) == nil, "it may answer at its other address")
-        directory.setStatus(.unanswered(Silence(.unknown, "timeout")), at: directory.endpoints[1], isForeign: false)
+        directory.setStatus(.noResponse(Silence(.unknown, "timeout")), at: directory.endpoints[1], isForeign: false)
         #expect(directory.absence(of: directory.members[0])?.isProof == (cause == .notListening))
     }
 

@@ -10,27 +10,29 @@ import Testing
     private typealias Fault = TroubleCase.Fault
 
     /// A console that has been open for a while on a healthy cluster.
-    private func console(_ trouble: TroubleCase = TroubleCase(), _ pace: Observer.Pace = .console) -> ObserverBench {
-        let bench = ObserverBench(trouble, pace)
+    private func console(_ trouble: TroubleCase = TroubleCase(), _ polling: Observer.Polling = .console)
+        -> ObserverBench
+    {
+        let bench = ObserverBench(trouble, polling)
         bench.run(seconds: 12)
         #expect(bench.health.status == .ok && !bench.health.isOpen, "\(bench.health.sentence)")
-        _ = bench.takeAsked()
+        _ = bench.takeSent()
         return bench
     }
 
     // MARK: The schedule
 
-    @Test func theSameInputsGiveTheSameQuestions() {
+    @Test func theSameInputsGiveTheSameProbes() {
         let trouble = TroubleCase(voters: 5, tls: true, busy: true, faults: [Fault(kind: "hang", member: 2)])
         let runs = (0..<2).map { _ in ObserverBench(trouble, .console) }
         for bench in runs { bench.run(seconds: 15) }
-        #expect(runs[0].asked == runs[1].asked && runs[0].events == runs[1].events && runs[0].shown == runs[1].shown)
+        #expect(runs[0].sent == runs[1].sent && runs[0].events == runs[1].events && runs[0].shown == runs[1].shown)
     }
 
     @Test func aQuietMinuteHasItsBudget() {
         let bench = console(TroubleCase(tls: true, login: "root"))
         bench.run(seconds: 60)
-        let kinds = bench.takeAsked().map { "\($0)".prefix { $0 != "(" } }
+        let kinds = bench.takeSent().map { "\($0)".prefix { $0 != "(" } }
         let counts = Dictionary(kinds.map { (String($0), 1) }, uniquingKeysWith: +)
         let budget = [
             "timing": 70, "status": 180, "page": 36, "members": 24, "read": 18, "commit": 6, "backup": 6,
@@ -40,20 +42,20 @@ import Testing
         #expect(counts["commit"] == 6 && bench.observer.isIdle)
     }
 
-    @Test func anObserverOnDemandAsksNothingBetweenInspections() {
+    @Test func anObserverOnDemandSendsNothingBetweenInspections() {
         let bench = ObserverBench(TroubleCase(login: "root"))
         bench.inspect()
-        _ = bench.takeAsked()
+        _ = bench.takeSent()
         bench.run(seconds: 3_600)
-        #expect(bench.asked.isEmpty && bench.observer.isIdle)
+        #expect(bench.sent.isEmpty && bench.observer.isIdle)
     }
 
-    @Test func aClockThatIsSetBackStopsNoQuestion() {
+    @Test func aClockThatIsSetBackStopsNoProbe() {
         let bench = console()
         bench.cluster.now = bench.cluster.now.advanced(byMilliseconds: -10_000)
         bench.send(.time)
         bench.run(seconds: 3)
-        #expect(bench.asked.count { if case .status = $0 { true } else { false } } >= 9)
+        #expect(bench.sent.count { if case .status = $0 { true } else { false } } >= 9)
     }
 
     @Test func aSlowMemberDoesNotDelayTheOthers() {
@@ -106,10 +108,11 @@ import Testing
 
     // MARK: A new client
 
-    @Test(arguments: [Observer.Pace.console, .recorder]) func readsDoNotStandInForCommits(pace: Observer.Pace) {
-        let bench = console(TroubleCase(), pace)
+    @Test(arguments: [Observer.Polling.console, .recorder]) func readsDoNotStandInForCommits(polling: Observer.Polling)
+    {
+        let bench = console(TroubleCase(), polling)
         bench.cluster.trouble.faults = [Fault(kind: "no-commit")]
-        bench.run(seconds: pace == .console ? 20 : 40)
+        bench.run(seconds: polling == .console ? 20 : 40)
         #expect(bench.health.status == .critical && bench.health.mayFail.isEmpty)
         #expect(bench.health.sentence.hasPrefix("m0, m1 and m2 serve reads, and cannot commit an entry"))
         bench.cluster.trouble.faults = []
@@ -146,7 +149,7 @@ import Testing
         #expect(health.status == .critical && health.problems.first?.kind == .check(.users, [3]))
     }
 
-    @Test func peerCertificatesAreJudgedByNamesUsagesAndIssuer() {
+    @Test func peerCertificatesAreCheckedByNamesUsagesAndIssuer() {
         let faults: [(words: String, edit: (inout PortCertificates) -> Void)] = [
             ("does not name the host", { $0.namesHost = false }),
             ("lacks the usage clientAuth", { $0.allowsClient = false }),
@@ -165,7 +168,7 @@ import Testing
         }
     }
 
-    // MARK: Failed questions
+    // MARK: Failed probes
 
     @Test func metricsThatHaveGoneAreNotMerelyUnchecked() {
         let never = ObserverBench(TroubleCase()) { $0.hasPages = false }.inspect()
@@ -176,7 +179,7 @@ import Testing
         #expect(bench.health.status == .warning && bench.health.sentence.contains("cannot be read any more"))
     }
 
-    @Test func aMemberThatStopsAnsweringOnlyHereIsAWarning() {
+    @Test func aMemberThatStopsRespondingOnlyHereIsAWarning() {
         let bench = console()
         bench.cluster.trouble.faults = [Fault(kind: "unreachable", member: 1, how: "drop")]
         bench.run(seconds: 20)
@@ -189,7 +192,7 @@ import Testing
         bench.cluster.rejectsTokens = [2]
         bench.run(seconds: 120)
         #expect(bench.health.sentence.hasPrefix("m2 rejects the token of a login"))
-        #expect(bench.asked.count { $0 == .login } <= 8)
+        #expect(bench.sent.count { $0 == .login } <= 8)
     }
 
     @Test func aProxyIsNotAnotherCluster() {
@@ -204,30 +207,30 @@ import Testing
         let bench = console(TroubleCase(login: "root"))
         bench.cluster.hasToken = false
         bench.run(seconds: 12)
-        #expect(bench.asked.count { $0 == .login } == 1 && bench.events.isEmpty && bench.health.sentence == "Healthy.")
+        #expect(bench.sent.count { $0 == .login } == 1 && bench.events.isEmpty && bench.health.sentence == "Healthy.")
     }
 
-    @Test(arguments: [false, true], [Observer.Pace.console, .onDemand()])
-    func aLostQuorumNeedsNoLogin(isStrict: Bool, pace: Observer.Pace) {
+    @Test(arguments: [false, true], [Observer.Polling.console, .onDemand()])
+    func aLostQuorumNeedsNoLogin(isStrict: Bool, polling: Observer.Polling) {
         let trouble = TroubleCase(
             login: "root", faults: [Fault(kind: "down", member: 0), Fault(kind: "down", member: 1)])
-        let bench = ObserverBench(trouble, pace) { $0.isStrict = isStrict }
+        let bench = ObserverBench(trouble, polling) { $0.isStrict = isStrict }
         bench.run(seconds: 10)
-        let health = pace == .console ? bench.health : bench.inspect()
+        let health = polling == .console ? bench.health : bench.inspect()
         #expect(health.status == .critical && health.sentence.hasPrefix("No quorum: 1 of 3"), "\(health.sentence)")
         bench.cluster.trouble.faults = []
         bench.run(seconds: 10)
-        #expect((pace == .console ? bench.health : bench.inspect()).sentence == "Healthy.")
+        #expect((polling == .console ? bench.health : bench.inspect()).sentence == "Healthy.")
         #expect(!bench.events.contains { "\($0)".contains("the cluster") }, "no member was added or removed")
     }
 
     @Test func aRefusedPasswordIsTriedLessAndLessOften() {
         let bench = ObserverBench(TroubleCase(login: "root"), .recorder) { $0.acceptsPassword = false }
         bench.run(seconds: 300)
-        #expect((8...11).contains(bench.asked.count { $0 == .login }))
+        #expect((8...11).contains(bench.sent.count { $0 == .login }))
         #expect(bench.health.status == .unknown && bench.health.problems.map(\.kind) == [.loginRefused])
         #expect(bench.shown?.members.count { $0.isUp } == 3)
-        #expect(bench.asked.count { if case .status = $0 { true } else { false } } < 90)
+        #expect(bench.sent.count { if case .status = $0 { true } else { false } } < 90)
         bench.cluster.acceptsPassword = true
         bench.send(.loginChanged(hasPassword: true))
         bench.run(seconds: 2)

@@ -70,7 +70,7 @@ private enum FeedImages {
             if kind == 1 {
                 guard let status = try? PBStatusResponse(decoding: message) else { continue }
                 tracker.hasNoStream(MemberID(status.header.memberID))
-                tracker.receive(ClusterTracker.StatusAnswer(
+                tracker.receive(ClusterTracker.StatusResponse(
                     member: MemberID(status.header.memberID), leader: MemberID(status.leader), term: Term(status.raftTerm),
                     raftIndex: status.raftIndex, appliedIndex: status.raftAppliedIndex, revision: Revision(status.header.revision), version: status.version,
                     databaseBytes: status.dbSize, databaseInUseBytes: status.dbSizeInUse, isLearner: status.isLearner, latencyMicroseconds: 400), at: Moment(milliseconds: received / 1_000), toleranceMilliseconds: 250)

@@ -17,12 +17,12 @@ package final class ClusterProbe: Sendable {
         let connection = try file.connection(password: password)
         let configuration = try connection.configurationForMembers()
         client = try EtcdClient(configuration: configuration)
-        let pace = Observer.Pace.onDemand(pageMilliseconds: 30_000)
-        let options = try Observer.Options(pace, connection)
+        let polling = Observer.Polling.onDemand(pageMilliseconds: 30_000)
+        let options = try Observer.Options(polling, connection)
         observer = LiveObserver(client, cluster: ClusterState(name: name, kind: .attached), options: options)
     }
 
-    /// Whether a question was refused that another login might get answered.
+    /// Whether a probe was refused that might succeed with another login.
     package var lacksRights: Bool { observer.read(\.lacksRights) }
 
     package func close() async {
@@ -32,18 +32,18 @@ package final class ClusterProbe: Sendable {
 
     /// - Parameter milliseconds: the time for deciding all claims.
     package func look(within milliseconds: Int64) async -> Result<ClusterSight, Silence> {
-        let look = await observer.inspect(.verdict(withinMilliseconds: milliseconds))
-        guard look.isAnswered else {
-            let reasons = look.visits.filter { client.configuration.endpoints.contains($0.endpoint) }.map {
+        let result = await observer.inspect(.verdict(withinMilliseconds: milliseconds))
+        guard result.hasResponse else {
+            let reasons = result.endpoints.filter { client.configuration.endpoints.contains($0.endpoint) }.map {
                 "\($0.endpoint.text): \($0.silence?.reason ?? "no answer")"
             }
             return .failure(Silence(reason: reasons.min() ?? "no endpoint"))
         }
-        if look.cluster.members.isEmpty, look.visits.contains(where: { $0.status?.isLearner == true }) {
+        if result.cluster.members.isEmpty, result.endpoints.contains(where: { $0.status?.isLearner == true }) {
             return .failure(Silence(reason: ConnectionState.silence(ConnectionState.onlyLearner)))
         }
-        var sight = look.members.isEmpty ? ClusterSight(at: look.at) : ClusterSight(look.cluster, at: look.at)
-        if case .refused(_, let reason) = look.cluster.connection { sight.refusal = reason }
+        var sight = result.members.isEmpty ? ClusterSight(at: result.at) : ClusterSight(result.cluster, at: result.at)
+        if case .refused(_, let reason) = result.cluster.connection { sight.refusal = reason }
         return .success(sight)
     }
 }

@@ -29,63 +29,62 @@ struct CertificateChecks: Sendable {
     }
 
     /// etcd logs a warning for each of these connections to its peer port.
-    private static let periodMilliseconds: Int64 = 3_600_000
-    /// The period for a certificate that ends soon, has a fault or cannot be read, and for this client's files.
+    private static let intervalMilliseconds: Int64 = 3_600_000
+    /// The interval for a certificate that ends soon, has a fault or cannot be read, and for this client's files.
     private static let retryMilliseconds: Int64 = 60_000
-    /// The period for an invalid one, and while the member does not answer: a new certificate may be the cause.
+    /// The interval for an invalid one, and while the member does not respond: a new certificate may be the cause.
     private static let troubleMilliseconds: Int64 = 15_000
 
     private var ports: [Port] = []
     private var own: [CertificateDates] = []
-    private var ownAskedAt: Moment?
+    private var ownSentAt: Moment?
 
-    mutating func questions(about sightings: [Sighting], given: [Endpoint], usesTLS: Bool, at now: Moment) -> [Question]
-    {
-        ports = sightings.flatMap { ports(of: $0, usesTLS: usesTLS) }
-        var questions: [Question] = []
+    mutating func probes(about members: [ProbedMember], given: [Endpoint], usesTLS: Bool, at now: Moment) -> [Probe] {
+        ports = members.flatMap { ports(of: $0, usesTLS: usesTLS) }
+        var probes: [Probe] = []
         // The files may have been renewed, so they are read again before the old dates count against them.
         let endsSoon = own.contains { $0.alert(at: now) != nil }
-        if endsSoon || ownAskedAt.map({ !(0..<Self.retryMilliseconds).contains(now - $0) }) ?? true {
-            ownAskedAt = now
-            questions.append(.ownCertificates)
+        if endsSoon || ownSentAt.map({ !(0..<Self.retryMilliseconds).contains(now - $0) }) ?? true {
+            ownSentAt = now
+            probes.append(.ownCertificates)
         }
-        guard sightings.contains(where: { $0.visit != nil }) else { return questions }
+        guard members.contains(where: { $0.endpointStatus != nil }) else { return probes }
         // Through a forwarded port or a container's, a member's 127.0.0.1 is not ours.
-        let isLocal = sightings.contains { sighting in
-            sighting.visit.map { MemberAddress(endpoint: $0.endpoint, advertised: sighting.member.endpoints).isOwn }
+        let isLocal = members.contains { member in
+            member.endpointStatus.map { MemberAddress(endpoint: $0.endpoint, advertised: member.known.endpoints).isOwn }
                 == true
         }
         for port in ports where isLocal || given.contains(port.endpoint) || !port.endpoint.isLoopback {
-            guard let sighting = sightings.first(where: { $0.id == port.member }) else { continue }
-            let period = period(of: port, sighting, at: now)
-            if port.triedAt.map({ !(0..<period).contains(now - $0) }) ?? true {
-                questions.append(.certificates(port.endpoint))
+            guard let member = members.first(where: { $0.id == port.member }) else { continue }
+            let interval = interval(of: port, member, at: now)
+            if port.triedAt.map({ !(0..<interval).contains(now - $0) }) ?? true {
+                probes.append(.certificates(port.endpoint))
             }
         }
-        return questions
+        return probes
     }
 
-    private func period(of port: Port, _ sighting: Sighting, at now: Moment) -> Int64 {
-        // A busy machine may miss the time limit once.
-        if port.failures.count == 1, sighting.visit != nil { return 0 }
-        let isInTrouble = sighting.visit == nil || sighting.visit?.read?.silence != nil
+    private func interval(of port: Port, _ member: ProbedMember, at now: Moment) -> Int64 {
+        // A busy machine may miss the timeout once.
+        if port.failures.count == 1, member.endpointStatus != nil { return 0 }
+        let isInTrouble = member.endpointStatus == nil || member.endpointStatus?.read?.silence != nil
         let isInvalid = port.dates.contains { !$0.isValid(at: now) }
         // A new connection has just accepted it, so it was renewed, or this client does not verify.
-        if isInvalid, port.topic == .clientCertificates, sighting.hasServed { return 0 }
+        if isInvalid, port.topic == .clientCertificates, member.hasServed { return 0 }
         if isInTrouble || isInvalid, port.found != nil { return Self.troubleMilliseconds }
         let isFine = port.failures.isEmpty && port.dates.allSatisfy { $0.alert(at: now) == nil }
-        return isFine && objection(to: port) == nil ? Self.periodMilliseconds : Self.retryMilliseconds
+        return isFine && objection(to: port) == nil ? Self.intervalMilliseconds : Self.retryMilliseconds
     }
 
-    private func ports(of sighting: Sighting, usesTLS: Bool) -> [Port] {
-        let client = (sighting.place ?? sighting.member.endpoints.first).flatMap { $0.isTLS ?? usesTLS ? $0 : nil }
-        let peer = sighting.member.peerURLs?.compactMap { try? Endpoint($0) }.first { $0.isTLS == true }
+    private func ports(of member: ProbedMember, usesTLS: Bool) -> [Port] {
+        let client = (member.lastEndpoint ?? member.known.endpoints.first).flatMap { $0.isTLS ?? usesTLS ? $0 : nil }
+        let peer = member.known.peerURLs?.compactMap { try? Endpoint($0) }.first { $0.isTLS == true }
         return [(Check.Topic.clientCertificates, client), (.peerCertificates, peer)].compactMap { topic, endpoint in
             guard let endpoint else { return nil }
             var port =
-                ports.first { $0.member == sighting.id && $0.endpoint == endpoint }
-                ?? Port(member: sighting.id, name: "", topic: topic, endpoint: endpoint)
-            port.name = sighting.name
+                ports.first { $0.member == member.id && $0.endpoint == endpoint }
+                ?? Port(member: member.id, name: "", topic: topic, endpoint: endpoint)
+            port.name = member.name
             return port
         }
     }
@@ -116,10 +115,10 @@ struct CertificateChecks: Sendable {
             .sorted { $0.subject < $1.subject }
     }
 
-    // MARK: Judging
+    // MARK: Checks
 
-    func check(_ sightings: [Sighting], into checks: inout RoundChecks) {
-        if sightings.contains(where: { $0.member.peerURLs == nil }) {
+    func check(_ members: [ProbedMember], into checks: inout RoundChecks) {
+        if members.contains(where: { $0.known.peerURLs == nil }) {
             checks.add(.peerCertificates, .unchecked, [], "the members are listed only after a login")
         } else if ports.isEmpty {
             checks.add(.peerCertificates, .holds, [], "the members do not use TLS")
@@ -127,8 +126,8 @@ struct CertificateChecks: Sendable {
         for (topic, side) in [(Check.Topic.clientCertificates, "client"), (.peerCertificates, "peer")] {
             let own = ports.filter { $0.topic == topic }
             let sound = own.filter { port in
-                guard let sighting = sightings.first(where: { $0.id == port.member }) else { return false }
-                return check(port, of: sighting, isAnyRead: own.contains { $0.found != nil }, into: &checks)
+                guard let member = members.first(where: { $0.id == port.member }) else { return false }
+                return check(port, of: member, isAnyRead: own.contains { $0.found != nil }, into: &checks)
             }
             guard let end = sound.flatMap(\.dates).map(\.notAfter).min() else { continue }
             let text = "\(side) certificates last until \(Format.day(end, zone: 0))"
@@ -137,11 +136,11 @@ struct CertificateChecks: Sendable {
     }
 
     /// - Returns: whether nothing is wrong with it.
-    private func check(_ port: Port, of sighting: Sighting, isAnyRead: Bool, into checks: inout RoundChecks) -> Bool {
-        let isPresent = sighting.visit != nil
+    private func check(_ port: Port, of member: ProbedMember, isAnyRead: Bool, into checks: inout RoundChecks) -> Bool {
+        let isPresent = member.endpointStatus != nil
         guard let (found, at) = port.found else {
             let place = isAnyRead ? port.endpoint.text : port.endpoint.portText
-            let reason = isPresent ? "\(place) is not reachable from here" : sighting.absence
+            let reason = isPresent ? "\(place) is not reachable from here" : member.absence
             checks.add(port.topic, port.failures.count == 1 && isPresent ? .open : .unchecked, [port.member], reason)
             return false
         }
@@ -158,7 +157,7 @@ struct CertificateChecks: Sendable {
         guard let (text, isCertain) = objection(to: port) else { return true }
         // The member has started with this certificate, and its peers have accepted it.
         let hasRejoined =
-            sighting.hasServed && sighting.metrics?.reading.startMoment.map { $0 > links[0].notBefore } == true
+            member.hasServed && member.metrics?.reading.startMoment.map { $0 > links[0].notBefore } == true
         let state: Check.State = isCertain || !hasRejoined ? .fails : .unchecked
         checks.add(port.topic, state, [port.member], "\(port.dates[0].subject) \(text)", at: at)
         return false

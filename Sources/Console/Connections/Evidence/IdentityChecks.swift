@@ -2,18 +2,18 @@ import Base
 import Client
 import QuarterdeckModel
 
-/// Decides which cluster the endpoints mean, and checks that all of them lead to its members.
+/// Chooses the cluster that the endpoints lead to, and checks that all of them lead to its members.
 struct IdentityChecks: Sendable {
     /// nil: no member has named its cluster yet.
     private(set) var clusterID: ClusterID?
-    /// False: `clusterID` is only that of the first answer.
+    /// False: `clusterID` is only that of the first response.
     private(set) var isChosen = false
-    /// The members of that cluster that have answered in the last round.
+    /// The members of that cluster that have responded in the last round.
     private var home: [EndpointIdentity] = []
-    /// The answers of other clusters, and those of them that count against it.
+    /// The responses of other clusters, and those of them that count against it.
     private var outsiders: [EndpointIdentity] = []
     private var strangers: [EndpointIdentity] = []
-    /// The member that has answered last at each given endpoint.
+    /// The member that has responded last at each given endpoint.
     private var owners: [Endpoint: MemberID] = [:]
 
     /// The leader's list, which is the newest.
@@ -37,17 +37,17 @@ struct IdentityChecks: Sendable {
 
     mutating func assume(_ first: EndpointIdentity) { clusterID = first.clusterID }
 
-    /// Keeps the cluster of the last round while one of its members answers. Otherwise takes the one with most members.
+    /// Keeps the cluster of the last round while one of its members responds. Otherwise takes the largest.
     ///
     /// Addresses that only the members advertise may mean another machine here, as a container's 127.0.0.1 does. So
-    /// another cluster at one of them counts only if a member has answered at its own advertised address.
+    /// another cluster at one of them counts only if a member has responded at its own advertised address.
     mutating func choose(given: [EndpointIdentity], advertised: [EndpointIdentity]) {
         func rank(_ group: [EndpointIdentity]) -> (Int, Int, Int, UInt64) {
             let isKnown = isChosen && group[0].clusterID == clusterID
             let listed = group.compactMap(\.members?.count).max() ?? 0
             return (isKnown ? 1 : 0, Set(group.map(\.memberID)).count, listed, group[0].clusterID.rawValue)
         }
-        // If no given endpoint answers now, the members that were found earlier still know their cluster.
+        // If no given endpoint responds now, the members that were found earlier still know their cluster.
         let clusters = EndpointIdentity.clusters(among: given.isEmpty ? advertised.filter { !isForeign($0) } : given)
         guard let best = clusters.max(by: { rank($0) < rank($1) }) else { return (home, strangers) = ([], []) }
         (clusterID, isChosen) = (best[0].clusterID, true)
@@ -59,10 +59,10 @@ struct IdentityChecks: Sendable {
         strangers = !given.isEmpty && home.contains { $0.members != nil && $0.isAdvertised } ? outsiders : others
     }
 
-    func check(_ sightings: [Sighting], _ directory: Directory, checksStrays: Bool, into checks: inout RoundChecks) {
-        let present = sightings.filter { $0.visit?.identity != nil }
-        let displaced = sightings.filter { sighting in
-            sighting.visit == nil && strangers.contains { sighting.member.advertises($0.endpoint) }
+    func check(_ members: [ProbedMember], _ directory: Directory, checksStrays: Bool, into checks: inout RoundChecks) {
+        let present = members.filter { $0.endpointStatus?.identity != nil }
+        let displaced = members.filter { member in
+            member.endpointStatus == nil && strangers.contains { member.known.advertises($0.endpoint) }
         }
         if let mismatch {
             // A member that was just added may be missing from the list of one that lags.
@@ -75,32 +75,32 @@ struct IdentityChecks: Sendable {
             let text = "\(present.subject("answers", "answer")) for cluster \(Format.hex(id))"
             checks.add(.clusters, .holds, present.ids, text)
         }
-        for sighting in sightings where sighting.visit?.identity == nil {
-            checks.add(.endpoints, .unchecked, [sighting.id], sighting.absence)
+        for member in members where member.endpointStatus?.identity == nil {
+            checks.add(.endpoints, .unchecked, [member.id], member.absence)
         }
-        if checksStrays, directory.isListed { checkStrays(sightings, directory, into: &checks) }
+        if checksStrays, directory.isListed { checkStrays(members, directory, into: &checks) }
     }
 
     /// A given endpoint that is silent may be a forwarded port of a member. If there are more of those than members
     /// without an endpoint, the cluster lacks a member that the user expects.
-    private func checkStrays(_ sightings: [Sighting], _ directory: Directory, into checks: inout RoundChecks) {
-        let (ids, given) = (Set(sightings.ids), directory.given)
-        let strays = directory.visits.filter { visit in
-            guard given.contains(visit.endpoint), visit.silence != nil else { return false }
-            guard !strangers.contains(where: { $0.endpoint == visit.endpoint }) else { return false }
-            if let owner = owners[visit.endpoint], ids.contains(owner) || checks.excused.contains(owner) {
+    private func checkStrays(_ members: [ProbedMember], _ directory: Directory, into checks: inout RoundChecks) {
+        let (ids, given) = (Set(members.ids), directory.given)
+        let strays = directory.statuses.filter { probed in
+            guard given.contains(probed.endpoint), probed.silence != nil else { return false }
+            guard !strangers.contains(where: { $0.endpoint == probed.endpoint }) else { return false }
+            if let owner = owners[probed.endpoint], ids.contains(owner) || checks.excused.contains(owner) {
                 return false
             }
-            return !sightings.contains { $0.member.advertises(visit.endpoint) }
+            return !members.contains { $0.known.advertises(probed.endpoint) }
         }
         guard let reason = strays.first?.silence?.reason else { return }
-        let uncovered = sightings.count { sighting in
-            !given.contains { owners[$0] == sighting.id || sighting.member.advertises($0) }
+        let uncovered = members.count { member in
+            !given.contains { owners[$0] == member.id || member.known.advertises($0) }
         }
         let places = Format.list(strays.map(\.endpoint.text))
         let silence = "\(places) \(strays.count == 1 ? "does" : "do") not answer"
         guard strays.count > uncovered else { return checks.add(.endpoints, .unchecked, [], silence) }
-        let text = "\(silence) (\(reason)), and the cluster has only \(sightings.names)"
+        let text = "\(silence) (\(reason)), and the cluster has only \(members.names)"
         checks.suspect(.endpoints, [], text, milliseconds: 1_000)
     }
 }

@@ -7,13 +7,13 @@ enum PageChecks {
     private static let descriptorPercent = 80
 
     /// Each member reports its own connections, so both ends of a link must report it. A learner needs only the leader.
-    static func checkLinks(_ sightings: [Sighting], into checks: inout RoundChecks) {
-        guard sightings.count > 1 else { return checks.add(.links, .holds, sightings.ids, "there is only one member") }
-        let leader = sightings.first { $0.status?.leader == $0.member.id }?.id
+    static func checkLinks(_ members: [ProbedMember], into checks: inout RoundChecks) {
+        guard members.count > 1 else { return checks.add(.links, .holds, members.ids, "there is only one member") }
+        let leader = members.first { $0.status?.leader == $0.known.id }?.id
         var linked = 0
-        for (place, a) in sightings.enumerated() {
-            for b in sightings[(place + 1)...] where a.visit != nil && b.visit != nil {
-                guard !a.member.isLearner && !b.member.isLearner || a.id == leader || b.id == leader else { continue }
+        for (index, a) in members.enumerated() {
+            for b in members[(index + 1)...] where a.endpointStatus != nil && b.endpointStatus != nil {
+                guard !a.known.isLearner && !b.known.isLearner || a.id == leader || b.id == leader else { continue }
                 // etcd has no series for a peer that it has never reached.
                 let reports = [(a, b), (b, a)].map {
                     $0.metrics.map(\.reading.connectedPeers)?[$1.id] ?? ($0.metrics == nil)
@@ -27,22 +27,24 @@ enum PageChecks {
                     reports.contains(true)
                     ? "\(reporter.name) has no connection to \(peer.name)"
                     : "\(a.name) and \(b.name) have no connection to each other"
-                checks.suspect(.links, [a.id, b.id], text, milliseconds: ServiceChecks.patienceMilliseconds)
+                checks.suspect(.links, [a.id, b.id], text, milliseconds: ServiceChecks.graceMilliseconds)
             }
         }
-        for sighting in sightings where sighting.metrics == nil {
-            checks.add(.links, .unchecked, [sighting.id], sighting.metricsAbsence)
+        for member in members where member.metrics == nil {
+            checks.add(.links, .unchecked, [member.id], member.metricsAbsence)
         }
         guard linked > 0 else { return }
         let text = "both ends report \(linked == 1 ? "the link" : "each of \(linked) links")"
-        checks.add(.links, .holds, sightings.ids, text, at: sightings.compactMap(\.metrics?.at).min())
+        checks.add(.links, .holds, members.ids, text, at: members.compactMap(\.metrics?.at).min())
     }
 
     /// Hashes cover only the keys. A member that has missed a change of users or roles refuses other calls.
-    static func checkUsers(_ sightings: [Sighting], into checks: inout RoundChecks) {
+    static func checkUsers(_ members: [ProbedMember], into checks: inout RoundChecks) {
         // One that is behind has an older revision for a good reason.
-        let current = sightings.filter { $0.visit?.read?.silence == nil && $0.visit?.read?.refusal?.cause != .noLeader }
-        let reporting = current.filter { $0.visit?.read != nil && $0.metrics?.reading.authRevision != nil }
+        let current = members.filter {
+            $0.endpointStatus?.read?.silence == nil && $0.endpointStatus?.read?.refusal?.cause != .noLeader
+        }
+        let reporting = current.filter { $0.endpointStatus?.read != nil && $0.metrics?.reading.authRevision != nil }
         let groups = Dictionary(grouping: reporting) { $0.metrics?.reading.authRevision ?? 0 }.sorted {
             $0.key < $1.key
         }
@@ -50,25 +52,25 @@ enum PageChecks {
         let parts = groups.map { "\($1.subject("has", "have")) revision \($0)" }.joined(separator: ", ")
         // The pages are not from one moment. They count if they stay the same.
         checks.suspect(
-            .users, sightings.outliers(groups.map(\.value)), "the members' users and roles differ: \(parts)",
-            milliseconds: ServiceChecks.patienceMilliseconds, key: parts)
+            .users, members.outliers(groups.map(\.value)), "the members' users and roles differ: \(parts)",
+            milliseconds: ServiceChecks.graceMilliseconds, key: parts)
     }
 
-    static func checkDescriptors(_ sightings: [Sighting], into checks: inout RoundChecks) {
+    static func checkDescriptors(_ members: [ProbedMember], into checks: inout RoundChecks) {
         var shares: [Int] = []
-        for sighting in sightings {
-            guard let page = sighting.metrics, let (open, limit) = page.reading.descriptors else {
+        for member in members {
+            guard let page = member.metrics, let (open, limit) = page.reading.descriptors else {
                 let reason =
-                    sighting.metrics == nil ? sighting.metricsAbsence : "\(sighting.name) does not report its limit"
-                checks.add(.descriptors, .unchecked, [sighting.id], reason)
+                    member.metrics == nil ? member.metricsAbsence : "\(member.name) does not report its limit"
+                checks.add(.descriptors, .unchecked, [member.id], reason)
                 continue
             }
             shares.append(open * 100 / limit)
             guard open * 100 / limit >= descriptorPercent else { continue }
-            let text = "\(sighting.name) has \(Format.count(Int64(open))) of \(Format.count(Int64(limit))) files open"
-            checks.add(.descriptors, .fails, [sighting.id], text, at: page.at)
+            let text = "\(member.name) has \(Format.count(Int64(open))) of \(Format.count(Int64(limit))) files open"
+            checks.add(.descriptors, .fails, [member.id], text, at: page.at)
         }
         guard let most = shares.max(), most < descriptorPercent else { return }
-        checks.add(.descriptors, .holds, sightings.ids, "open files reach \(most) % of the limit")
+        checks.add(.descriptors, .holds, members.ids, "open files reach \(most) % of the limit")
     }
 }

@@ -2,7 +2,7 @@ import Base
 import Client
 import QuarterdeckModel
 
-/// Finds members that restart again and again. Such a member may work whenever it is asked.
+/// Finds members that restart again and again. Such a member may work whenever it is probed.
 struct RestartChecks: Sendable {
     /// A member counts as stable when it has run for this long.
     private static let stableMilliseconds: Int64 = 15_000
@@ -19,50 +19,50 @@ struct RestartChecks: Sendable {
     private var restarts: [MemberID: [Moment]] = [:]
 
     /// - Returns: the members that have restarted since the last round.
-    mutating func take(_ sightings: [Sighting], excused: Set<MemberID>, at now: Moment) -> [MemberID] {
-        reported = reported.filter { sightings.ids.contains($0.key) }
+    mutating func take(_ members: [ProbedMember], excused: Set<MemberID>, at now: Moment) -> [MemberID] {
+        reported = reported.filter { members.ids.contains($0.key) }
         restarts = restarts.filter { reported[$0.key] != nil && !excused.contains($0.key) }
         var restarted: [MemberID] = []
-        for sighting in sightings {
-            guard let page = sighting.metrics, let start = page.reading.startMoment,
+        for member in members {
+            guard let page = member.metrics, let start = page.reading.startMoment,
                 let uptime = page.uptimeMilliseconds
             else { continue }
-            let before = reported.updateValue(start, forKey: sighting.id)
-            guard before.map({ abs(start - $0) > Self.toleranceMilliseconds }) ?? Self.isLate(sighting, sightings)
+            let before = reported.updateValue(start, forKey: member.id)
+            guard before.map({ abs(start - $0) > Self.toleranceMilliseconds }) ?? Self.isLate(member, members)
             else {
                 continue
             }
-            if before != nil { restarted.append(sighting.id) }
-            let recent = (restarts[sighting.id] ?? []).suffix(100).filter { now - $0 < 600_000 }
-            restarts[sighting.id] = recent + [page.at.advanced(byMilliseconds: -uptime)]
+            if before != nil { restarted.append(member.id) }
+            let recent = (restarts[member.id] ?? []).suffix(100).filter { now - $0 < 600_000 }
+            restarts[member.id] = recent + [page.at.advanced(byMilliseconds: -uptime)]
         }
         return restarted
     }
 
     /// Whether the member has started after the cluster did. Each start of an only member begins a new term.
-    private static func isLate(_ sighting: Sighting, _ all: [Sighting]) -> Bool {
-        let firstTerm: Term = sighting.metrics?.reading.isOwnEngine == true ? 1 : 2
-        guard all.count > 1 else { return sighting.status?.raftTerm ?? 0 > firstTerm }
+    private static func isLate(_ member: ProbedMember, _ all: [ProbedMember]) -> Bool {
+        let firstTerm: Term = member.metrics?.reading.isOwnEngine == true ? 1 : 2
+        guard all.count > 1 else { return member.status?.raftTerm ?? 0 > firstTerm }
         let longest = all.compactMap(\.metrics?.uptimeMilliseconds).max() ?? 0
-        return longest - (sighting.metrics?.uptimeMilliseconds ?? 0) > foundingMilliseconds
+        return longest - (member.metrics?.uptimeMilliseconds ?? 0) > foundingMilliseconds
     }
 
-    func check(_ sightings: [Sighting], into checks: inout RoundChecks) {
+    func check(_ members: [ProbedMember], into checks: inout RoundChecks) {
         let now = checks.now
-        var stable: [Sighting] = []
-        for sighting in sightings {
-            let known = checks.excused.contains(sighting.id) ? [] : restarts[sighting.id] ?? []
-            if let text = loop(known, of: sighting, sightings, at: now) {
-                checks.add(.restarts, .fails, [sighting.id], text)
-            } else if sighting.metrics?.uptimeMilliseconds == nil {
+        var stable: [ProbedMember] = []
+        for member in members {
+            let known = checks.excused.contains(member.id) ? [] : restarts[member.id] ?? []
+            if let text = loop(known, of: member, members, at: now) {
+                checks.add(.restarts, .fails, [member.id], text)
+            } else if member.metrics?.uptimeMilliseconds == nil {
                 let reason =
-                    sighting.metrics == nil ? sighting.metricsAbsence : "\(sighting.name) does not report its start"
-                checks.add(.restarts, .unchecked, [sighting.id], reason)
+                    member.metrics == nil ? member.metricsAbsence : "\(member.name) does not report its start"
+                checks.add(.restarts, .unchecked, [member.id], reason)
             } else if let last = known.last, now - last < Self.stableMilliseconds {
-                let text = "\(sighting.name) started \(Format.age(milliseconds: now - last)) ago"
-                checks.add(.restarts, .open, [sighting.id], text)
+                let text = "\(member.name) started \(Format.age(milliseconds: now - last)) ago"
+                checks.add(.restarts, .open, [member.id], text)
             } else {
-                stable.append(sighting)
+                stable.append(member)
             }
         }
         guard !stable.isEmpty else { return }
@@ -71,19 +71,19 @@ struct RestartChecks: Sendable {
     }
 
     /// nil: no loop is known.
-    private func loop(_ known: [Moment], of sighting: Sighting, _ all: [Sighting], at now: Moment) -> String? {
+    private func loop(_ known: [Moment], of member: ProbedMember, _ all: [ProbedMember], at now: Moment) -> String? {
         for (starts, span) in Self.loops.reversed() {
             let recent = known.filter { now - $0 < span }
             guard recent.count >= starts, let first = recent.first else { continue }
-            return "\(sighting.name) has started \(recent.count) times in \(Format.age(milliseconds: now - first))"
+            return "\(member.name) has started \(recent.count) times in \(Format.age(milliseconds: now - first))"
         }
-        // A check that looks once has not seen the earlier restarts, but the other members have counted them.
+        // A one-time check has not seen the earlier restarts, but the other members have counted them.
         guard let last = known.last, now - last < Self.stableMilliseconds else { return nil }
-        for peer in all where peer.id != sighting.id {
+        for peer in all where peer.id != member.id {
             guard let page = peer.metrics, let uptime = page.uptimeMilliseconds else { continue }
-            let count = Int64(page.reading.disconnections[sighting.id] ?? 0)
+            let count = Int64(page.reading.disconnections[member.id] ?? 0)
             guard count >= 3, uptime / count < 200_000 else { continue }
-            return "\(sighting.name) started \(Format.age(milliseconds: now - last)) ago, and \(peer.name) has lost it "
+            return "\(member.name) started \(Format.age(milliseconds: now - last)) ago, and \(peer.name) has lost it "
                 + "\(count) times in \(Format.age(milliseconds: uptime))"
         }
         return nil

@@ -1,7 +1,7 @@
 import QuarterdeckModel
 
-/// Collects the checks of a round. One bad answer may be a race or an election, so a suspicion stays open until a later
-/// round confirms it.
+/// Collects the checks of a round. One bad response may be a race or an election, so a suspicion stays open until a
+/// later round confirms it.
 struct RoundChecks: Sendable {
     private(set) var list: [Check] = []
     private(set) var now = Moment(milliseconds: 0)

@@ -5,8 +5,8 @@ import QuarterdeckModel
 ///
 /// The leader comes from the members' own streams. For members without a stream (real etcd), it comes from Status.
 package struct ClusterTracker: Sendable {
-    /// An answer to Status, from any server.
-    package struct StatusAnswer: Hashable, Sendable {
+    /// A response to Status, from any server.
+    package struct StatusResponse: Hashable, Sendable {
         var member: MemberID
         var leader: MemberID
         var term: Term
@@ -22,7 +22,7 @@ package struct ClusterTracker: Sendable {
         var quotaBytes: Int64?
         var errors: [String] = []
 
-        fileprivate var bounded: StatusAnswer {
+        fileprivate var bounded: StatusResponse {
             var result = self
             result.term = term.clamped(to: Bounds.term)
             result.raftIndex = raftIndex.clamped(to: Bounds.index)
@@ -34,7 +34,7 @@ package struct ClusterTracker: Sendable {
         }
     }
 
-    /// News that arrives without a question.
+    /// An event that arrives without a probe.
     package enum Report: Sendable {
         // From the streams of our own nodes.
         case streamOpened(MemberID)
@@ -59,7 +59,7 @@ package struct ClusterTracker: Sendable {
     /// Events that the caller has not taken yet.
     private var fresh: [ClusterEvent] = []
     private var lastEventID: UInt64 = 0
-    /// Figures are changing, so poll more often until then.
+    /// The state is changing, so poll more often until then.
     package private(set) var unstableUntil: Moment
     /// False: only events make the polls more frequent, and writes do not.
     package var followsWrites = true
@@ -137,7 +137,7 @@ package struct ClusterTracker: Sendable {
         case .streamOpened(let id): streamOpened(id, at: now)
         case .streamEnded(let id, isUnsupported: false): streamEnded(id, at: now)
         case .streamEnded(let id, isUnsupported: true):
-            let text = "state is polled: elections show within ±\(Observer.Pace.beatMilliseconds.quick) ms"
+            let text = "state is polled: elections show within ±\(Observer.Polling.pollMilliseconds.fast) ms"
             if silent.isEmpty { note(.note(text, isBad: false), at: now) }
             hasNoStream(id)
         case .raft(let events): for event in events { receive(event) }
@@ -211,30 +211,30 @@ package struct ClusterTracker: Sendable {
 
     // MARK: Polled
 
-    package mutating func receive(_ answer: StatusAnswer, at now: Moment, toleranceMilliseconds: Int64?) {
-        guard let index = index(answer.member) else { return }
-        let answer = answer.bounded
-        failures[answer.member] = 0
+    package mutating func receive(_ response: StatusResponse, at now: Moment, toleranceMilliseconds: Int64?) {
+        guard let index = index(response.member) else { return }
+        let response = response.bounded
+        failures[response.member] = 0
         state.members[index].refusal = nil
-        state.members[index].version = answer.version
-        state.members[index].latencyMicroseconds = answer.latencyMicroseconds
-        state.revision = max(state.revision ?? 0, answer.revision)
-        state.members[index].dbSizeBytes = answer.databaseBytes
-        state.members[index].dbSizeInUseBytes = answer.databaseInUseBytes
-        if let quota = answer.quotaBytes, quota > 0 { state.members[index].quotaBytes = quota }
-        state.members[index].errors = answer.errors
-        if !isHosted(answer.member) { isUp(index, at: now) }
+        state.members[index].version = response.version
+        state.members[index].latencyMicroseconds = response.latencyMicroseconds
+        state.revision = max(state.revision ?? 0, response.revision)
+        state.members[index].dbSizeBytes = response.databaseBytes
+        state.members[index].dbSizeInUseBytes = response.databaseInUseBytes
+        if let quota = response.quotaBytes, quota > 0 { state.members[index].quotaBytes = quota }
+        state.members[index].errors = response.errors
+        if !isHosted(response.member) { isUp(index, at: now) }
         // Our own nodes push the rest sooner and more exactly. Do not guess between their reports.
-        if streaming.contains(answer.member) || state.isPushed { return }
-        if isHosted(answer.member), !state.members[index].isUp { return }
+        if streaming.contains(response.member) || state.isPushed { return }
+        if isHosted(response.member), !state.members[index].isUp { return }
         // Not by the applied index, which the observer's own commits move.
-        if followsWrites, revisions.updateValue(answer.revision, forKey: answer.member) != answer.revision {
+        if followsWrites, revisions.updateValue(response.revision, forKey: response.member) != response.revision {
             unstableUntil = max(unstableUntil, now.advanced(byMilliseconds: 2_000))
         }
         let report = ConsensusReport(
-            member: answer.member, leader: answer.leader, term: answer.term, commit: answer.raftIndex,
-            applied: answer.appliedIndex)
-        take(report, index, isLearner: answer.isLearner, at: now, toleranceMilliseconds: toleranceMilliseconds)
+            member: response.member, leader: response.leader, term: response.term, commit: response.raftIndex,
+            applied: response.appliedIndex)
+        take(report, index, isLearner: response.isLearner, at: now, toleranceMilliseconds: toleranceMilliseconds)
     }
 
     /// Takes a refusal of Status from a node of this console, with the state that it reports without a login.
@@ -251,27 +251,27 @@ package struct ClusterTracker: Sendable {
     }
 
     private mutating func take(
-        _ answer: ConsensusReport, _ index: Int, isLearner: Bool, at now: Moment, toleranceMilliseconds: Int64?
+        _ response: ConsensusReport, _ index: Int, isLearner: Bool, at now: Moment, toleranceMilliseconds: Int64?
     ) {
-        state.members[index].term = answer.term
+        state.members[index].term = response.term
         // Status reports the newest entry that the member knows. In real etcd this is its commit index.
-        state.members[index].commit = answer.commit
-        state.members[index].applied = answer.applied
+        state.members[index].commit = response.commit
+        state.members[index].applied = response.applied
         measureLag(index)
         state.members[index].sampledAt = now
-        setLeader(answer.leader, of: answer.member, at: now)
+        setLeader(response.leader, of: response.member, at: now)
         defer { updateLeaderReports() }
         state.members[index].role =
-            isLearner ? .learner : answer.leader == answer.member ? .leader : answer.leader == 0 ? .unknown : .follower
-        if answer.leader == answer.member {
-            lead(answer.member, term: answer.term, at: now, tolerance: toleranceMilliseconds)
+            isLearner ? .learner : response.leader == response.member ? .leader : response.leader == 0 ? .unknown : .follower
+        if response.leader == response.member {
+            lead(response.member, term: response.term, at: now, tolerance: toleranceMilliseconds)
             // Only one member can lead. An older leader that has not answered since then has lost its role.
-            for other in state.members.indices where other != index && state.members[other].role == .leader && (state.members[other].term ?? 0) < answer.term {
+            for other in state.members.indices where other != index && state.members[other].role == .leader && (state.members[other].term ?? 0) < response.term {
                 state.members[other].role = .unknown
             }
-        } else if answer.leader != 0, (leader?.term ?? 0) < answer.term, self.index(answer.leader) != nil {
-            lead(answer.leader, term: answer.term, at: now, tolerance: toleranceMilliseconds)
-        } else if answer.leader == 0, leader?.term ?? 0 <= answer.term, !isLeaderReported(besides: answer.member) {
+        } else if response.leader != 0, (leader?.term ?? 0) < response.term, self.index(response.leader) != nil {
+            lead(response.leader, term: response.term, at: now, tolerance: toleranceMilliseconds)
+        } else if response.leader == 0, leader?.term ?? 0 <= response.term, !isLeaderReported(besides: response.member) {
             reportLoss(at: now)
         }
     }
@@ -372,7 +372,7 @@ package struct ClusterTracker: Sendable {
 
     /// Takes a missing answer. `isRefusal` proves that the member does not run, since its own address refuses connections. Any other failure shows only that it
     /// cannot be reached from here, and counts from the second time on.
-    /// - Parameter isFinal: no second question follows soon, so the first time counts.
+    /// - Parameter isFinal: no second probe follows soon, so the first time counts.
     package mutating func missed(
         _ id: MemberID, reason: String, isRefusal: Bool, isFinal: Bool = false, at now: Moment
     ) {

@@ -25,7 +25,7 @@ extension Alarm.Kind {
     }
 }
 
-extension ClusterTracker.StatusAnswer {
+extension ClusterTracker.StatusResponse {
     init(_ status: MemberStatus) {
         self.init(
             member: status.header.memberID, leader: status.leader, term: status.raftTerm,

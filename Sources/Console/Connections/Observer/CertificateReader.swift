@@ -49,15 +49,15 @@ struct CertificateReader: Sendable {
         do {
             presented = try await chain(at: endpoint)
         } catch {
-            return .unanswered(Silence(.noConnection, ClientConfiguration.reason(error)))
+            return .noResponse(Silence(.noConnection, ClientConfiguration.reason(error)))
         }
         guard let path = CertificatePath(presented, trusted: Self.certificates(in: configuration.tls?.caFile)) else {
-            return .unanswered(Silence(.noConnection, "it presents no certificate that can be read"))
+            return .noResponse(Silence(.noConnection, "it presents no certificate that can be read"))
         }
         // A client ignores the copy of a root that a server sends along.
         let links =
             [path.leaf] + path.intermediates.filter { CertificatePath([$0], trusted: [])?.isSelfSigned == false }
-        return .answered(
+        return .success(
             PortCertificates(
                 chain: links.map { Self.dates($0, Format.oneLine(String($0.commonName.prefix(64)))) },
                 authority: path.authority.map(dates),

@@ -2,16 +2,16 @@ import Base
 import Client
 import QuarterdeckModel
 
-/// Puts an `Observer`'s questions to a real cluster. Every call has a time limit, and none waits for a login.
+/// Sends an `Observer`'s probes to a real cluster. Every call has a timeout, and none waits for a login.
 struct ClusterCalls: Sendable {
     /// As long as etcdctl waits.
-    private static let loginLimit = TimeSpan.seconds(5)
+    private static let loginTimeout = TimeSpan.seconds(5)
     /// etcd hashes about a gigabyte in a few seconds.
-    private static let hashLimits = (small: TimeSpan.seconds(5), large: TimeSpan.seconds(600))
+    private static let hashTimeouts = (small: TimeSpan.seconds(5), large: TimeSpan.seconds(600))
 
     private let client: EtcdClient
-    private let limit: TimeSpan
-    private let statusLimit: TimeSpan
+    private let timeout: TimeSpan
+    private let statusTimeout: TimeSpan
     private let timeouts: ProbeTimeouts
     private let reader: LinearizableRead
     private let metrics: MetricsProbe
@@ -21,39 +21,41 @@ struct ClusterCalls: Sendable {
     private let nodes: [KnownMember]
 
     init(
-        _ client: EtcdClient, _ options: Observer.Options, limit: TimeSpan,
+        _ client: EtcdClient, _ options: Observer.Options, timeout: TimeSpan,
         processes: @escaping @Sendable () -> [NodeStatus]
     ) {
         self.client = client
-        self.limit = limit
+        self.timeout = timeout
         self.processes = processes
         nodes = options.nodes
-        statusLimit = options.pace.isLasting ? .milliseconds(Observer.Pace.beatMilliseconds.quiet) : limit
+        statusTimeout = options.polling.isContinuous ? .milliseconds(Observer.Polling.pollMilliseconds.normal) : timeout
         timeouts = ProbeTimeouts(longest: client.configuration.requestTimeout)
         reader = LinearizableRead(client)
         metrics = MetricsProbe(client.configuration, endpoints: options.metricsEndpoints)
         certificates = CertificateReader(client.configuration)
     }
 
-    func answer(_ question: Question) async -> Answer {
-        switch question {
+    func send(_ probe: Probe) async -> ProbeResponse {
+        switch probe {
         case .login:
             .login(
-                await call(nil, limit: Self.loginLimit) { _ in try await client.renewLogin(timeout: Self.loginLimit) })
+                await call(nil, timeout: Self.loginTimeout) { _ in
+                    try await client.renewLogin(timeout: Self.loginTimeout)
+                })
         case .status(let endpoint): .status(await addingConsensus(to: status(at: endpoint), at: endpoint))
-        case .patientStatus(let endpoint): .status(await status(at: endpoint, through: client, limit: timeouts.longest))
+        case .statusRetry(let endpoint): .status(await status(at: endpoint, through: client, timeout: timeouts.longest))
         case .timedCommit(let endpoint):
-            .commit(await call(endpoint, limit: timeouts.longest) { try await client.alarms(options: $0) })
+            .commit(await call(endpoint, timeout: timeouts.longest) { try await client.alarms(options: $0) })
         case .members(let endpoint):
             .members(await call(endpoint) { try await client.members(isLinearizable: false, options: $0) })
-        case .others(let known): .others(await client.others(behind: known, timeout: limit))
+        case .others(let known): .others(await client.others(behind: known, timeout: timeout))
         case .read(let endpoint): .read(await call(endpoint, connectsAnew: true, reader.run))
         case .reread(let endpoint): .read(await call(endpoint, reader.run))
         case .timing(let endpoint, let withRead): await timing(at: endpoint, withRead: withRead)
         case .commit(let endpoint): .commit(await call(endpoint) { try await client.alarms(options: $0) })
         case .hash(let endpoint, let revision, let isLarge):
             .hash(
-                await call(endpoint, limit: isLarge ? Self.hashLimits.large : Self.hashLimits.small) {
+                await call(endpoint, timeout: isLarge ? Self.hashTimeouts.large : Self.hashTimeouts.small) {
                     try await client.hashKV(of: endpoint, revision: revision, options: $0)
                 })
         case .keyCount:
@@ -71,17 +73,17 @@ struct ClusterCalls: Sendable {
     }
 
     private func call<Value>(
-        _ endpoint: Endpoint?, limit: TimeSpan? = nil, connectsAnew: Bool = false, requiresLeader: Bool = false,
+        _ endpoint: Endpoint?, timeout: TimeSpan? = nil, connectsAnew: Bool = false, requiresLeader: Bool = false,
         _ body: (CallOptions) async throws -> Value
     ) async -> Outcome<Value> {
-        let limit = timeouts.timeout(at: endpoint, atLeast: limit ?? self.limit)
-        var options = CallOptions(timeout: limit, endpoint: endpoint, requiresLeader: requiresLeader)
+        let timeout = timeouts.timeout(at: endpoint, atLeast: timeout ?? self.timeout)
+        var options = CallOptions(timeout: timeout, endpoint: endpoint, requiresLeader: requiresLeader)
         (options.skipsLogin, options.connectsAnew) = (true, connectsAnew)
         do {
             let value = try await body(options)
-            return .answered(value)
+            return .success(value)
         } catch {
-            return Outcome(error, limit: limit)
+            return Outcome(error, timeout: timeout)
         }
     }
 
@@ -97,7 +99,7 @@ struct ClusterCalls: Sendable {
         return .refused(refusal)
     }
 
-    private func timing(at endpoint: Endpoint, withRead: Bool) async -> Answer {
+    private func timing(at endpoint: Endpoint, withRead: Bool) async -> ProbeResponse {
         @Sendable func time(_ body: (CallOptions) async throws -> Void) async -> Int? {
             let start = Clock.monotonicNanoseconds()
             let outcome = await call(endpoint, body)
@@ -110,7 +112,7 @@ struct ClusterCalls: Sendable {
         return .timing(local: local, read: read)
     }
 
-    /// A member checks a token only after it has applied that login. So one that is stuck answers only without a token.
+    /// A member checks a token only after it has applied that login. So a stuck one responds only without a token.
     private func status(at endpoint: Endpoint) async -> Outcome<MemberStatus> {
         let outcome = await status(at: endpoint, through: client)
         var configuration = client.configuration
@@ -125,25 +127,25 @@ struct ClusterCalls: Sendable {
         return .refused(refusal)
     }
 
-    private func status(at endpoint: Endpoint, through client: EtcdClient, limit: TimeSpan? = nil) async -> Outcome<
+    private func status(at endpoint: Endpoint, through client: EtcdClient, timeout: TimeSpan? = nil) async -> Outcome<
         MemberStatus
     > {
         let start = Clock.monotonicNanoseconds()
-        let outcome = await call(endpoint, limit: limit ?? statusLimit) { try await client.status(options: $0) }
+        let outcome = await call(endpoint, timeout: timeout ?? statusTimeout) { try await client.status(options: $0) }
         if outcome.silence == nil { timeouts.record(nanoseconds: Clock.monotonicNanoseconds() - start, at: endpoint) }
         if outcome.value?.header.memberID == MemberID.none {
-            return .unanswered(Silence(.stranger, "the server there does not name its member"))
+            return .noResponse(Silence(.stranger, "the server there does not name its member"))
         }
         guard var refusal = outcome.refusal else { return outcome }
         // Many releases list the members without a login. And a call that requires a leader fails without one, before
         // the server checks any permission.
         func list(requiresLeader: Bool) async -> Outcome<MemberList> {
-            await call(endpoint, limit: statusLimit, requiresLeader: requiresLeader) {
+            await call(endpoint, timeout: statusTimeout, requiresLeader: requiresLeader) {
                 try await client.members(isLinearizable: false, options: $0)
             }
         }
         var members = await list(requiresLeader: true)
-        if let silence = members.silence { return .unanswered(silence) }
+        if let silence = members.silence { return .noResponse(silence) }
         let reasons = [refusal.reason, members.refusal?.reason ?? ""]
         if members.refusal?.cause == .noLeader {
             refusal.hasLeader = false
@@ -154,7 +156,7 @@ struct ClusterCalls: Sendable {
         // Any web server refuses these calls.
         guard
             members.value != nil || reasons.contains(where: { $0.hasPrefix("etcdserver: ") || $0.hasPrefix("auth: ") })
-        else { return .unanswered(Silence(.stranger, "the server there is not etcd: \(refusal.reason)")) }
+        else { return .noResponse(Silence(.stranger, "the server there is not etcd: \(refusal.reason)")) }
         refusal.member = members.value.flatMap { $0.header.memberID == .none ? nil : $0.header.memberID }
         return .refused(refusal)
     }
@@ -162,10 +164,10 @@ struct ClusterCalls: Sendable {
     private func page(at endpoint: Endpoint) async -> Outcome<MemberPage> {
         do throws(MetricsProbe.Failure) {
             let page = try await metrics.page(at: endpoint)
-            return .answered(MemberPage(page, at: Clock.now()))
+            return .success(MemberPage(page, at: Clock.now()))
         } catch {
             let reason = error.description
-            return error.isRefusal ? .refused(Refusal(.other, reason)) : .unanswered(Silence(.unknown, reason))
+            return error.isRefusal ? .refused(Refusal(.other, reason)) : .noResponse(Silence(.unknown, reason))
         }
     }
 }

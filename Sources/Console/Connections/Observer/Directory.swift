@@ -11,7 +11,7 @@ package struct KnownMember: Hashable, Sendable {
     /// nil: the members are not listed.
     var peerURLs: [String]?
     var clientURLs: [String]?
-    /// Where it is looked for.
+    /// The endpoints at which it is probed.
     var endpoints: [Endpoint]
 
     var hasStarted: Bool { clientURLs != [] }
@@ -33,64 +33,65 @@ extension KnownMember {
     }
 }
 
-/// The members, the endpoints at which they are looked for, and the last answers there.
+/// The members, the endpoints at which they are probed, and the status of each endpoint.
 struct Directory: Sendable {
     let given: [Endpoint]
     /// In the order in which they are shown.
     private(set) var members: [KnownMember] = []
     /// The given endpoints, and those of the members that no given one leads to.
     private(set) var endpoints: [Endpoint]
-    /// Where each member has answered last.
-    private(set) var places: [MemberID: Endpoint] = [:]
+    /// The endpoint at which each member has responded last.
+    private(set) var lastEndpoints: [MemberID: Endpoint] = [:]
     /// The other members behind each given endpoint, and the time of that test.
     private(set) var balancers: [Endpoint: (others: [EndpointIdentity], at: Moment?)] = [:]
-    private var latest: [Endpoint: Visit] = [:]
+    private var latest: [Endpoint: EndpointStatus] = [:]
 
     init(given: [Endpoint]) {
         self.given = given.distinct
         endpoints = self.given
     }
 
-    /// Whether the members come from a list, and not from what needs no login.
+    /// Whether the members come from a list, and not from the calls that need no login.
     var isListed: Bool { members.first?.clientURLs != nil }
-    var visits: [Visit] { endpoints.compactMap { latest[$0] } }
-    subscript(endpoint: Endpoint) -> Visit? { latest[endpoint] }
+    var statuses: [EndpointStatus] { endpoints.compactMap { latest[$0] } }
+    subscript(endpoint: Endpoint) -> EndpointStatus? { latest[endpoint] }
 
-    /// A balancer's member is a matter of chance. It counts only if no member answers at its own address.
-    var telling: [Visit] {
-        let direct = visits.filter(isDirect)
-        return direct.contains { $0.member != nil } ? direct : visits
+    /// A load balancer reaches a random member. Its status counts only if no member responds at its own address.
+    var conclusive: [EndpointStatus] {
+        let direct = statuses.filter(isDirect)
+        return direct.contains { $0.member != nil } ? direct : statuses
     }
 
-    /// nil: it answers nowhere.
-    func visit(of member: MemberID) -> Visit? { telling.first { $0.member == member } }
+    /// nil: it responds nowhere.
+    func endpointStatus(of member: MemberID) -> EndpointStatus? { conclusive.first { $0.member == member } }
 
-    /// Its last place, or else its first address.
+    /// Its last endpoint, or else its first address.
     func endpoint(of member: MemberID) -> Endpoint? {
-        members.first { $0.id == member }.flatMap { places[member] ?? $0.endpoints.first }
+        members.first { $0.id == member }.flatMap { lastEndpoints[member] ?? $0.endpoints.first }
     }
 
-    /// Why the member answers nowhere. nil: it does, or one of its endpoints has not been tried yet.
+    /// Why the member responds nowhere. nil: it does, or one of its endpoints has not been tried yet.
     /// `isProof`: its own address refuses connections, so it does not run.
     func absence(of member: KnownMember) -> (silence: Silence, isProof: Bool)? {
-        guard visit(of: member.id) == nil else { return nil }
-        let tried = endpoints.filter { member.advertises($0) || places[member.id] == $0 }.map { latest[$0] }
+        guard endpointStatus(of: member.id) == nil else { return nil }
+        let tried = endpoints.filter { member.advertises($0) || lastEndpoints[member.id] == $0 }.map { latest[$0] }
         guard tried.allSatisfy({ $0 != nil }), member.endpoints.isEmpty || !tried.isEmpty else { return nil }
-        let visits = tried.compactMap(\.self)
-        let proof = visits.first { visit in
+        let statuses = tried.compactMap(\.self)
+        let proof = statuses.first { probed in
             let address = MemberAddress(
-                endpoint: visit.endpoint, advertised: member.endpoints, isGiven: given.contains(visit.endpoint),
-                hasAnswered: places[member.id] == visit.endpoint)
-            return visit.silence?.cause == .notListening && address.isRefusalProof
+                endpoint: probed.endpoint, advertised: member.endpoints, isGiven: given.contains(probed.endpoint),
+                hasAnswered: lastEndpoints[member.id] == probed.endpoint)
+            return probed.silence?.cause == .notListening && address.isRefusalProof
         }
-        guard let visit = proof ?? visits.first(where: { $0.endpoint == places[member.id] }) ?? visits.first else {
+        guard let probed = proof ?? statuses.first(where: { $0.endpoint == lastEndpoints[member.id] }) ?? statuses.first
+        else {
             return (Silence(.unknown, "no address of it is known"), false)
         }
-        return (visit.silence ?? Silence(.stranger, "another member answers at \(visit.endpoint.text)"), proof != nil)
+        return (probed.silence ?? Silence(.stranger, "another member answers at \(probed.endpoint.text)"), proof != nil)
     }
 
-    private func isDirect(_ visit: Visit) -> Bool {
-        balancers[visit.endpoint]?.others.isEmpty != false && !visit.isProxy
+    private func isDirect(_ probed: EndpointStatus) -> Bool {
+        balancers[probed.endpoint]?.others.isEmpty != false && !probed.isProxy
     }
 
     // MARK: Changes
@@ -98,7 +99,7 @@ struct Directory: Sendable {
     mutating func setMembers(_ new: [KnownMember]) {
         // Members that have not started have no name yet, and come last.
         members = new.sorted { ($0.name.isEmpty ? 1 : 0, $0.name, $0.id) < ($1.name.isEmpty ? 1 : 0, $1.name, $1.id) }
-        places = places.filter { id, _ in new.contains { $0.id == id } }
+        lastEndpoints = lastEndpoints.filter { id, _ in new.contains { $0.id == id } }
         update()
     }
 
@@ -108,43 +109,43 @@ struct Directory: Sendable {
     }
 
     mutating func setStatus(
-        _ status: Outcome<MemberStatus>, at endpoint: Endpoint, isForeign: Bool, askedAt: Moment? = nil
+        _ status: Outcome<MemberStatus>, at endpoint: Endpoint, isForeign: Bool, sentAt: Moment? = nil
     ) {
         guard endpoints.contains(endpoint) else { return }
-        var visit = latest[endpoint] ?? Visit(endpoint: endpoint, answer: status)
-        (visit.answer, visit.isForeign, visit.askedAt) = (status, isForeign, askedAt)
-        latest[endpoint] = visit
+        var probed = latest[endpoint] ?? EndpointStatus(endpoint: endpoint, response: status)
+        (probed.response, probed.isForeign, probed.sentAt) = (status, isForeign, sentAt)
+        latest[endpoint] = probed
         update()
     }
 
     /// Does nothing at an endpoint without a status.
-    mutating func change(_ endpoints: [Endpoint], _ change: (inout Visit) -> Void) {
+    mutating func change(_ endpoints: [Endpoint], _ change: (inout EndpointStatus) -> Void) {
         for endpoint in endpoints where latest[endpoint] != nil { change(&latest[endpoint]!) }
         update()
     }
 
     private mutating func update() {
-        for visit in visits {
-            let owner = members.first { $0.advertises(visit.endpoint) || places[$0.id] == visit.endpoint }
-            latest[visit.endpoint]?.expected = owner?.id
+        for probed in statuses {
+            let owner = members.first { $0.advertises(probed.endpoint) || lastEndpoints[$0.id] == probed.endpoint }
+            latest[probed.endpoint]?.expected = owner?.id
         }
-        let (direct, telling) = (visits.filter(isDirect), telling)
+        let (direct, conclusive) = (statuses.filter(isDirect), conclusive)
         // The given endpoints may be tunnels to members whose own addresses lead nowhere from here.
         let isSearching = given.allSatisfy { latest[$0] != nil }
         var wanted = given
         for member in members {
-            if let visit = telling.first(where: { $0.member == member.id }) {
-                places[member.id] = visit.endpoint
-            } else if let place = places[member.id], latest[place] != nil,
-                !telling.contains(where: { $0.endpoint == place })
+            if let probed = conclusive.first(where: { $0.member == member.id }) {
+                lastEndpoints[member.id] = probed.endpoint
+            } else if let last = lastEndpoints[member.id], latest[last] != nil,
+                !conclusive.contains(where: { $0.endpoint == last })
             {
-                // It has answered through a balancer before that was known to be one.
-                places[member.id] = nil
+                // It has responded through a balancer before that was known to be one.
+                lastEndpoints[member.id] = nil
             }
-            if let visit = direct.first(where: { $0.member == member.id }) {
-                wanted.append(visit.endpoint)
+            if let probed = direct.first(where: { $0.member == member.id }) {
+                wanted.append(probed.endpoint)
             } else if isSearching {
-                wanted += [places[member.id]].compactMap(\.self) + member.endpoints
+                wanted += [lastEndpoints[member.id]].compactMap(\.self) + member.endpoints
             }
         }
         endpoints = wanted.distinct

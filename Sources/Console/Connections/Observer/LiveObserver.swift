@@ -4,13 +4,13 @@ import QuarterdeckModel
 import QuarterdeckSystem
 import Synchronization
 
-/// Connects an `Observer` to the clock and to a cluster. Each question is a task, and so is each deadline.
+/// Connects an `Observer` to the clock and to a cluster. Each probe is a task, and so is each deadline.
 package final class LiveObserver: Sendable {
     private struct State {
         var observer: Observer
         var login: [String?]
         /// The earliest deadline for which a task sleeps.
-        var alarm: Moment?
+        var timer: Moment?
         /// Each gets the observer after every input, until it returns true. nil: the observer has stopped.
         var waiters: [(isOver: @Sendable (Observer) -> Bool, latch: Latch)]? = []
         var listener: @Sendable (Observer.Output) -> Void = { _ in }
@@ -22,13 +22,13 @@ package final class LiveObserver: Sendable {
     private let tasks: TaskTree
     private let state: Mutex<State>
 
-    /// Asks nothing before the first input.
+    /// Sends no probe before the first input.
     /// - Parameters:
-    ///   - limit: the time limit of one call.
+    ///   - timeout: of one call.
     ///   - tasks: the parent of its tasks. The observer ends with it.
     ///   - processes: the states of `options.nodes`.
     package init(
-        _ client: EtcdClient, cluster: ClusterState, options: Observer.Options, limit: TimeSpan = .seconds(2),
+        _ client: EtcdClient, cluster: ClusterState, options: Observer.Options, timeout: TimeSpan = .seconds(2),
         in tasks: TaskTree = .started(), processes: @escaping @Sendable () -> [NodeStatus] = { [] }
     ) {
         let configuration = client.configuration
@@ -36,7 +36,7 @@ package final class LiveObserver: Sendable {
         (options.usesTLS, options.hasPassword) = (configuration.tls != nil, configuration.password != nil)
         self.client = client
         self.tasks = tasks
-        calls = ClusterCalls(client, options, limit: limit, processes: processes)
+        calls = ClusterCalls(client, options, timeout: timeout, processes: processes)
         let observer = Observer(cluster, given: configuration.endpoints, options: options, at: Clock.now())
         state = Mutex(State(observer: observer, login: [configuration.user, configuration.password]))
     }
@@ -76,47 +76,49 @@ package final class LiveObserver: Sendable {
     private func step(_ input: Observer.Input, _ state: inout State) -> [MemberID] {
         let now = Clock.now()
         let output = state.observer.handle(input, at: now)
-        for question in output.questions {
+        for probe in output.probes {
             tasks.add { [self] in
-                let answer = await calls.answer(question)
-                if !Task.isCancelled { send(.answer(question, answer)) }
+                let response = await calls.send(probe)
+                if !Task.isCancelled { send(.response(probe, response)) }
             }
         }
-        if let deadline = output.deadline, state.alarm.map({ deadline < $0 }) ?? true {
-            state.alarm = deadline
-            tasks.add { [self] in await ring(deadline, after: deadline - now) }
+        if let deadline = output.deadline, state.timer.map({ deadline < $0 }) ?? true {
+            state.timer = deadline
+            tasks.add { [self] in await fire(deadline, after: deadline - now) }
         }
         state.listener(output)
         return output.lost
     }
 
-    private func ring(_ deadline: Moment, after milliseconds: Int64) async {
+    private func fire(_ deadline: Moment, after milliseconds: Int64) async {
         do { try await Clock.sleep(for: .milliseconds(milliseconds), tolerance: .milliseconds(1)) } catch { return }
         // An earlier deadline may have replaced this one.
-        let isCurrent = state.withLock { $0.alarm == deadline && $0.alarm.take() != nil }
+        let isCurrent = state.withLock { $0.timer == deadline && $0.timer.take() != nil }
         if isCurrent { send(.time) }
     }
 
     // MARK: Waiting
 
-    /// Returns when each question has ended that was asked from now on, and its result was published.
-    package func ask(_ questions: [Question]) async {
+    /// Sends the probes anew. Returns when each has ended, and its result was published.
+    package func probe(_ probes: [Probe]) async {
         let mark = read(\.mark)
-        send(.ask(questions))
-        await latch { $0.hasAnswers(to: questions, after: mark) }.wait()
+        send(.probe(probes))
+        await latch { $0.hasResponses(to: probes, after: mark) }.wait()
     }
 
-    /// - Parameter limit: returns what is known after this time. The inspection continues for other callers.
-    package func inspect(_ goal: Observer.Goal, returningAfter limit: Duration? = nil) async -> Observer.Look {
+    /// - Parameter timeout: returns what is known after this time. The inspection continues for other callers.
+    package func inspect(_ goal: Observer.Goal, returningAfter timeout: Duration? = nil) async
+        -> Observer.InspectionResult
+    {
         send(.inspect(goal))
         // Another caller may begin the next inspection before this one wakes up.
-        let result = Mutex<Observer.Look?>(nil)
+        let result = Mutex<Observer.InspectionResult?>(nil)
         let latch = latch { observer in
-            if !observer.isInspecting { result.withLock { $0 = observer.look(at: Clock.now()) } }
+            if !observer.isInspecting { result.withLock { $0 = observer.inspectionResult(at: Clock.now()) } }
             return !observer.isInspecting
         }
-        if let limit { await latch.wait(within: limit) } else { await latch.wait() }
-        return result.withLock { $0 } ?? read { $0.look(at: Clock.now()) }
+        if let timeout { await latch.wait(within: timeout) } else { await latch.wait() }
+        return result.withLock { $0 } ?? read { $0.inspectionResult(at: Clock.now()) }
     }
 
     private func latch(_ isOver: @escaping @Sendable (Observer) -> Bool) -> Latch {
@@ -128,7 +130,7 @@ package final class LiveObserver: Sendable {
         return latch
     }
 
-    /// Ends its questions, and wakes those who wait for them.
+    /// Cancels its probes, and wakes the callers that wait for them.
     package func stop() async {
         await tasks.stop()
         for waiter in state.withLock({ $0.waiters.take() }) ?? [] { waiter.latch.open() }

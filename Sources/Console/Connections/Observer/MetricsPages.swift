@@ -13,7 +13,7 @@ package struct MemberPage: Sendable {
         (text, reading, serverTime, at) = (page.text, MetricsReading(page.text), page.time, now)
     }
 
-    /// By the member's own clock, if its answer has a date. nil: not reported.
+    /// By the member's own clock, if its response has a date. nil: not reported.
     var uptimeMilliseconds: Int64? {
         let serverNow = serverTime.map { Moment(milliseconds: $0.seconds * 1_000 + 999) } ?? at
         return reading.startMoment.map { max(0, serverNow - $0) }
@@ -22,7 +22,7 @@ package struct MemberPage: Sendable {
 
 /// Finds each member's `/metrics`, and compares each page with the one before.
 struct MetricsPages: Sendable {
-    /// The last page of one member, and the figures that need earlier ones.
+    /// The last page of one member, and the values that need earlier ones.
     struct Series {
         /// Over a shorter time, rates would be noise.
         private static let shortestSampleMilliseconds: Int64 = 500
@@ -63,48 +63,50 @@ struct MetricsPages: Sendable {
     }
 
     /// The named addresses, and the client addresses of the members whose page is at none of them.
-    func endpoints(for visits: [Visit]) -> [Endpoint] {
+    func endpoints(for statuses: [EndpointStatus]) -> [Endpoint] {
         guard named.allSatisfy({ outcomes[$0] != nil }) else { return named }
-        let others = visits.filter { $0.silence == nil && !$0.isProxy && page(of: $0, among: named) == nil }
+        let others = statuses.filter { $0.silence == nil && !$0.isProxy && page(of: $0, among: named) == nil }
         return (named + others.map(\.endpoint)).distinct
     }
 
     /// nil: it has not been read yet.
-    func page(of visit: Visit) -> Outcome<MemberPage>? {
-        if let page = page(of: visit, among: named + [visit.endpoint]) { return .answered(page) }
-        guard let own = outcomes[visit.endpoint] else { return nil }
-        let place = paired[visit.endpoint] ?? visit.endpoint
-        let reason = (outcomes[place] ?? own).failure ?? "it has the page of another member"
-        return .unanswered(Silence(.unknown, "\(place.text): \(reason)"))
+    func page(of probed: EndpointStatus) -> Outcome<MemberPage>? {
+        if let page = page(of: probed, among: named + [probed.endpoint]) { return .success(page) }
+        guard let own = outcomes[probed.endpoint] else { return nil }
+        let address = paired[probed.endpoint] ?? probed.endpoint
+        let reason = (outcomes[address] ?? own).failure ?? "it has the page of another member"
+        return .noResponse(Silence(.unknown, "\(address.text): \(reason)"))
     }
 
     /// A page names its member. Behind a load balancer, that may not be the expected one.
-    private func page(of visit: Visit, among places: [Endpoint]) -> MemberPage? {
-        places.lazy.compactMap { place -> MemberPage? in
-            guard let page = outcomes[place]?.value else { return nil }
-            if let named = page.reading.member, let member = visit.namedMember { return named == member ? page : nil }
-            let isAtItsPlace = place == visit.endpoint || place == paired[visit.endpoint]
-            return isAtItsPlace || visit.member != nil && page.reading.member == visit.member ? page : nil
+    private func page(of probed: EndpointStatus, among addresses: [Endpoint]) -> MemberPage? {
+        addresses.lazy.compactMap { address -> MemberPage? in
+            guard let page = outcomes[address]?.value else { return nil }
+            if let named = page.reading.member, let member = probed.namedMember { return named == member ? page : nil }
+            let isAtItsAddress = address == probed.endpoint || address == paired[probed.endpoint]
+            return isAtItsAddress || probed.member != nil && page.reading.member == probed.member ? page : nil
         }.first
     }
 
-    func owner(at endpoint: Endpoint, among visits: [Visit]) -> MemberID? {
+    func owner(at endpoint: Endpoint, among statuses: [EndpointStatus]) -> MemberID? {
         guard let page = outcomes[endpoint]?.value else { return nil }
         return page.reading.member
-            ?? visits.first { $0.endpoint == endpoint || paired[$0.endpoint] == endpoint }?.member
+            ?? statuses.first { $0.endpoint == endpoint || paired[$0.endpoint] == endpoint }?.member
     }
 
     /// Why no page can be read. nil: one can, or one has not been tried yet.
-    func failure(for visits: [Visit]) -> String? {
-        let places = endpoints(for: visits)
-        let failures = places.compactMap { place in outcomes[place]?.failure.map { "\(place.text): \($0)" } }
-        return failures.count == places.count ? failures.first : nil
+    func failure(for statuses: [EndpointStatus]) -> String? {
+        let addresses = endpoints(for: statuses)
+        let failures = addresses.compactMap { address in outcomes[address]?.failure.map { "\(address.text): \($0)" } }
+        return failures.count == addresses.count ? failures.first : nil
     }
 
     /// - Returns: the changes since the member's last sample.
-    mutating func take(_ outcome: Outcome<MemberPage>, from endpoint: Endpoint, _ visits: [Visit]) -> MetricsSample? {
+    mutating func take(_ outcome: Outcome<MemberPage>, from endpoint: Endpoint, _ statuses: [EndpointStatus])
+        -> MetricsSample?
+    {
         outcomes[endpoint] = outcome
-        guard let page = outcome.value, let member = owner(at: endpoint, among: visits) else { return nil }
+        guard let page = outcome.value, let member = owner(at: endpoint, among: statuses) else { return nil }
         return series[member, default: Series(page)].take(page, of: member)
     }
 

@@ -19,39 +19,40 @@ extension Observer {
     }
 
     /// Times the probes that have succeeded, and the commits that have waited for their whole timeout.
-    mutating func recordDuration(of answer: Answer, to question: Question) {
-        guard let askedAt = schedule.askedAt(question) else { return }
-        let probe: (what: LatencyKey.What, endpoint: Endpoint)
-        switch (question, answer) {
-        case (.status(let endpoint), .status(.answered)), (.patientStatus(let endpoint), .status(.answered)):
-            probe = (.status, endpoint)
-        case (.commit(let endpoint), .commit(.answered)), (.timedCommit(let endpoint), .commit(.answered)):
-            probe = (.ownWrite, endpoint)
-        case (.commit(let endpoint), .commit(.unanswered(let silence))),
-            (.timedCommit(let endpoint), .commit(.unanswered(let silence))):
+    mutating func recordDuration(of response: ProbeResponse, to probe: Probe) {
+        guard let sentAt = schedule.sentAt(probe) else { return }
+        let timed: (what: LatencyKey.What, endpoint: Endpoint)
+        switch (probe, response) {
+        case (.status(let endpoint), .status(.success)), (.statusRetry(let endpoint), .status(.success)):
+            timed = (.status, endpoint)
+        case (.commit(let endpoint), .commit(.success)), (.timedCommit(let endpoint), .commit(.success)):
+            timed = (.ownWrite, endpoint)
+        case (.commit(let endpoint), .commit(.noResponse(let silence))),
+            (.timedCommit(let endpoint), .commit(.noResponse(let silence))):
             guard silence.cause == .unknown else { return }
-            probe = (.ownWrite, endpoint)
-        case (.page, _): return pageDurationMilliseconds = now - askedAt
+            timed = (.ownWrite, endpoint)
+        case (.page, _): return pageDurationMilliseconds = now - sentAt
         default: return
         }
         // A member that the user defragments or restarts may be slow.
-        guard let member = directory[probe.endpoint]?.member, evidence.excusedUntil[member] == nil else { return }
-        history.record(probe.what, of: member, microseconds: Int(now - askedAt) * 1_000, at: now)
+        guard let member = directory[timed.endpoint]?.member, evidence.excusedUntil[member] == nil else { return }
+        history.record(timed.what, of: member, microseconds: Int(now - sentAt) * 1_000, at: now)
     }
 
     /// A healthy cluster gets none of these: each commit costs every member an fsync.
-    mutating func askProbes() {
-        guard assessment.wantsProbes, options.pace.isLasting || rounds.wantsVerdict else { return }
-        let visits = directory.telling
+    mutating func sendSpeedProbes() {
+        guard assessment.wantsProbes, options.polling.isContinuous || rounds.wantsVerdict else { return }
+        let statuses = directory.conclusive
         // Pages are the costly probes, and must not keep a busy machine busy. A known problem needs fewer.
         let least = (assessment.isOpen ? 1 : 2) * Self.intervalMilliseconds
-        let interval = (10 * pageDurationMilliseconds / 1_000 * 1_000).clamped(to: least...Pace.pageMilliseconds.quiet)
-        for endpoint in pages.endpoints(for: visits) { schedule.ask(.page(endpoint), every: interval) }
-        for visit in visits {
-            guard let status = visit.status, !status.isLearner, status.leader != .none else { continue }
-            var probes: [Question] = [.status(visit.endpoint), .timing(visit.endpoint, withRead: true)]
-            if status.leader == status.header.memberID { probes.append(.timedCommit(visit.endpoint)) }
-            for probe in probes { schedule.ask(probe, every: Self.intervalMilliseconds) }
+        let interval = (10 * pageDurationMilliseconds / 1_000 * 1_000).clamped(
+            to: least...Polling.pageMilliseconds.normal)
+        for endpoint in pages.endpoints(for: statuses) { schedule.send(.page(endpoint), every: interval) }
+        for probed in statuses {
+            guard let status = probed.status, !status.isLearner, status.leader != .none else { continue }
+            var probes: [Probe] = [.status(probed.endpoint), .timing(probed.endpoint, withRead: true)]
+            if status.leader == status.header.memberID { probes.append(.timedCommit(probed.endpoint)) }
+            for probe in probes { schedule.send(probe, every: Self.intervalMilliseconds) }
         }
     }
 }

@@ -2,26 +2,26 @@ import Base
 import Client
 import QuarterdeckModel
 
-// Which cluster the endpoints mean, who its members are, and which of them answer.
+// Finds the cluster behind the endpoints, lists its members, and tracks which of them respond.
 extension Observer {
     struct Contact: Sendable {
-        /// The cluster counts as lost after this time without any answer.
-        fileprivate static let patienceMilliseconds: Int64 = 2_500
+        /// The cluster counts as lost after this time without any response.
+        fileprivate static let timeoutMilliseconds: Int64 = 2_500
 
         var identity = IdentityChecks()
-        /// The last answer of any member, or the start of the observer.
-        fileprivate var lastHeardAt: Moment
-        fileprivate var hasHeard = false
+        /// The last response of any member, or the start of the observer.
+        fileprivate var lastResponseAt: Moment
+        fileprivate var hasResponse = false
         /// Members that refuse connections.
         fileprivate var notListening: Set<MemberID> = []
-        /// Lists that were asked for up to this mark are older than the user's change of the members.
+        /// Lists that were requested up to this mark are older than the user's change of the members.
         fileprivate var listMark = 0
         /// The result of the last round's linearizable reads.
         fileprivate var readRevision: Revision?
         /// A round has reported the new history before `Input.newHistory` came.
         fileprivate var hasReportedHistory = false
 
-        init(at now: Moment) { lastHeardAt = now }
+        init(at now: Moment) { lastResponseAt = now }
     }
 
     mutating func takeStatus(_ outcome: Outcome<MemberStatus>, from endpoint: Endpoint) {
@@ -31,33 +31,34 @@ extension Observer {
         {
             output.leader = (status, endpoint)
         }
-        directory.setStatus(outcome, at: endpoint, isForeign: isForeign, askedAt: schedule.askedAt(.status(endpoint)))
-        reportVisit(at: endpoint)
-        updateConnection(hasHeard: directory[endpoint].map { $0.silence == nil } ?? false)
+        directory.setStatus(outcome, at: endpoint, isForeign: isForeign, sentAt: schedule.sentAt(.status(endpoint)))
+        reportEndpoint(at: endpoint)
+        updateConnection(hasResponse: directory[endpoint].map { $0.silence == nil } ?? false)
     }
 
-    /// Gives the tracker what an endpoint shows about the member that answers there, and about those that should.
-    private mutating func reportVisit(at endpoint: Endpoint) {
-        guard let visit = directory[endpoint] else { return }
-        if let id = visit.member, directory.places[id] == endpoint {
+    /// Reports an endpoint's status to the tracker: for the member that responds there, and for those that should.
+    private mutating func reportEndpoint(at endpoint: Endpoint) {
+        guard let probed = directory[endpoint] else { return }
+        if let id = probed.member, directory.lastEndpoints[id] == endpoint {
             contact.notListening.remove(id)
             tracker.setEndpoint(endpoint.shown, of: id)
-            if visit.isProxy {
-                tracker.refused(id, reason: MemberState.proxyRefusal, hasLeader: visit.status?.leader != 0, at: now)
-            } else if let status = visit.status {
-                let tolerance = options.pace.isLasting ? beatMilliseconds : nil
-                tracker.receive(ClusterTracker.StatusAnswer(status), at: now, toleranceMilliseconds: tolerance)
+            if probed.isProxy {
+                tracker.refused(id, reason: MemberState.proxyRefusal, hasLeader: probed.status?.leader != 0, at: now)
+            } else if let status = probed.status {
+                let tolerance = options.polling.isContinuous ? pollMilliseconds : nil
+                tracker.receive(ClusterTracker.StatusResponse(status), at: now, toleranceMilliseconds: tolerance)
                 if options.nodes.isEmpty { tracker.setServerVersion("etcd \(status.version)") }
-            } else if let refusal = visit.answer.refusal {
+            } else if let refusal = probed.response.refusal {
                 if let report = refusal.consensus {
-                    tracker.refused(report, reason: refusal.reason, at: now, toleranceMilliseconds: beatMilliseconds)
+                    tracker.refused(report, reason: refusal.reason, at: now, toleranceMilliseconds: pollMilliseconds)
                 } else {
                     tracker.refused(id, reason: refusal.reason, hasLeader: refusal.hasLeader, at: now)
                 }
             }
             reportAlarms()
         }
-        for member in directory.members where member.advertises(endpoint) || directory.places[member.id] == endpoint {
+        for member in directory.members
+        where member.advertises(endpoint) || directory.lastEndpoints[member.id] == endpoint {
             reportAbsence(of: member)
         }
     }
@@ -66,17 +67,17 @@ extension Observer {
         guard let (silence, isProof) = directory.absence(of: member) else { return }
         // Another cluster's stream may have the same member ID.
         if silence == .otherCluster { tracker.streamEnded(member.id, at: now) }
-        // Only a beat asks again soon, and with a short time limit.
-        let isFinal = !options.pace.isLasting || member.endpoints.isEmpty
+        // Only continuous polling retries soon, and with a short timeout.
+        let isFinal = !options.polling.isContinuous || member.endpoints.isEmpty
         tracker.missed(member.id, reason: silence.reason, isRefusal: isProof, isFinal: isFinal, at: now)
         if silence.cause == .notListening, contact.notListening.insert(member.id).inserted {
             output.lost.append(member.id)
         }
     }
 
-    /// Each member lists the alarms of all. Those that have applied most know best.
+    /// Each member lists the alarms of all. The highest applied index has the newest list.
     private mutating func reportAlarms() {
-        let statuses = directory.telling.compactMap(\.status)
+        let statuses = directory.conclusive.compactMap(\.status)
         guard let newest = statuses.map(\.raftAppliedIndex).max() else { return }
         tracker.setAlarms(statuses.filter { $0.raftAppliedIndex == newest }.flatMap(\.alarms), at: now)
     }
@@ -87,12 +88,12 @@ extension Observer {
         case .raft(let events): tracker.receive(.raft(events.filter { !isDisplaced($0.node) }), at: now)
         case .streamOpened, .samples:
             tracker.receive(report, at: now)
-            updateConnection(hasHeard: true)
+            updateConnection(hasResponse: true)
         case .streamEnded(let id, _):
             tracker.receive(report, at: now)
             // If the member has ended, it refuses the next connection.
             guard tracker.hasJustLostStream(id, at: now), let endpoint = directory.endpoint(of: id) else { return }
-            schedule.ask(.status(endpoint))
+            schedule.send(.status(endpoint))
         default: tracker.receive(report, at: now)
         }
     }
@@ -103,21 +104,23 @@ extension Observer {
 
     // MARK: The connection
 
-    mutating func updateConnection(hasHeard: Bool = false) {
-        if hasHeard { (contact.lastHeardAt, contact.hasHeard) = (now, true) }
-        let visits = directory.visits
-        let silences = visits.compactMap(\.silence)
-        if !hasHeard, silences.count == directory.endpoints.count {
+    mutating func updateConnection(hasResponse: Bool = false) {
+        if hasResponse { (contact.lastResponseAt, contact.hasResponse) = (now, true) }
+        let statuses = directory.statuses
+        let silences = statuses.compactMap(\.silence)
+        if !hasResponse, silences.count == directory.endpoints.count {
             // A playground that is still starting is not lost.
-            guard options.pace.isLasting, contact.hasHeard || options.nodes.isEmpty, !visits.isEmpty else { return }
-            let isCertain = !contact.hasHeard && !silences.contains(where: \.mayPass)
-            guard isCertain || now - contact.lastHeardAt >= Contact.patienceMilliseconds else { return }
-            let each = visits.map { "\($0.endpoint.text): \($0.silence?.reason ?? "")" }
-            return tracker.setLost(contact.hasHeard ? silences[0].reason : each.joined(separator: ", "), at: now)
+            guard options.polling.isContinuous, contact.hasResponse || options.nodes.isEmpty, !statuses.isEmpty else {
+                return
+            }
+            let isCertain = !contact.hasResponse && !silences.contains(where: \.mayPass)
+            guard isCertain || now - contact.lastResponseAt >= Contact.timeoutMilliseconds else { return }
+            let each = statuses.map { "\($0.endpoint.text): \($0.silence?.reason ?? "")" }
+            return tracker.setLost(contact.hasResponse ? silences[0].reason : each.joined(separator: ", "), at: now)
         }
         if let reason = login.refusedPassword ?? listRefusal {
             tracker.setRefused(reason, at: now)
-        } else if contact.hasHeard, !directory.members.isEmpty {
+        } else if contact.hasResponse, !directory.members.isEmpty {
             tracker.setConnected(at: now)
         }
     }
@@ -125,20 +128,21 @@ extension Observer {
     /// Newer releases do not even list their members without a login.
     private var listRefusal: String? {
         guard !login.hasPassword, !directory.isListed, !directory.members.isEmpty,
-            directory.visits.allSatisfy({ $0.status == nil })
+            directory.statuses.allSatisfy({ $0.status == nil })
         else { return nil }
-        return directory.visits.compactMap(\.answer.refusal).first(where: \.isAboutUser)?.reason
+        return directory.statuses.compactMap(\.response.refusal).first(where: \.isAboutUser)?.reason
     }
 
     // MARK: The members
 
     mutating func takeList(_ outcome: Outcome<MemberList>, from endpoint: Endpoint) {
-        guard schedule.wasAsked(.members(endpoint), after: contact.listMark) else { return }
+        guard schedule.wasSent(.members(endpoint), after: contact.listMark) else { return }
         directory.change([endpoint]) { $0.list = outcome }
-        guard let visit = directory[endpoint], !visit.isForeign, let found = visit.identity, let list = found.members,
+        guard let probed = directory[endpoint], !probed.isForeign, let found = probed.identity,
+            let list = found.members,
             !list.isEmpty
         else { return }
-        // The first list is shown at once. The round decides later, when all endpoints have answered.
+        // The first list is shown at once. The round decides later, when all endpoints have responded.
         if contact.identity.clusterID == nil { contact.identity.assume(found) }
         guard !contact.identity.isForeign(found) else { return }
         if !directory.isListed || found.leader == found.memberID { setListed(list) }
@@ -177,19 +181,20 @@ extension Observer {
             tracker.setURLs(of: member.id, peer: peer, client: client)
         }
         pages.keep(members: members.map(\.id))
-        // These have answered before they were known.
+        // These responded before they were listed.
         let isNew = Set(tracker.state.members.filter { $0.health == .starting }.map(\.id))
-        for visit in directory.visits where !isNew.isDisjoint(with: [visit.member, visit.expected].compactMap(\.self)) {
-            reportVisit(at: visit.endpoint)
+        for probed in directory.statuses
+        where !isNew.isDisjoint(with: [probed.member, probed.expected].compactMap(\.self)) {
+            reportEndpoint(at: probed.endpoint)
         }
         for member in directory.members where isNew.contains(member.id) { reportPage(of: member.id) }
         updateConnection()
     }
 
-    /// Decides which cluster the endpoints mean, and takes the list of its leader.
+    /// Chooses the cluster that the endpoints lead to, and takes the list of its leader.
     mutating func chooseCluster() {
-        let visits = directory.visits
-        let (given, advertised) = (visits.filter(isGiven), visits.filter { !isGiven($0) })
+        let statuses = directory.statuses
+        let (given, advertised) = (statuses.filter(isGiven), statuses.filter { !isGiven($0) })
         // The leaders and lists behind a balancer soon grow old. Only another cluster's ID still counts then.
         let balanced = given.compactMap(\.identity).flatMap { known -> [EndpointIdentity] in
             guard let (others, at) = directory.balancers[known.endpoint] else { return [] }
@@ -202,34 +207,34 @@ extension Observer {
         if let id = contact.identity.clusterID, before.clusterID ?? id != id {
             forgetCluster(before.isChosen ? "another cluster answers now, with ID \(Format.hex(id.rawValue))" : nil)
         }
-        for visit in visits {
-            guard let found = visit.identity, contact.identity.isForeign(found) != visit.isForeign else { continue }
-            directory.change([visit.endpoint]) { $0.isForeign.toggle() }
-            reportVisit(at: visit.endpoint)
+        for probed in statuses {
+            guard let found = probed.identity, contact.identity.isForeign(found) != probed.isForeign else { continue }
+            directory.change([probed.endpoint]) { $0.isForeign.toggle() }
+            reportEndpoint(at: probed.endpoint)
         }
         if let list = contact.identity.members { setListed(list) }
     }
 
-    private func isGiven(_ visit: Visit) -> Bool { directory.given.contains(visit.endpoint) }
+    private func isGiven(_ probed: EndpointStatus) -> Bool { directory.given.contains(probed.endpoint) }
 
-    /// Without a list, the members are those that answer, and the peers that their metrics name.
+    /// Without a list, the members are those that respond, and the peers that their metrics name.
     mutating func inferMembers() {
         guard !directory.isListed else { return }
         var members: [KnownMember] = []
         var peers: [MemberID] = []
         var hasStandIn = false
-        for (place, visit) in directory.telling.enumerated() where visit.silence == nil {
-            guard visit.status?.isLearner != true else { continue }
-            let page = pages.page(of: visit)?.value?.reading
+        for (index, probed) in directory.conclusive.enumerated() where probed.silence == nil {
+            guard probed.status?.isLearner != true else { continue }
+            let page = pages.page(of: probed)?.value?.reading
             // Without an ID, its position among the endpoints is used.
-            let named = visit.isProxy ? nil : visit.namedMember ?? page?.member
-            let id = named ?? MemberID(UInt64(place + 1))
-            let name = visit.isProxy ? "proxy" : visit.endpoint.shown
-            members.append(KnownMember(id: id, name: name, endpoints: [visit.endpoint]))
+            let named = probed.isProxy ? nil : probed.namedMember ?? page?.member
+            let id = named ?? MemberID(UInt64(index + 1))
+            let name = probed.isProxy ? "proxy" : probed.endpoint.shown
+            members.append(KnownMember(id: id, name: name, endpoints: [probed.endpoint]))
             peers += page?.peers ?? []
             hasStandIn = hasStandIn || named == nil
         }
-        // One that has stopped answering is still a member.
+        // One that has stopped responding is still a member.
         members += directory.members.filter { old in
             old.endpoints.isEmpty ? !hasStandIn : !members.contains { $0.endpoints == old.endpoints }
         }
@@ -237,15 +242,15 @@ extension Observer {
         if !hasStandIn { members += peers.map { KnownMember(id: $0, name: "", endpoints: []) } }
         var seen: Set<MemberID> = []
         setMembers(members.filter { seen.insert($0.id).inserted })
-        guard directory.members.isEmpty, options.pace.isLasting else { return }
-        if directory.visits.contains(where: { $0.status?.isLearner == true }) {
+        guard directory.members.isEmpty, options.polling.isContinuous else { return }
+        if directory.statuses.contains(where: { $0.status?.isLearner == true }) {
             tracker.setLost(ConnectionState.onlyLearner, at: now)
         }
     }
 
     /// A cluster that goes back in time as a whole, as after a restore, is healthy. That is an event.
     mutating func noticeRestore(_ checks: ClusterChecks) {
-        guard let revision = directory.telling.compactMap({ $0.read?.value??.revision }).max() else { return }
+        guard let revision = directory.conclusive.compactMap({ $0.read?.value??.revision }).max() else { return }
         // One member with old data is a problem of its own.
         guard let before = exchange(&contact.readRevision, with: revision), revision < before,
             !checks.failures.contains(where: { $0.topic.claim == .data })
@@ -273,7 +278,7 @@ extension Observer {
         pages.keep(members: [])
         setMembers(options.nodes)
         contact.hasReportedHistory = note != nil
-        (evidence, contact.readRevision, rounds.isWanted) = (Evidence(at: now), nil, true)
+        (evidence, contact.readRevision, rounds.isWanted) = (RoundEvidence(at: now), nil, true)
         if let note { tracker.note(.note(note, isBad: true), at: now) }
     }
 }

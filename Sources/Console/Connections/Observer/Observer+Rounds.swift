@@ -3,12 +3,12 @@ import Client
 import QuarterdeckModel
 import QuarterdeckMonitoring
 
-// A round makes the calls of a new client, and the others that the claims need. `judge` turns them into checks.
+// A round makes the calls of a new client, and the others that the claims need. `evaluate` makes checks of them.
 extension Observer {
     /// The end of an inspection.
     package enum Goal: Hashable, Sendable {
-        /// Each endpoint was asked once for its member's state. The checks stay as they were.
-        case glance
+        /// Each endpoint was probed once for its member's state. The checks stay as they were.
+        case statusOnly
         /// Every claim is decided, or the time is over.
         case claims(withinMilliseconds: Int64)
         /// Also the state of each member is known, and an election has had time to end.
@@ -16,16 +16,16 @@ extension Observer {
     }
 
     /// The result of an inspection.
-    package struct Look: Sendable {
-        package var visits: [Visit]
+    package struct InspectionResult: Sendable {
+        package var endpoints: [EndpointStatus]
         package var members: [KnownMember]
         package var cluster: ClusterState
         package var clusterID: ClusterID?
         package var mismatch: ClusterMismatch?
         package var at: Moment
 
-        /// Whether any member has answered.
-        package var isAnswered: Bool { visits.contains { $0.silence == nil } }
+        /// Whether any member has responded.
+        package var hasResponse: Bool { endpoints.contains { $0.silence == nil } }
     }
 
     struct Rounds: Sendable {
@@ -34,7 +34,7 @@ extension Observer {
         var isWanted = false
         fileprivate(set) var inspection: Inspection?
         fileprivate var last: (start: Moment, end: Moment)?
-        /// In the last round every member answered, and every check was decided without a failure.
+        /// In the last round every member responded, and every check was decided without a failure.
         fileprivate var isCalm = false
         fileprivate var outline: [Outline] = []
 
@@ -43,17 +43,17 @@ extension Observer {
 
     struct Round: Sendable {
         let start: Moment
-        /// The round needs answers to questions after this mark.
+        /// The round needs responses to probes after this mark.
         fileprivate let mark: Int
         /// The endpoints among which it has chosen the cluster.
         fileprivate var chosenAmong: [Endpoint]?
-        /// nil: the members have not served yet, so it is not known who is asked for more.
-        fileprivate var further: [Question]?
+        /// nil: the members have not served yet, so the further probes are not known.
+        fileprivate var further: [Probe]?
         var rereadMark: Int?
     }
 
     struct Inspection: Sendable {
-        /// The rounds without any answer after which an inspection gives up.
+        /// The rounds without any response after which an inspection gives up.
         fileprivate static let maxSilences = 3
 
         fileprivate let goal: Goal
@@ -80,35 +80,36 @@ extension Observer {
         }
     }
 
-    /// The period of the test for a load balancer, and its period while that leads to two clusters.
+    /// The interval of the test for a load balancer, and its interval while that leads to two clusters.
     private static let balancerMilliseconds: (calm: Int64, split: Int64) = (5 * 60_000, 10_000)
 
-    /// During an inspection, an endpoint that has not answered yet counts as silent.
-    package func look(at now: Moment) -> Look {
+    /// During an inspection, an endpoint that has not responded yet counts as silent.
+    package func inspectionResult(at now: Moment) -> InspectionResult {
         var seen = self
         seen.schedule.now = now
         if let mark = rounds.inspection?.mark {
             for endpoint in directory.endpoints where !schedule.hasEnded(.status(endpoint), after: mark) {
-                seen.takeStatus(.unanswered(Silence(.unknown, "no answer in time")), from: endpoint)
+                seen.takeStatus(.noResponse(Silence(.unknown, "no answer in time")), from: endpoint)
             }
         }
-        let visits = seen.directory.telling.map { visit in
-            var visit = visit
-            visit.page = visit.silence == nil ? pages.page(of: visit) : nil
-            return visit
+        let statuses = seen.directory.conclusive.map { probed in
+            var probed = probed
+            probed.page = probed.silence == nil ? pages.page(of: probed) : nil
+            return probed
         }
-        return Look(
-            visits: visits, members: directory.members, cluster: seen.cluster, clusterID: contact.identity.clusterID,
+        return InspectionResult(
+            endpoints: statuses, members: directory.members, cluster: seen.cluster,
+            clusterID: contact.identity.clusterID,
             mismatch: mismatch, at: now)
     }
 
-    var sightings: [Sighting] {
+    var probedMembers: [ProbedMember] {
         directory.members.filter(\.hasStarted).map { member in
-            let visit = directory.visit(of: member.id)
-            let isRejected = visit?.read?.refusal.map(login.isTokenRejected) ?? false
-            return Sighting(
-                member: member, visit: visit, silence: directory.absence(of: member)?.silence,
-                page: visit.flatMap(pages.page), place: directory.places[member.id],
+            let probed = directory.endpointStatus(of: member.id)
+            let isRejected = probed?.read?.refusal.map(login.isTokenRejected) ?? false
+            return ProbedMember(
+                known: member, endpointStatus: probed, silence: directory.absence(of: member)?.silence,
+                page: probed.flatMap(pages.page), lastEndpoint: directory.lastEndpoints[member.id],
                 isGiven: directory.given.contains(where: member.advertises), rejectsToken: isRejected)
         }
     }
@@ -118,14 +119,14 @@ extension Observer {
     mutating func beginInspection(_ goal: Goal) {
         guard rounds.inspection == nil else { return }
         (rounds.inspection, rounds.last) = (Inspection(goal: goal, start: now, mark: schedule.mark), nil)
-        if case .onDemand(pageMilliseconds: 0, _) = options.pace { pages.keep(endpoints: []) }
+        if case .onDemand(pageMilliseconds: 0, _) = options.polling { pages.keep(endpoints: []) }
     }
 
     mutating func restartRound() { (rounds.current, rounds.isWanted) = (nil, true) }
 
     mutating func advanceRounds() {
         let outline = tracker.state.members.map(Outline.init)
-        let hasReturned = directory.telling.contains { $0.member.map(evidence.absent.contains) == true }
+        let hasReturned = directory.conclusive.contains { $0.member.map(evidence.absent.contains) == true }
         if exchange(&rounds.outline, with: outline) != outline || hasReturned && rounds.current == nil {
             (rounds.isWanted, rounds.isCalm) = (true, false)
         }
@@ -135,15 +136,15 @@ extension Observer {
         }
         guard let round = rounds.current, gather(round) else { return }
         (rounds.current, rounds.last) = (nil, (round.start, now))
-        if isSlowed { suspendChecks() } else if rounds.inspection?.goal != .glance { judge() }
+        if isSlowed { suspendChecks() } else if rounds.inspection?.goal != .statusOnly { evaluate() }
         if rounds.inspection != nil, isInspectionOver() { rounds.inspection = nil }
-        schedule.forgetOldQuestions()
+        schedule.forgetOldProbes()
         advanceRounds()
     }
 
     private mutating func isRoundDue() -> Bool {
-        let pause = Pace.roundMilliseconds
-        guard options.pace.isLasting else {
+        let pause = Polling.roundMilliseconds
+        guard options.polling.isContinuous else {
             // The members' heartbeats must show between two rounds.
             return isInspecting && schedule.hasPassed(pause.open, since: rounds.last?.start)
         }
@@ -151,10 +152,10 @@ extension Observer {
         guard schedule.hasPassed(pause.changed, since: end) else { return false }
         let checks = tracker.state.checks ?? ClusterChecks()
         let isFailing = checks.failures.contains { $0.topic.mayPassSoon }
-        let wait = !checks.isDecided ? pause.open : isFailing ? pause.failed : options.pace.calmMilliseconds
-        // On a beat, whose answers it shares.
-        let beat = Moment(milliseconds: end.milliseconds - end.milliseconds % Pace.beatMilliseconds.quiet)
-        return rounds.isWanted || schedule.hasPassed(wait, since: beat)
+        let wait = !checks.isDecided ? pause.open : isFailing ? pause.failed : options.polling.calmMilliseconds
+        // Aligned with a poll, whose responses it shares.
+        let lastPoll = Moment(milliseconds: end.milliseconds - end.milliseconds % Polling.pollMilliseconds.normal)
+        return rounds.isWanted || schedule.hasPassed(wait, since: lastPoll)
     }
 
     private mutating func isInspectionOver() -> Bool {
@@ -163,34 +164,34 @@ extension Observer {
         assess()
         let (limit, isDecided): (Int64, Bool) =
             switch inspection.goal {
-            case .glance: (0, true)
+            case .statusOnly: (0, true)
             case .claims(let limit): (limit, cluster.checks?.isDecided == true)
             case .verdict(let limit): (limit, inspection.check.isDecided(cluster, at: now) && !assessment.isOpen)
             }
         guard (0..<limit).contains(now - inspection.start) else { return true }
-        let silences = directory.visits.compactMap(\.silence)
-        guard silences.count == directory.visits.count else { return isDecided || directory.members.isEmpty }
+        let silences = directory.statuses.compactMap(\.silence)
+        guard silences.count == directory.statuses.count else { return isDecided || directory.members.isEmpty }
         // A load balancer may have chosen a member that hangs. The next connection reaches another one.
         inspection.silences += 1
         return !silences.contains(where: \.mayPass) || inspection.silences >= Inspection.maxSilences
     }
 
-    // MARK: The questions of a round
+    // MARK: The probes of a round
 
-    /// Asks what the round still lacks. Each endpoint proceeds alone, so a slow one does not hide the others' answers.
+    /// Sends the probes that the round still lacks. A slow endpoint does not delay the others.
     /// - Returns: whether the round is complete.
     private mutating func gather(_ round: Round) -> Bool {
-        let isGlance = isSlowed || rounds.inspection?.goal == .glance
+        let isStatusOnly = isSlowed || rounds.inspection?.goal == .statusOnly
         let isIdentified = identify(round)
-        let isServed = isGlance || serve(round)
+        let isServed = isStatusOnly || serve(round)
         guard isIdentified else { return false }
         if round.chosenAmong != directory.endpoints {
             rounds.current?.chosenAmong = directory.endpoints
             chooseCluster()
             return rounds.current.map { gather($0) } ?? false
         }
-        // An observer that polls all the time reads this at its own interval.
-        let backup = rounds.wantsVerdict ? contact.identity.clusterID.map { [Question.backup($0)] } : nil
+        // A continuous observer reads this at its own interval.
+        let backup = rounds.wantsVerdict ? contact.identity.clusterID.map { [Probe.backup($0)] } : nil
         guard schedule.require(backup ?? [], after: round.mark), isServed else { return false }
         if round.further == nil {
             inferMembers()
@@ -198,29 +199,29 @@ extension Observer {
                 reportAbsence(of: member)
             }
         }
-        return isGlance || confirm(round)
+        return isStatusOnly || confirm(round)
     }
 
-    /// Who answers at each endpoint, and for which cluster.
+    /// Identifies the member and the cluster at each endpoint.
     private mutating func identify(_ round: Round) -> Bool {
-        var isComplete = schedule.require(directory.endpoints.map(Question.status), after: round.mark)
+        var isComplete = schedule.require(directory.endpoints.map(Probe.status), after: round.mark)
         for endpoint in directory.endpoints {
-            guard let visit = directory[endpoint] else {
-                schedule.ask(.status(endpoint))
+            guard let probed = directory[endpoint] else {
+                schedule.send(.status(endpoint))
                 isComplete = false
                 continue
             }
-            guard schedule.hasEnded(.status(endpoint), after: round.mark), visit.mayList else { continue }
+            guard schedule.hasEnded(.status(endpoint), after: round.mark), probed.mayList else { continue }
             guard schedule.require([.members(endpoint)], after: round.mark) else {
                 isComplete = false
                 continue
             }
-            guard directory.given.contains(endpoint), let known = visit.identity, !known.isAdvertised else { continue }
+            guard directory.given.contains(endpoint), let known = probed.identity, !known.isAdvertised else { continue }
             let test = directory.balancers[endpoint]
             let isSplit = test?.others.contains { $0.clusterID != known.clusterID } == true
-            let period = isSplit ? Self.balancerMilliseconds.split : Self.balancerMilliseconds.calm
-            if test?.at.map({ $0 >= round.start || (0..<period).contains(now - $0) }) == true { continue }
-            schedule.ask(.others(behind: known))
+            let interval = isSplit ? Self.balancerMilliseconds.split : Self.balancerMilliseconds.calm
+            if test?.at.map({ $0 >= round.start || (0..<interval).contains(now - $0) }) == true { continue }
+            schedule.send(.others(behind: known))
             isComplete = false
         }
         return isComplete
@@ -228,21 +229,21 @@ extension Observer {
 
     /// A read through each voter on a new connection, and each member's metrics.
     private mutating func serve(_ round: Round) -> Bool {
-        let visits = directory.telling.filter {
+        let statuses = directory.conclusive.filter {
             $0.silence == nil && schedule.hasEnded(.status($0.endpoint), after: round.mark)
         }
-        let reads = visits.filter { $0.status?.isLearner != true }.map { Question.read($0.endpoint) }
+        let reads = statuses.filter { $0.status?.isLearner != true }.map { Probe.read($0.endpoint) }
         var isComplete = schedule.require(reads, after: round.mark)
-        let life: Int64 =
-            switch options.pace {
+        let maxAge: Int64 =
+            switch options.polling {
             case .onDemand(let milliseconds, _): rounds.isCalm ? milliseconds : 0
-            case .console, .recorder: rounds.isCalm ? Pace.pageMilliseconds.quiet : Pace.pageMilliseconds.quick
+            case .console, .recorder: rounds.isCalm ? Polling.pageMilliseconds.normal : Polling.pageMilliseconds.fast
             }
-        for endpoint in pages.endpoints(for: visits) {
-            let isRecent = pages.outcomes[endpoint]?.value.map { (0..<life).contains(round.start - $0.at) } ?? false
+        for endpoint in pages.endpoints(for: statuses) {
+            let isRecent = pages.outcomes[endpoint]?.value.map { (0..<maxAge).contains(round.start - $0.at) } ?? false
             let isNew = pages.outcomes[endpoint] != nil && schedule.hasEnded(.page(endpoint), after: round.mark)
             if isRecent || isNew || pages.outcomes[endpoint]?.value.map({ $0.at > round.start }) == true { continue }
-            schedule.ask(.page(endpoint))
+            schedule.send(.page(endpoint))
             isComplete = false
         }
         return isComplete
@@ -250,12 +251,12 @@ extension Observer {
 
     /// A commit, the certificates and hashes that are due, and second reads where the first ones have differed.
     private mutating func confirm(_ round: Round) -> Bool {
-        let further = round.further ?? evidence.questions(about: sightings, options, given: directory.given, at: now)
+        let further = round.further ?? evidence.probes(about: probedMembers, options, given: directory.given, at: now)
         let rereadMark = round.rereadMark ?? schedule.mark
         rounds.current?.further = further
         rounds.current?.rereadMark = rereadMark
         let isConfirmed = schedule.require(further, after: round.mark)
-        let isReread = schedule.require(RevisionChecks.questions(about: sightings), after: rereadMark)
+        let isReread = schedule.require(RevisionChecks.probes(about: probedMembers), after: rereadMark)
         return isConfirmed && isReread && !evidence.hashes.delaysRound && !login.delays(&schedule)
     }
 
@@ -264,17 +265,17 @@ extension Observer {
         tracker.setChecks(ClusterChecks(at: now, list: list, certificates: evidence.certificates.certificates))
     }
 
-    private mutating func judge() {
-        let sightings = sightings
+    private mutating func evaluate() {
+        let members = probedMembers
         var checks = evidence.beginChecks(at: now)
-        contact.identity.check(sightings, directory, checksStrays: !options.ownsMembers, into: &checks)
+        contact.identity.check(members, directory, checksStrays: !options.ownsMembers, into: &checks)
         for member in directory.members where !member.hasStarted && checks.excused.contains(member.id) {
             checks.add(.progress, .unchecked, [member.id], "the member that you have added has not started yet")
         }
-        if sightings.contains(where: { $0.visit != nil }) { login.check(sightings, into: &checks) }
+        if members.contains(where: { $0.endpointStatus != nil }) { login.check(members, into: &checks) }
         let verdict = tracker.state.verdict(at: now)
-        let result = evidence.check(sightings, verdict, isListed: directory.isListed, options, into: &checks)
-        tracker.setChecks(sightings.isEmpty ? ClusterChecks() : result)
+        let result = evidence.check(members, verdict, isListed: directory.isListed, options, into: &checks)
+        tracker.setChecks(members.isEmpty ? ClusterChecks() : result)
         rounds.isCalm = result.isDecided && result.failures.isEmpty && evidence.absent.isEmpty
         noticeRestore(result)
     }

@@ -3,32 +3,32 @@ import Client
 import QuarterdeckModel
 import QuarterdeckMonitoring
 
-/// Observes a cluster, for every outlet: the console, `--alerts`, the recorder, the exporter, the page of all clusters,
-/// `apply` and the playground. A deterministic machine without clock or I/O: answers and time go in, questions and
+/// Observes a cluster for a consumer: the console, `--alerts`, the recorder, the exporter, the page of all clusters,
+/// `apply` or the playground. A deterministic machine without clock or I/O: responses and time go in, probes and
 /// state come out. `LiveObserver` connects it to a cluster, and tests connect it to a model of one.
 ///
-/// It asks in two rhythms, through one `Schedule`, so that an answer serves both. The *beat* polls each member's Status
-/// and metrics for the `ClusterTracker`. A *round* gathers the evidence for the claims, and judges it.
+/// The *poll* reads each member's Status and metrics for the `ClusterTracker`. A *round* gathers the evidence for the
+/// claims, and evaluates it. Both send their probes through one `Schedule`, so that a response serves both.
 package struct Observer: Sendable {
     package enum Input: Sendable {
         /// A deadline has come.
         case time
-        case answer(Question, Answer)
+        case response(Probe, ProbeResponse)
 
-        // From the outlet.
-        /// Makes rounds until the goal is reached. An inspection that is under way is joined.
+        // From the consumer.
+        /// Makes rounds until the goal is reached. An inspection that is in progress is joined.
         case inspect(Goal)
-        /// Asks these now. `hasAnswers` reports their end.
-        case ask([Question])
+        /// Sends these probes now. `hasResponses` reports their end.
+        case probe([Probe])
         /// The cluster may have changed.
         case refresh
         /// The client has another user or password now.
         case loginChanged(hasPassword: Bool)
         /// A screen shows each second of the metrics.
         case watchMetrics(Bool)
-        /// A scenario waits for changes, and wants this period of the beat. nil: it has ended.
-        case hurry(milliseconds: Int64?)
-        /// The nodes' time is slowed or held, or is normal again. Time limits prove nothing meanwhile.
+        /// A scenario waits for changes, and wants this poll interval. nil: it has ended.
+        case fastPolling(milliseconds: Int64?)
+        /// The nodes' time is slowed or held, or is normal again. Timeouts prove nothing meanwhile.
         case slowMotion(Bool)
         /// The store was restored or replaced.
         case newHistory(reason: String)
@@ -38,25 +38,25 @@ package struct Observer: Sendable {
         // The user's actions.
         /// The user is changing the member. It may be slow, restart or disappear for this long.
         case excuse(MemberID, milliseconds: Int64)
-        /// The answer to a change of the members.
+        /// The response to a change of the members.
         case members(MemberList)
         case hashes([MemberID: KeyValueHash], Revision)
 
-        /// News from streams, processes and the session.
+        /// Events from streams, processes and the session.
         case report(ClusterTracker.Report)
         /// Client statistics, faults and deployments, for the assessment.
         case context(DataEvent)
     }
 
     package struct Output: Sendable {
-        /// Each must end as an `Input.answer`.
-        package var questions: [Question] = []
+        /// Each must end as an `Input.response`.
+        package var probes: [Probe] = []
         /// When `Input.time` is due. It replaces all earlier deadlines.
         package var deadline: Moment?
         package var events: [ClusterEvent] = []
         package var samples: [MetricsSample] = []
         package var reads: [MemberTiming] = []
-        /// nil: it has not changed, or waits for the other answers of the same beat.
+        /// nil: it has not changed, or waits for the other responses of the same poll.
         package var state: ClusterState?
         /// Members that have begun to refuse connections.
         package var lost: [MemberID] = []
@@ -64,9 +64,9 @@ package struct Observer: Sendable {
         package var leader: (status: MemberStatus, endpoint: Endpoint)?
     }
 
-    /// The screen gets the figures of a beat together, after each member has had this time to answer.
+    /// The screen gets the results of a poll together, after each member has had this time to respond.
     private static let gatherMilliseconds: Int64 = 40
-    /// The leader is polled this much later than the others, so that its figures are never older than theirs.
+    /// The leader is polled this much later than the others, so that its indices are never older than theirs.
     private static let leaderDelayMilliseconds: Int64 = 10
 
     private(set) var options: Options
@@ -79,22 +79,22 @@ package struct Observer: Sendable {
     var pages: MetricsPages
     var contact: Contact
     var rounds: Rounds
-    var evidence: Evidence
+    var evidence: RoundEvidence
     var history: ClusterHistory
     var assessment = Assessment()
     var assessedAt: Moment?
     /// Of the last page of `/metrics`.
     var pageDurationMilliseconds: Int64 = 0
     var output = Output()
-    /// Whether a question was refused that another login might get answered.
+    /// Whether a probe was refused that might succeed with another login.
     package private(set) var lacksRights = false
-    private var demands: [(question: Question, mark: Int)] = []
+    private var requested: [(probe: Probe, mark: Int)] = []
     private var isMetricsWatched = false
-    /// No question that needs consensus is asked, and no round is judged.
+    /// No probe that needs consensus is sent, and no round is evaluated.
     private(set) var isSlowed = false
-    /// The questions up to this mark may have waited for slow motion.
+    /// The probes up to this mark may have waited for slow motion.
     private var slowedMark = 0
-    private var hurriedMilliseconds: Int64?
+    private var fastPollMilliseconds: Int64?
     /// The revision of the last count of all keys, and the pause after it.
     private var count: (revision: Revision?, pauseMilliseconds: Int64) = (nil, 0)
     private var published: ClusterState?
@@ -102,24 +102,24 @@ package struct Observer: Sendable {
     private var reads: [MemberTiming] = []
     private var gatheringSince: Moment?
 
-    /// - Parameter cluster: the state before the first answer.
+    /// - Parameter cluster: the state before the first response.
     package init(_ cluster: ClusterState, given: [Endpoint], options: Options, at now: Moment) {
         var cluster = cluster
-        (cluster.periodMilliseconds, cluster.checks) = (Pace.beatMilliseconds.quiet, ClusterChecks())
-        // An outlet that looks now and then reports each silent member, and has no connection to lose.
-        if !options.pace.isLasting { cluster.connection = .connected }
+        (cluster.periodMilliseconds, cluster.checks) = (Polling.pollMilliseconds.normal, ClusterChecks())
+        // A consumer that polls on demand reports each silent member, and has no connection to lose.
+        if !options.polling.isContinuous { cluster.connection = .connected }
         self.options = options
         playground = (cluster, options.nodes)
         schedule = Schedule(at: now)
         tracker = ClusterTracker(cluster, now: now)
-        tracker.followsWrites = options.pace == .console
+        tracker.followsWrites = options.polling == .console
         directory = Directory(given: given)
         login = Login(hasPassword: options.hasPassword)
         pages = MetricsPages(named: options.metricsEndpoints, given: given)
         contact = Contact(at: now)
         rounds = Rounds()
         history = ClusterHistory(cluster)
-        evidence = Evidence(at: now)
+        evidence = RoundEvidence(at: now)
         if !options.nodes.isEmpty { setMembers(options.nodes) }
     }
 
@@ -130,15 +130,15 @@ package struct Observer: Sendable {
         take(input)
         history.receive(.events(tracker.pendingEvents), at: now)
         assessIfDue()
-        let waiting = demands.count
-        askWhatIsDue()
-        // Only the answers of a beat can wait for each other.
+        let waiting = requested.count
+        sendDueProbes()
+        // Only the responses of a poll are batched.
         switch input {
-        case .time, .answer(.status, _), .answer(.page, _), .answer(.processes, _), .answer(.timing, _):
-            publish(isUrgent: tracker.hasEvents || demands.count < waiting)
+        case .time, .response(.status, _), .response(.page, _), .response(.processes, _), .response(.timing, _):
+            publish(isUrgent: tracker.hasEvents || requested.count < waiting)
         default: publish(isUrgent: true)
         }
-        (output.questions, output.deadline) = schedule.take()
+        (output.probes, output.deadline) = schedule.take()
         return exchange(&output, with: Output())
     }
 
@@ -146,12 +146,12 @@ package struct Observer: Sendable {
 
     package var cluster: ClusterState {
         var cluster = tracker.state
-        let returned = directory.telling.compactMap(\.member).filter(evidence.absent.contains)
+        let returned = directory.conclusive.compactMap(\.member).filter(evidence.absent.contains)
         cluster.checks = cluster.checks?.reopened(for: Set(returned))
         return cluster
     }
 
-    /// No question is open, and no round is under way.
+    /// No probe is open, and no round is in progress.
     package var isIdle: Bool { schedule.isIdle && rounds.current == nil && !isInspecting }
     package var isInspecting: Bool { rounds.inspection != nil }
     /// nil: the endpoints lead to one cluster, as far as is known.
@@ -159,24 +159,24 @@ package struct Observer: Sendable {
     /// Identifies this moment for `hasAnswers`.
     package var mark: Int { schedule.mark }
 
-    package func hasAnswers(to questions: [Question], after mark: Int) -> Bool {
-        questions.allSatisfy { schedule.hasEnded($0, after: mark) }
+    package func hasResponses(to probes: [Probe], after mark: Int) -> Bool {
+        probes.allSatisfy { schedule.hasEnded($0, after: mark) }
     }
 
-    /// The endpoint at which the member has answered last, or else its first address.
+    /// The endpoint at which the member has responded last, or else its first address.
     package func endpoint(of member: MemberID) -> Endpoint? { directory.endpoint(of: member) }
-    package func hasAnswered(_ member: MemberID) -> Bool { directory.places[member] != nil }
+    package func hasResponded(_ member: MemberID) -> Bool { directory.lastEndpoints[member] != nil }
 
-    /// nil: it does not answer, or refuses Status.
-    package func status(of member: MemberID) -> (status: MemberStatus, askedAt: Moment)? {
-        guard let visit = directory.visit(of: member), let status = visit.status else { return nil }
-        return visit.askedAt.map { (status, $0) }
+    /// nil: it does not respond, or refuses Status.
+    package func status(of member: MemberID) -> (status: MemberStatus, sentAt: Moment)? {
+        guard let probed = directory.endpointStatus(of: member), let status = probed.status else { return nil }
+        return probed.sentAt.map { (status, $0) }
     }
 
-    /// Also of a playground's node that refuses Status. nil: it does not answer.
-    package func consensus(of member: MemberID) -> (report: ConsensusReport, askedAt: Moment)? {
-        guard let visit = directory.visit(of: member), let askedAt = visit.askedAt else { return nil }
-        return (visit.status.map(ConsensusReport.init) ?? visit.answer.refusal?.consensus).map { ($0, askedAt) }
+    /// Also of a playground's node that refuses Status. nil: it does not respond.
+    package func consensus(of member: MemberID) -> (report: ConsensusReport, sentAt: Moment)? {
+        guard let probed = directory.endpointStatus(of: member), let sentAt = probed.sentAt else { return nil }
+        return (probed.status.map(ConsensusReport.init) ?? probed.response.refusal?.consensus).map { ($0, sentAt) }
     }
 
     /// The given endpoints that have not responded to their last probe, each with the reason.
@@ -194,23 +194,23 @@ package struct Observer: Sendable {
     private mutating func take(_ input: Input) {
         switch input {
         case .time: break
-        case .answer(let question, let answer):
-            let isExcused = answer.refusal.map { login.excuses($0, of: question, schedule) } ?? false
-            let isObsolete = isExcused || question.needsConsensus && !schedule.wasAsked(question, after: slowedMark)
-            schedule.end(question, counts: !isObsolete)
+        case .response(let probe, let response):
+            let isExcused = response.refusal.map { login.excuses($0, of: probe, schedule) } ?? false
+            let isObsolete = isExcused || probe.needsConsensus && !schedule.wasSent(probe, after: slowedMark)
+            schedule.end(probe, counts: !isObsolete)
             guard !isObsolete else { return }
-            take(answer, to: question)
-            recordDuration(of: answer, to: question)
+            take(response, to: probe)
+            recordDuration(of: response, to: probe)
         case .inspect(let goal): beginInspection(goal)
-        case .ask(let questions): demands += questions.map { ($0, schedule.mark) }
+        case .probe(let probes): requested += probes.map { ($0, schedule.mark) }
         case .refresh:
             (rounds.isWanted, count.pauseMilliseconds) = (true, 0)
-            demands += (beatEndpoints.map(Question.status) + [.processes]).map { ($0, schedule.mark) }
+            requested += (polledEndpoints.map(Probe.status) + [.processes]).map { ($0, schedule.mark) }
         case .loginChanged(let hasPassword):
             (login, count) = (Login(hasPassword: hasPassword), (nil, 0))
             userChanged()
         case .watchMetrics(let isOn): isMetricsWatched = isOn
-        case .hurry(let milliseconds): hurriedMilliseconds = milliseconds
+        case .fastPolling(let milliseconds): fastPollMilliseconds = milliseconds
         case .slowMotion(let isOn):
             (isSlowed, slowedMark, count) = (isOn, schedule.mark, (nil, 0))
             restartRound()
@@ -225,7 +225,7 @@ package struct Observer: Sendable {
         case .excuse(let member, let span): evidence.excusedUntil[member] = now.advanced(byMilliseconds: span)
         case .members(let list): takeChangedMembers(list)
         case .hashes(let hashes, let revision):
-            evidence.hashes.take(hashes.mapValues { .answered($0) }, revision: revision, sightings, at: now)
+            evidence.hashes.take(hashes.mapValues { .success($0) }, revision: revision, probedMembers, at: now)
             rounds.isWanted = true
         case .report(let report):
             if case .samples(let samples) = report { history.receive(.samples(samples), at: now) }
@@ -234,9 +234,9 @@ package struct Observer: Sendable {
         }
     }
 
-    private mutating func take(_ answer: Answer, to question: Question) {
-        if answer.refusal?.isAboutUser == true { lacksRights = true }
-        switch (question, answer) {
+    private mutating func take(_ response: ProbeResponse, to probe: Probe) {
+        if response.refusal?.isAboutUser == true { lacksRights = true }
+        switch (probe, response) {
         case (.login, .login(let outcome)):
             let hadFailed = login.hasFailed
             login.take(outcome, schedule)
@@ -245,8 +245,8 @@ package struct Observer: Sendable {
         case (.status(let endpoint), .status(let outcome)):
             takeStatus(outcome, from: endpoint)
             // The member may only be slow. A playground knows its paused nodes.
-            if outcome.silence?.mayPass == true, options.nodes.isEmpty { schedule.ask(.patientStatus(endpoint)) }
-        case (.patientStatus(let endpoint), .status(let outcome)):
+            if outcome.silence?.mayPass == true, options.nodes.isEmpty { schedule.send(.statusRetry(endpoint)) }
+        case (.statusRetry(let endpoint), .status(let outcome)):
             if outcome.silence == nil, directory[endpoint]?.silence != nil { takeStatus(outcome, from: endpoint) }
         case (.timedCommit, .commit): break
         case (.members(let endpoint), .members(let outcome)): takeList(outcome, from: endpoint)
@@ -262,14 +262,14 @@ package struct Observer: Sendable {
             history.receive(.timings([timing]), at: now)
             // Latency draws only the leader's reads.
             if member != tracker.state.leader?.id { timing.readMicroseconds = nil }
-            if options.pace == .console { reads.append(timing) }
+            if options.polling == .console { reads.append(timing) }
         case (.commit(let endpoint), .commit(let outcome)):
             evidence.commits.take(outcome, from: endpoint)
-            if let alarms = outcome.value, directory.telling.allSatisfy({ $0.status == nil }) {
+            if let alarms = outcome.value, directory.conclusive.allSatisfy({ $0.status == nil }) {
                 tracker.setAlarms(alarms.map { ($0.member, $0.kind.name) }, at: now)
             }
         case (.hash(_, _, let isLarge), .hash(let outcome)):
-            evidence.hashes.take(outcome, to: question, at: now)
+            evidence.hashes.take(outcome, to: probe, at: now)
             if isLarge { rounds.isWanted = true }
         case (.keyCount, .keyCount(let outcome)): takeCount(outcome)
         case (.page(let endpoint), .page(let outcome)): takePage(outcome, from: endpoint)
@@ -278,11 +278,11 @@ package struct Observer: Sendable {
         case (.ownCertificates, .ownCertificates(let own)): evidence.certificates.take(own: own)
         case (.backup, .backup(let backup)): tracker.setBackup(backup)
         case (.processes, .processes(let statuses)): tracker.receive(statuses, at: now)
-        default: preconditionFailure("\(answer) does not answer \(question)")
+        default: preconditionFailure("\(response) is not a response to \(probe)")
         }
     }
 
-    /// The answers so far were given to another user.
+    /// The responses so far were for another user.
     private mutating func userChanged() {
         evidence.forgetRights()
         restartRound()
@@ -291,26 +291,26 @@ package struct Observer: Sendable {
     /// etcd walks its index for a count, so counting may take a hundredth of the time. A refusal rarely ends.
     private mutating func takeCount(_ outcome: Outcome<Int64>) {
         switch outcome {
-        case .answered(let keys):
-            let took = now - (schedule.askedAt(.keyCount) ?? now)
-            count.pauseMilliseconds = max(options.pace.countMilliseconds, took * 100)
+        case .success(let keys):
+            let took = now - (schedule.sentAt(.keyCount) ?? now)
+            count.pauseMilliseconds = max(options.polling.countMilliseconds, took * 100)
             tracker.setKeyCount(keys)
         case .refused(let refusal): count = (nil, refusal.cause == .rights ? 5 * 60_000 : 30_000)
-        case .unanswered: count = (nil, 30_000)
+        case .noResponse: count = (nil, 30_000)
         }
     }
 
     private mutating func takePage(_ outcome: Outcome<MemberPage>, from endpoint: Endpoint) {
-        let visits = directory.telling
-        if let sample = pages.take(outcome, from: endpoint, visits), directory.endpoint(of: sample.node) != nil {
+        let statuses = directory.conclusive
+        if let sample = pages.take(outcome, from: endpoint, statuses), directory.endpoint(of: sample.node) != nil {
             if pageMilliseconds != nil { samples.append(sample) }
             history.receive(.metrics([sample]), at: now)
             tracker.sawMetrics(of: sample.node, startedAt: nil)
             // Writes fail there, so do not wait for the next commit that is due.
-            if sample.proposalsFailed > 0, evidence.commits.doubt() { rounds.isWanted = true }
+            if sample.proposalsFailed > 0, evidence.commits.invalidate() { rounds.isWanted = true }
         }
-        if let member = pages.owner(at: endpoint, among: visits) { reportPage(of: member) }
-        if let failure = pages.failure(for: visits), pageMilliseconds != nil { tracker.setMetricsFailure(failure) }
+        if let member = pages.owner(at: endpoint, among: statuses) { reportPage(of: member) }
+        if let failure = pages.failure(for: statuses), pageMilliseconds != nil { tracker.setMetricsFailure(failure) }
     }
 
     mutating func reportPage(of member: MemberID) {
@@ -318,95 +318,102 @@ package struct Observer: Sendable {
         let reading = series.page.reading
         if let quota = reading.quotaBytes { tracker.setQuota(quota, of: member) }
         if reading.isOwnEngine { tracker.noteOwnEngine(of: member) }
-        // Nodes that push their state have newer figures than the page of a round.
-        guard pageMilliseconds != nil || !options.pace.isLasting else { return }
+        // Nodes that push their state have newer values than the page of a round.
+        guard pageMilliseconds != nil || !options.polling.isContinuous else { return }
         tracker.sawMetrics(of: member, startedAt: reading.startMoment)
         tracker.receive(series.peers, of: member)
         if let revision = reading.compactRevision { tracker.setCompactRevision(revision) }
         if let offset = series.clock.offset { tracker.setClock(offset, of: member, isRough: true) }
     }
 
-    // MARK: Questions
+    // MARK: Probes
 
-    private mutating func askWhatIsDue() {
-        guard options.pace.isLasting || isInspecting || !demands.isEmpty || evidence.hashes.isRunning else { return }
-        if !options.nodes.isEmpty { schedule.ask(.processes, every: beatMilliseconds) }
-        login.ask(&schedule)
+    private mutating func sendDueProbes() {
+        guard options.polling.isContinuous || isInspecting || !requested.isEmpty || evidence.hashes.isRunning else {
+            return
+        }
+        if !options.nodes.isEmpty { schedule.send(.processes, every: pollMilliseconds) }
+        login.sendIfDue(&schedule)
         guard !login.isAwaited else { return }
-        pages.keep(endpoints: pages.endpoints(for: directory.telling))
-        demands.removeAll { schedule.require([$0.question], after: $0.mark) }
+        pages.keep(endpoints: pages.endpoints(for: directory.conclusive))
+        requested.removeAll { schedule.require([$0.probe], after: $0.mark) }
         advanceRounds()
-        for question in evidence.hashes.questions { schedule.ask(question) }
-        if options.pace.isLasting { beat() }
-        askProbes()
+        for probe in evidence.hashes.probes { schedule.send(probe) }
+        if options.polling.isContinuous { poll() }
+        sendSpeedProbes()
     }
 
-    var beatMilliseconds: Int64 {
-        hurriedMilliseconds ?? (tracker.unstableUntil > now ? Pace.beatMilliseconds.quick : Pace.beatMilliseconds.quiet)
+    var pollMilliseconds: Int64 {
+        fastPollMilliseconds
+            ?? (tracker.unstableUntil > now ? Polling.pollMilliseconds.fast : Polling.pollMilliseconds.normal)
     }
 
-    /// Each endpoint, except a second way to a member that answers.
-    private var beatEndpoints: [Endpoint] {
+    /// Each endpoint, except a second address of a member that responds.
+    private var polledEndpoints: [Endpoint] {
         directory.endpoints.filter { endpoint in
-            directory[endpoint]?.member.flatMap { directory.places[$0] }.map { $0 == endpoint } ?? true
+            directory[endpoint]?.member.flatMap { directory.lastEndpoints[$0] }.map { $0 == endpoint } ?? true
         }
     }
 
-    /// The period of `/metrics`. nil: only rounds read them.
+    /// The interval of `/metrics`. nil: only rounds read them.
     var pageMilliseconds: Int64? {
-        guard options.pace.isLasting else { return nil }
-        if isMetricsWatched { return Pace.pageMilliseconds.quick }
-        // The nodes of a playground push their figures, unless they are etcd.
-        guard options.nodes.isEmpty else { return tracker.state.isPushed ? nil : Pace.pageMilliseconds.quiet }
-        // Soon after a member has stopped answering, the leader's page shows whether it still works.
+        guard options.polling.isContinuous else { return nil }
+        if isMetricsWatched { return Polling.pageMilliseconds.fast }
+        // The nodes of a playground push their metrics, unless they are etcd.
+        guard options.nodes.isEmpty else { return tracker.state.isPushed ? nil : Polling.pageMilliseconds.normal }
+        // Soon after a member has stopped responding, the leader's page shows whether it still works.
         let isInDoubt = tracker.state.members.contains { !$0.isUp && $0.hasStarted || $0.hearsLeader == false }
-        return isInDoubt && tracker.unstableUntil > now ? Pace.pageMilliseconds.quick : Pace.pageMilliseconds.quiet
+        return isInDoubt && tracker.unstableUntil > now
+            ? Polling.pageMilliseconds.fast : Polling.pageMilliseconds.normal
     }
 
-    private mutating func beat() {
-        let leader = tracker.state.members.first { $0.role == .leader && $0.isUp }.flatMap { directory.places[$0.id] }
-        for endpoint in beatEndpoints {
+    private mutating func poll() {
+        let leader = tracker.state.members.first { $0.role == .leader && $0.isUp }.flatMap {
+            directory.lastEndpoints[$0.id]
+        }
+        for endpoint in polledEndpoints {
             let delay = endpoint == leader ? Self.leaderDelayMilliseconds : 0
-            // Until the user gives another password, a refusal will stay the answer.
-            let isRefused = directory[endpoint]?.answer.refusal.map { $0.consensus == nil } ?? false
+            // Until the user gives another password, the member will continue to refuse.
+            let isRefused = directory[endpoint]?.response.refusal.map { $0.consensus == nil } ?? false
             let isFutile = login.refusedPassword != nil && isRefused
-            let period = isFutile ? options.pace.calmMilliseconds : beatMilliseconds
-            schedule.ask(.status(endpoint), every: period, delay: delay)
+            let interval = isFutile ? options.polling.calmMilliseconds : pollMilliseconds
+            schedule.send(.status(endpoint), every: interval, delay: delay)
         }
         guard tracker.state.isSeen else { return }
-        if let period = pageMilliseconds {
-            let visits = directory.telling
-            for endpoint in pages.endpoints(for: visits) {
-                // The first figures need a second page.
-                let isNew = pages.owner(at: endpoint, among: visits).flatMap { pages.series[$0] }?.hasSample == false
-                schedule.ask(.page(endpoint), every: isNew ? Pace.pageMilliseconds.quick : period)
+        if let interval = pageMilliseconds {
+            let statuses = directory.conclusive
+            for endpoint in pages.endpoints(for: statuses) {
+                // The first sample needs a second page.
+                let isNew = pages.owner(at: endpoint, among: statuses).flatMap { pages.series[$0] }?.hasSample == false
+                schedule.send(.page(endpoint), every: isNew ? Polling.pageMilliseconds.fast : interval)
             }
         }
-        askTimings(leader: leader)
+        sendTimings(leader: leader)
         if let leader {
             let isJoining = directory.members.contains { !$0.hasStarted }
-            schedule.ask(.members(leader), every: isJoining ? Pace.listMilliseconds.quick : Pace.listMilliseconds.quiet)
+            schedule.send(
+                .members(leader), every: isJoining ? Polling.listMilliseconds.fast : Polling.listMilliseconds.normal)
         }
-        if let id = contact.identity.clusterID { schedule.ask(.backup(id), every: Pace.listMilliseconds.quiet) }
+        if let id = contact.identity.clusterID { schedule.send(.backup(id), every: Polling.listMilliseconds.normal) }
         if let revision = tracker.state.revision, revision != count.revision, !schedule.isOpen(.keyCount), !isSlowed,
-            schedule.hasPassed(count.pauseMilliseconds, since: schedule.askedAt(.keyCount))
+            schedule.hasPassed(count.pauseMilliseconds, since: schedule.sentAt(.keyCount))
         {
             count.revision = revision
-            schedule.ask(.keyCount)
+            schedule.send(.keyCount)
         }
     }
 
     /// Only the leader gets reads: on a follower they would wait for its disk, and count among its clients' calls.
-    private mutating func askTimings(leader: Endpoint?) {
+    private mutating func sendTimings(leader: Endpoint?) {
         // Our nodes in a playground report all that these would show.
-        guard options.pace == .console, options.nodes.isEmpty || !tracker.state.isPushed else { return }
-        let period = isMetricsWatched ? Pace.timingMilliseconds.quick : Pace.timingMilliseconds.quiet
-        // Half a period later than the beat, whose pages keep members and console busy.
-        for endpoint in beatEndpoints where directory[endpoint]?.status != nil {
+        guard options.polling == .console, options.nodes.isEmpty || !tracker.state.isPushed else { return }
+        let interval = isMetricsWatched ? Polling.timingMilliseconds.fast : Polling.timingMilliseconds.normal
+        // Half an interval later than the poll, whose pages keep members and console busy.
+        for endpoint in polledEndpoints where directory[endpoint]?.status != nil {
             guard isMetricsWatched || endpoint == leader else { continue }
             let isReadable = directory[endpoint]?.read?.value != nil
-            let question = Question.timing(endpoint, withRead: endpoint == leader && isReadable)
-            schedule.ask(question, every: period, delay: period / 2)
+            let probe = Probe.timing(endpoint, withRead: endpoint == leader && isReadable)
+            schedule.send(probe, every: interval, delay: interval / 2)
         }
     }
 
@@ -414,7 +421,7 @@ package struct Observer: Sendable {
 
     private mutating func publish(isUrgent: Bool) {
         output.events = tracker.takeEvents()
-        guard options.pace.isLasting else { return }
+        guard options.polling.isContinuous else { return }
         if let first = reads.first, first.at.second != now.second { output.reads = exchange(&reads, with: []) }
         let cluster = cluster
         guard cluster != published || !samples.isEmpty else { return gatheringSince = nil }

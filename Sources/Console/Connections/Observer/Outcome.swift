@@ -1,41 +1,41 @@
 import Base
 import Client
 
-/// How a question to a member has ended. Each of the three is evidence.
+/// The outcome of a probe of a member. Each case is evidence.
 package enum Outcome<Value: Sendable>: Sendable {
-    case answered(Value)
+    case success(Value)
     /// The server runs, and has declined.
     case refused(Refusal)
-    case unanswered(Silence)
+    case noResponse(Silence)
 
-    package var value: Value? { if case .answered(let value) = self { value } else { nil } }
+    package var value: Value? { if case .success(let value) = self { value } else { nil } }
     package var refusal: Refusal? { if case .refused(let refusal) = self { refusal } else { nil } }
-    package var silence: Silence? { if case .unanswered(let silence) = self { silence } else { nil } }
+    package var silence: Silence? { if case .noResponse(let silence) = self { silence } else { nil } }
     /// Why there is no value.
     package var failure: String? { refusal?.reason ?? silence?.reason }
 
-    /// - Parameter limit: the time limit of the call that has failed.
-    init(_ error: any Error, limit: TimeSpan) {
+    /// - Parameter timeout: that of the call that has failed.
+    init(_ error: any Error, timeout: TimeSpan) {
         guard let error = error as? EtcdError else {
-            self = .unanswered(Silence(.unknown, error is CancellationError ? "cancelled" : "\(error)"))
+            self = .noResponse(Silence(.unknown, error is CancellationError ? "cancelled" : "\(error)"))
             return
         }
         // All timeouts have one text, which does not change from second to second.
-        let timeout = "no answer within \(limit.nanoseconds / 1_000_000_000) s"
+        let text = "no answer within \(timeout.nanoseconds / 1_000_000_000) s"
         switch error {
         case .transport(_, let reason, let wasSent):
             let cause: Silence.Cause =
                 error.isConnectionRefused
                 ? .notListening : error.isCertificateRefused ? .certificate : wasSent ? .unknown : .noConnection
-            self = .unanswered(Silence(cause, error.isTimeout ? timeout : reason))
-        case _ where error.isTimeout: self = .unanswered(Silence(.unknown, timeout))
+            self = .noResponse(Silence(cause, error.isTimeout ? text : reason))
+        case _ where error.isTimeout: self = .noResponse(Silence(.unknown, text))
         case .service(let refusal): self = .refused(Refusal(refusal))
-        default: self = .unanswered(Silence(.unknown, "\(error)"))
+        default: self = .noResponse(Silence(.unknown, "\(error)"))
         }
     }
 }
 
-/// A server's reason for declining a question.
+/// A server's reason for declining a probe.
 package struct Refusal: Hashable, Sendable {
     package enum Cause: Hashable, Sendable {
         /// The call had no login, and needs one.
@@ -51,7 +51,7 @@ package struct Refusal: Hashable, Sendable {
     }
 
     package var cause: Cause
-    /// The server's words.
+    /// The server's message.
     package var reason: String
     /// A member that refuses Status may show these in other calls. nil: it has not.
     var member: MemberID?
@@ -79,22 +79,22 @@ package struct Refusal: Hashable, Sendable {
         self.init(cause, error.message)
     }
 
-    /// Another login might get an answer.
+    /// The probe might succeed with another login.
     package var isAboutUser: Bool { cause == .anonymous || cause == .token || cause == .rights }
 }
 
-/// The reason why a question got no answer.
+/// The reason why a probe got no response.
 package struct Silence: Hashable, Sendable {
     package enum Cause: Hashable, Sendable {
         /// The address refuses connections.
         case notListening
         /// One side of the handshake has rejected the other's certificate.
         case certificate
-        /// No connection came about for another reason.
+        /// The connection failed for another reason.
         case noConnection
-        /// Another program answers there, or another member.
+        /// Another program responds there, or another member.
         case stranger
-        /// The question was sent.
+        /// The probe was sent.
         case unknown
     }
 
@@ -109,6 +109,6 @@ package struct Silence: Hashable, Sendable {
         self.reason = reason
     }
 
-    /// The next seconds may bring an answer.
+    /// A retry within seconds may succeed.
     var mayPass: Bool { cause == .unknown || cause == .noConnection }
 }

@@ -1,56 +1,56 @@
 import QuarterdeckModel
 
-/// The questions that were asked, and the next time at which one is due. A question is open at most once.
+/// The probes that were sent, and the next time at which one is due. A probe is open at most once.
 ///
-/// Questions are numbered. A caller that needs an answer from after some event keeps the `mark` of that moment.
+/// Probes are numbered. A caller that needs a response from after some event keeps the `mark` of that moment.
 struct Schedule: Sendable {
     private struct Entry {
         var number: Int
-        var askedAt: Moment
+        var sentAt: Moment
         var isOpen = true
-        /// The number of its last asking that has ended.
+        /// The number of its last request that has ended.
         var ended: Int
     }
 
-    /// No question is asked again by its last time after a longer pause than this.
+    /// Entries are kept for this long. No interval is longer.
     private static let memoryMilliseconds: Int64 = 10 * 60_000
 
-    private var entries: [Question: Entry] = [:]
-    private var outbox: [Question] = []
+    private var entries: [Probe: Entry] = [:]
+    private var outbox: [Probe] = []
     private var deadline: Moment?
-    /// The number of the last question.
+    /// The number of the last probe.
     private(set) var mark = 0
     var now: Moment
 
     init(at now: Moment) { self.now = now }
 
     var isIdle: Bool { !entries.values.contains(where: \.isOpen) }
-    func isOpen(_ question: Question) -> Bool { entries[question]?.isOpen == true }
-    func askedAt(_ question: Question) -> Moment? { entries[question]?.askedAt }
-    func wasAsked(_ question: Question, after mark: Int) -> Bool { entries[question]?.number ?? 0 > mark }
-    func hasEnded(_ question: Question, after mark: Int) -> Bool { entries[question]?.ended ?? 0 > mark }
+    func isOpen(_ probe: Probe) -> Bool { entries[probe]?.isOpen == true }
+    func sentAt(_ probe: Probe) -> Moment? { entries[probe]?.sentAt }
+    func wasSent(_ probe: Probe, after mark: Int) -> Bool { entries[probe]?.number ?? 0 > mark }
+    func hasEnded(_ probe: Probe, after mark: Int) -> Bool { entries[probe]?.ended ?? 0 > mark }
 
-    // MARK: Asking
+    // MARK: Sending
 
-    mutating func ask(_ question: Question) {
-        guard !isOpen(question) else { return }
+    mutating func send(_ probe: Probe) {
+        guard !isOpen(probe) else { return }
         mark += 1
-        entries[question] = Entry(number: mark, askedAt: now, ended: entries[question]?.ended ?? 0)
-        outbox.append(question)
+        entries[probe] = Entry(number: mark, sentAt: now, ended: entries[probe]?.ended ?? 0)
+        outbox.append(probe)
     }
 
-    /// Asks once in each period. Periods begin at multiples of their length, so all members are asked at one moment.
-    mutating func ask(_ question: Question, every period: Int64, delay: Int64 = 0) {
-        guard !isOpen(question) else { return }
-        let last = askedAt(question).map { Moment(milliseconds: $0.milliseconds / period * period) }
-        if hasPassed(period + delay, since: last) { ask(question) }
+    /// Sends once an interval. Intervals begin at multiples of their length, so all members are probed together.
+    mutating func send(_ probe: Probe, every interval: Int64, delay: Int64 = 0) {
+        guard !isOpen(probe) else { return }
+        let last = sentAt(probe).map { Moment(milliseconds: $0.milliseconds / interval * interval) }
+        if hasPassed(interval + delay, since: last) { send(probe) }
     }
 
-    /// Asks those that have not ended since `mark`.
+    /// Sends the probes that have not ended since `mark`.
     /// - Returns: whether all have.
-    mutating func require(_ questions: [Question], after mark: Int) -> Bool {
-        let missing = questions.filter { !hasEnded($0, after: mark) }
-        for question in missing { ask(question) }
+    mutating func require(_ probes: [Probe], after mark: Int) -> Bool {
+        let missing = probes.filter { !hasEnded($0, after: mark) }
+        for probe in missing { send(probe) }
         return missing.isEmpty
     }
 
@@ -62,22 +62,22 @@ struct Schedule: Sendable {
         return false
     }
 
-    /// The questions and the earliest deadline since the last call.
-    mutating func take() -> (questions: [Question], deadline: Moment?) {
+    /// The probes and the earliest deadline since the last call.
+    mutating func take() -> (probes: [Probe], deadline: Moment?) {
         (exchange(&outbox, with: []), deadline.take())
     }
 
     // MARK: Ending
 
-    /// - Parameter counts: false: the answer is obsolete, so the question is required again.
-    mutating func end(_ question: Question, counts: Bool) {
-        guard var entry = entries[question] else { return }
+    /// - Parameter counts: false: the response is obsolete, so the probe is required again.
+    mutating func end(_ probe: Probe, counts: Bool) {
+        guard var entry = entries[probe] else { return }
         entry.isOpen = false
         if counts { entry.ended = entry.number }
-        entries[question] = entry
+        entries[probe] = entry
     }
 
-    mutating func forgetOldQuestions() {
-        entries = entries.filter { [now] in $1.isOpen || now - $1.askedAt < Self.memoryMilliseconds }
+    mutating func forgetOldProbes() {
+        entries = entries.filter { [now] in $1.isOpen || now - $1.sentAt < Self.memoryMilliseconds }
     }
 }

@@ -1,6 +1,6 @@
 import QuarterdeckModel
 
-/// Decides when a check that looks only once has seen enough.
+/// Decides when a one-time check has seen enough.
 package struct OneTimeCheck: Sendable {
     /// The time after which a check gives up, and reports the claims that are still open.
     package static let limitMilliseconds: Int64 = 20_000

@@ -12,7 +12,7 @@ extension ClusterState {
     /// Entries that a member has still to apply. nil: not reported. Recordings of earlier versions have only the indices.
     package func lag(of member: MemberState) -> UInt64? {
         var lag = member.lag
-        // A paused member sends no new figures, while the others continue.
+        // A paused member sends no new indices, while the others continue.
         if case .paused = member.health { lag = nil }
         if lag == nil, let applied = member.applied, let commit = members.compactMap(\.commit).max() {
             lag = commit > applied ? commit - applied : 0
@@ -34,7 +34,7 @@ extension Health {
     }
 }
 
-/// Looks through everything that is known about a cluster.
+/// Finds the problems in a cluster's state.
 private struct Inspection {
     let cluster: ClusterState
     let verdict: ClusterVerdict
@@ -323,7 +323,7 @@ private struct Inspection {
             check.topic == .login && check.state != .holds || check.topic == .reads && check.state == .fails
         }
         guard isExplained != true else { return nil }
-        // A refused question is an answer: the member runs.
+        // A refusal is a response: the member runs.
         let who = refusal.contains("user name is empty") ? "users who log in" : "the root role"
         return Problem(.noRights, .note, cause: "The members answer, but show their figures to \(who) only (\(refusal)).", remedy: "Log in as a user with the root role.")
     }

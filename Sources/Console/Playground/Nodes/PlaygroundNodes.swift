@@ -48,8 +48,8 @@ package struct PlaygroundNodes: Sendable {
 
     package func freshViews() async -> [NodeView] {
         let running = host.statuses().filter { $0.process == .running || $0.process == .isolated }
-        await observer.ask(
-            observer.read { observer in running.compactMap { observer.endpoint(of: $0.id) } }.map(Question.status))
+        await observer.probe(
+            observer.read { observer in running.compactMap { observer.endpoint(of: $0.id) } }.map(Probe.status))
         return views()
     }
 

@@ -46,13 +46,13 @@ final class ClusterMonitor: Sendable {
         }
         observer = LiveObserver(client, cluster: cluster, options: options, in: tasks) { host?.statuses() ?? [] }
         feed = ObserverFeed(
-            client: client, observer: observer, mailbox: mailbox, wantsFrames: options.pace == .console, in: tasks)
+            client: client, observer: observer, mailbox: mailbox, wantsFrames: options.polling == .console, in: tasks)
         observer.listen({ [weak self] in self?.post($0) }, onLost: { [weak self] in self?.lose($0, at: Clock.now()) })
         mailbox.subscribe { [weak self] in self?.receive($0) }
         mailbox.tap("monitor") { [weak self] in self?.receive($0) }
     }
 
-    /// Returns after the task was cancelled, when all questions have ended.
+    /// Returns after the task was cancelled, when all probes have ended.
     func run() async {
         observer.send(.time)
         await tasks.run()
@@ -111,7 +111,7 @@ final class ClusterMonitor: Sendable {
 
     /// Polls the members that answer. Returns after their new figures were posted.
     func lookNow() async {
-        await observer.ask(reachable().sorted { $0.key < $1.key }.map { .status($0.value) })
+        await observer.probe(reachable().sorted { $0.key < $1.key }.map { .status($0.value) })
     }
 
     // MARK: From the observer
@@ -185,7 +185,7 @@ final class ClusterMonitor: Sendable {
     func reachable() -> [MemberID: Endpoint] { endpoints { member, _ in member.isUp } }
 
     /// The endpoints of the voters that have answered at some time.
-    func voters() -> [MemberID: Endpoint] { endpoints { $0.role != .learner && $1.hasAnswered($0.id) } }
+    func voters() -> [MemberID: Endpoint] { endpoints { $0.role != .learner && $1.hasResponded($0.id) } }
 
     private func endpoints(where isWanted: (MemberState, Observer) -> Bool) -> [MemberID: Endpoint] {
         observer.read { observer in

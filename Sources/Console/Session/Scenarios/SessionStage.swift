@@ -61,8 +61,8 @@ package final class SessionStage: ScenarioStage {
         let period = isLesson ? SessionStage.lessonLookMilliseconds : SessionStage.lookMilliseconds
         let (pause, observer) = (Duration.milliseconds(period), session.monitor.observer)
         let task = session.tasks.start { [self] in
-            observer.send(.hurry(milliseconds: period))
-            defer { observer.send(.hurry(milliseconds: nil)) }
+            observer.send(.fastPolling(milliseconds: period))
+            defer { observer.send(.fastPolling(milliseconds: nil)) }
             var count = 0
             while !Task.isCancelled {
                 let leader = self.views().agreedLeader

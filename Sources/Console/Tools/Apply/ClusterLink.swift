@@ -35,7 +35,7 @@ struct ClusterLink: Sendable {
             var options = Observer.Options(.onDemand())
             options.ownsMembers = true
             let cluster = ClusterState(name: blueprint.name, kind: .attached)
-            observer = LiveObserver(client, cluster: cluster, options: options, limit: .seconds(1))
+            observer = LiveObserver(client, cluster: cluster, options: options, timeout: .seconds(1))
             endpoints = try Dictionary(uniqueKeysWithValues: blueprint.members.map { ($0.name, try $0.clientURLs.map { try Endpoint($0) }) })
         } catch { throw CommandFailure(description: "\(error)") }
     }
@@ -63,18 +63,18 @@ struct ClusterLink: Sendable {
 
     /// nil: nobody answers.
     func look() async throws -> Findings.Cluster? {
-        var look = await observer.inspect(.glance)
-        if look.isAnswered, try await logIn() { look = await observer.inspect(.glance) }
+        var look = await observer.inspect(.statusOnly)
+        if look.hasResponse, try await logIn() { look = await observer.inspect(.statusOnly) }
         if let mismatch = look.mismatch {
             throw CommandFailure(description: "\(mismatch)")
         }
-        let statuses = look.visits.compactMap { visit in visit.status.map { (visit.endpoint, $0) } }
+        let statuses = look.endpoints.compactMap { probed in probed.status.map { (probed.endpoint, $0) } }
         let answers = Dictionary(statuses) { first, _ in first }
         if case .refused = look.cluster.connection, login.isDone.withLock({ $0 }) {
             let reason = "the password of root may be wrong"
             throw CommandFailure(description: "the members answer, and refuse to say how they are: \(reason)")
         }
-        if answers.isEmpty, let reason = look.visits.compactMap(\.refusal).first {
+        if answers.isEmpty, let reason = look.endpoints.compactMap(\.refusal).first {
             throw CommandFailure(description: "the members answer, and refuse to say how they are: \(reason)")
         }
         // The leader knows who belongs to the cluster. A learner may still be reading how it began.

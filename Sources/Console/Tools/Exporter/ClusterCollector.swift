@@ -34,10 +34,10 @@ package final class ClusterCollector: Sendable {
         var configuration = try connection.configurationForMembers()
         configuration.maximumAnswerBytes = SlowFigures.answerLimitBytes
         client = try EtcdClient(configuration: configuration)
-        let pace = Observer.Pace.onDemand(hashesLargeStores: true)
-        let options = try Observer.Options(pace, connection)
+        let polling = Observer.Polling.onDemand(hashesLargeStores: true)
+        let options = try Observer.Options(polling, connection)
         let cluster = ClusterState(name: "", kind: .attached)
-        observer = LiveObserver(client, cluster: cluster, options: options, limit: ClusterCollector.limit, in: tasks)
+        observer = LiveObserver(client, cluster: cluster, options: options, timeout: ClusterCollector.limit, in: tasks)
         slow = SlowFigures(client, prefixes: prefixes, interval: interval, remark: remark)
         self.remark = remark
     }
@@ -92,8 +92,8 @@ package final class ClusterCollector: Sendable {
 
     // MARK: Telling
 
-    private func text(_ look: Observer.Look, took: Duration) -> String {
-        let (answers, members, now) = (look.visits, look.members, look.at)
+    private func text(_ look: Observer.InspectionResult, took: Duration) -> String {
+        let (answers, members, now) = (look.endpoints, look.members, look.at)
         var page = Exposition()
         var told: Set<MemberID> = [], alarms: Set<String> = []
         var listsAlarms = false

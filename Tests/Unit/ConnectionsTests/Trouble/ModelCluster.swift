@@ -5,13 +5,13 @@ import QuarterdeckWire
 @testable import Client
 @testable import QuarterdeckConnections
 
-/// Answers the observer's questions from a `TroubleModel`. It copies etcd's awkward parts. A new
+/// Responds to the observer's probes from a `TroubleModel`. It copies etcd's awkward parts. A new
 /// cluster may keep its member's ID, a learner refuses most calls, and a peer that was never reached has no metrics.
 struct ModelCluster {
     private static let start = Moment(milliseconds: 1_800_000_000_000)
 
     var trouble: TroubleCase { didSet { update() } }
-    /// The first look comes when the faults have been in effect for a while.
+    /// The first inspection comes when the faults have been in effect for a while.
     var now = ModelCluster.start.advanced(byMilliseconds: 11_000) { didSet { if now != oldValue { update() } } }
     private(set) var model: TroubleModel
     private var connections = 0
@@ -26,7 +26,7 @@ struct ModelCluster {
     var isProxy = false
     /// Of the last member.
     var editPeerCertificate: (inout PortCertificates) -> Void = { _ in }
-    /// The lasting connections were made before the faults began.
+    /// The open connections were made before the faults began.
     var keepsConnections = false
     /// Status and the list of members need a login, as in the newest releases.
     var isStrict: Bool
@@ -59,23 +59,23 @@ struct ModelCluster {
 
     /// - Parameter isNew: a new connection, which the balancer passes to its next member.
     private mutating func reach(_ endpoint: Endpoint, isNew: Bool = false, verifies: Bool = true) -> Outcome<Int> {
-        guard case .tcp(let host, _) = endpoint.address else { return .unanswered(Silence(.notListening, "no file")) }
+        guard case .tcp(let host, _) = endpoint.address else { return .noResponse(Silence(.notListening, "no file")) }
         let running = (0..<trouble.voters).filter { model.uptime(of: $0) != nil }
         if isNew { connections += 1 }
         let turn = trouble.seed + (isNew ? connections : 0)
         guard let member = Int(host.dropFirst()) ?? (running.isEmpty ? nil : running[turn % running.count]) else {
-            return .unanswered(Silence(.noConnection, "connection closed"))
+            return .noResponse(Silence(.noConnection, "connection closed"))
         }
         let how = host == "balancer" ? nil : trouble.fault("unreachable", on: member)?.how
         let isConnecting = isNew || !keepsConnections
         if how == "drop" || trouble.has("hang", on: member) || isConnecting && openFiles >= 1_024 {
-            return .unanswered(Silence(.noConnection, Self.timeout))
+            return .noResponse(Silence(.noConnection, Self.timeout))
         }
-        if how == "reset" || !model.runs(member) { return .unanswered(Silence(.notListening, "connection refused")) }
+        if how == "reset" || !model.runs(member) { return .noResponse(Silence(.notListening, "connection refused")) }
         if verifies, isConnecting, model.isExpired("client", of: member) {
-            return .unanswered(Silence(.certificate, "expired"))
+            return .noResponse(Silence(.certificate, "expired"))
         }
-        return .answered(member)
+        return .success(member)
     }
 
     private static let timeout = "no answer within 2 s"
@@ -83,8 +83,8 @@ struct ModelCluster {
     private mutating func call<Value>(
         _ endpoint: Endpoint, isNew: Bool = false, verifies: Bool = true, _ body: (Self, Int) -> Outcome<Value>
     ) -> Outcome<Value> {
-        let way = reach(endpoint, isNew: isNew, verifies: verifies)
-        return way.value.map { body(self, $0) } ?? .unanswered(way.silence!)
+        let route = reach(endpoint, isNew: isNew, verifies: verifies)
+        return route.value.map { body(self, $0) } ?? .noResponse(route.silence!)
     }
 
     /// nil: the member accepts the caller.
@@ -132,42 +132,45 @@ struct ModelCluster {
         return MemberList(header: header(member), members: members)
     }
 
-    // MARK: The questions
+    // MARK: The probes
 
     /// - Returns: also the time that it takes.
-    mutating func answer(_ question: Question) -> (Answer, milliseconds: Int64) {
-        func timed<Value>(_ outcome: Outcome<Value>, _ wrap: (Outcome<Value>) -> Answer) -> (Answer, Int64) {
+    mutating func respond(to probe: Probe) -> (ProbeResponse, milliseconds: Int64) {
+        func timed<Value>(_ outcome: Outcome<Value>, _ wrap: (Outcome<Value>) -> ProbeResponse) -> (
+            ProbeResponse, Int64
+        ) {
             (wrap(outcome), outcome.failure == Self.timeout ? 2_000 : 1)
         }
-        switch question {
+        switch probe {
         case .login:
             let outcome = logIn()
             return (.login(outcome), outcome.silence == nil ? 1 : 5_000)
-        case .status(let endpoint), .patientStatus(let endpoint):
-            return timed(call(endpoint) { $0.answerStatus($1) }, Answer.status)
-        case .members(let endpoint): return timed(call(endpoint) { $0.answerList($1) }, Answer.members)
+        case .status(let endpoint), .statusRetry(let endpoint):
+            return timed(call(endpoint) { $0.statusResponse($1) }, ProbeResponse.status)
+        case .members(let endpoint): return timed(call(endpoint) { $0.listResponse($1) }, ProbeResponse.members)
         case .others(let known):
             let reached = Set((0..<8).compactMap { _ in reach(known.endpoint, isNew: true).value })
             let found = reached.sorted().compactMap {
                 EndpointIdentity(known.endpoint, status: status(of: $0), list: list(of: $0))
             }
             return (.others(found.filter { ($0.memberID, $0.clusterID) != (known.memberID, known.clusterID) }), 1)
-        case .read(let endpoint): return timed(call(endpoint, isNew: true) { $0.read($1) }, Answer.read)
-        case .reread(let endpoint): return timed(call(endpoint) { $0.read($1) }, Answer.read)
+        case .read(let endpoint): return timed(call(endpoint, isNew: true) { $0.read($1) }, ProbeResponse.read)
+        case .reread(let endpoint): return timed(call(endpoint) { $0.read($1) }, ProbeResponse.read)
         case .timing(let endpoint, let withRead):
             let took = reach(endpoint).value.map { _ in 400 }
             let read = withRead ? took.map { $0 + 1_000 * roundTripMilliseconds } : nil
             return (.timing(local: took, read: read), took == nil ? 2_000 : 1)
         case .commit(let endpoint), .timedCommit(let endpoint):
-            let (answer, milliseconds) = timed(call(endpoint) { $0.commit($1) }, Answer.commit)
-            return (answer, milliseconds + Int64(roundTripMilliseconds))
-        case .hash(let endpoint, let revision, _): return timed(call(endpoint) { $0.hash($1, revision) }, Answer.hash)
-        case .page(let endpoint): return timed(call(endpoint, isNew: true) { $0.page($1) }, Answer.page)
+            let (response, milliseconds) = timed(call(endpoint) { $0.commit($1) }, ProbeResponse.commit)
+            return (response, milliseconds + Int64(roundTripMilliseconds))
+        case .hash(let endpoint, let revision, _):
+            return timed(call(endpoint) { $0.hash($1, revision) }, ProbeResponse.hash)
+        case .page(let endpoint): return timed(call(endpoint, isNew: true) { $0.page($1) }, ProbeResponse.page)
         case .certificates(let port):
             let isPeer = port.text.hasSuffix("2380")
-            let outcome = call(port, isNew: true, verifies: false) { .answered($0.certificates($1, isPeer: isPeer)) }
-            return timed(outcome, Answer.certificates)
-        case .keyCount: return (.keyCount(.answered(60)), 1)
+            let outcome = call(port, isNew: true, verifies: false) { .success($0.certificates($1, isPeer: isPeer)) }
+            return timed(outcome, ProbeResponse.certificates)
+        case .keyCount: return (.keyCount(.success(60)), 1)
         case .ownCertificates: return (.ownCertificates([]), 1)
         case .backup: return (.backup(nil), 1)
         case .processes: return (.processes([]), 1)
@@ -178,32 +181,32 @@ struct ModelCluster {
     private mutating func logIn() -> Outcome<Void> {
         let members = given.compactMap { reach($0).value }.filter(model.serves)
         if !members.isEmpty, !acceptsPassword { return .refused(Refusal(.authFailed)) }
-        guard members.contains(where: model.commits) else { return .unanswered(Silence(.unknown, Self.timeout)) }
+        guard members.contains(where: model.commits) else { return .noResponse(Silence(.unknown, Self.timeout)) }
         hasToken = true
-        return .answered(())
+        return .success(())
     }
 
-    private func answerStatus(_ member: Int) -> Outcome<MemberStatus> {
-        guard isStrict, var refusal = refusal(by: member) else { return .answered(status(of: member)) }
+    private func statusResponse(_ member: Int) -> Outcome<MemberStatus> {
+        guard isStrict, var refusal = refusal(by: member) else { return .success(status(of: member)) }
         refusal.hasLeader = model.leader(of: member) != nil
         return .refused(refusal)
     }
 
-    private func answerList(_ member: Int) -> Outcome<MemberList> {
+    private func listResponse(_ member: Int) -> Outcome<MemberList> {
         if isStrict, let refusal = refusal(by: member) { return .refused(refusal) }
-        return list(of: member).map(Outcome.answered) ?? .refused(Refusal(.notSupportedForLearner))
+        return list(of: member).map(Outcome.success) ?? .refused(Refusal(.notSupportedForLearner))
     }
 
     private func read(_ member: Int) -> Outcome<ResponseHeader?> {
         guard member < trouble.voters else { return .refused(Refusal(.notSupportedForLearner)) }
-        guard model.serves(member) else { return .unanswered(Silence(.unknown, Self.timeout)) }
-        return refusal(by: member).map(Outcome.refused) ?? .answered(trouble.login == "plain" ? nil : header(member))
+        guard model.serves(member) else { return .noResponse(Silence(.unknown, Self.timeout)) }
+        return refusal(by: member).map(Outcome.refused) ?? .success(trouble.login == "plain" ? nil : header(member))
     }
 
     private func commit(_ member: Int) -> Outcome<[Alarm]> {
         if isStrict, let refusal = refusal(by: member) { return .refused(refusal) }
-        guard model.commits(member) else { return .unanswered(Silence(.unknown, Self.timeout)) }
-        return .answered(model.isFull ? [Alarm(member: 1, kind: .noSpace)] : [])
+        guard model.commits(member) else { return .noResponse(Silence(.unknown, Self.timeout)) }
+        return .success(model.isFull ? [Alarm(member: 1, kind: .noSpace)] : [])
     }
 
     private func hash(_ member: Int, _ revision: Revision) -> Outcome<KeyValueHash> {
@@ -212,7 +215,7 @@ struct ModelCluster {
         guard revision <= header(member).revision else { return .refused(Refusal(.futureRev)) }
         let differs = trouble.has("other-data", on: member) || trouble.has("old-data", on: member)
         let hash = UInt32(revision.rawValue) &* 31 &+ (differs ? UInt32(member + 1) : 0)
-        return .answered(
+        return .success(
             KeyValueHash(header: header(member), hash: hash, compactRevision: Revision(-1), hashRevision: .zero))
     }
 
@@ -236,7 +239,7 @@ struct ModelCluster {
             lines.append(
                 "etcd_network_peer_received_bytes_total{From=\"\(peer + 1)\"} \(talks ? model.milliseconds : 500)")
         }
-        return .answered(MemberPage(MetricsProbe.Page(text: lines.joined(separator: "\n")), at: now))
+        return .success(MemberPage(MetricsProbe.Page(text: lines.joined(separator: "\n")), at: now))
     }
 
     private func certificates(_ member: Int, isPeer: Bool) -> PortCertificates {

@@ -5,8 +5,8 @@ import QuarterdeckMonitoring
 
 @testable import QuarterdeckConnections
 
-/// Runs an `Observer` against a `ModelCluster` in virtual time. An answer takes a millisecond, and silence takes the
-/// time limit of its question.
+/// Runs an `Observer` against a `ModelCluster` in virtual time. A response takes a millisecond, and silence takes the
+/// timeout of its probe.
 final class ObserverBench {
     var cluster: ModelCluster
     private(set) var observer: Observer
@@ -14,14 +14,16 @@ final class ObserverBench {
     private(set) var shown: ClusterState?
     private(set) var events: [ClusterEvent.Kind] = []
     private(set) var samples: [MetricsSample] = []
-    private(set) var asked: [Question] = []
-    private var pending: [(at: Moment, question: Question, answer: Answer)] = []
+    private(set) var sent: [Probe] = []
+    private var pending: [(at: Moment, probe: Probe, response: ProbeResponse)] = []
     private var deadline: Moment?
 
-    init(_ trouble: TroubleCase, _ pace: Observer.Pace = .onDemand(), edit: (inout ModelCluster) -> Void = { _ in }) {
+    init(
+        _ trouble: TroubleCase, _ polling: Observer.Polling = .onDemand(), edit: (inout ModelCluster) -> Void = { _ in }
+    ) {
         cluster = ModelCluster(trouble)
         edit(&cluster)
-        var options = Observer.Options(pace)
+        var options = Observer.Options(polling)
         (options.usesTLS, options.hasPassword) = (trouble.tls, trouble.login != "none")
         let state = ClusterState(name: "c", kind: .attached)
         observer = Observer(state, given: cluster.given, options: options, at: cluster.now)
@@ -35,11 +37,11 @@ final class ObserverBench {
         (deadline, shown) = (output.deadline, output.state ?? shown)
         events += output.events.map(\.kind)
         samples += output.samples
-        asked += output.questions
-        for question in output.questions {
-            let (answer, milliseconds) = cluster.answer(question)
+        sent += output.probes
+        for probe in output.probes {
+            let (response, milliseconds) = cluster.respond(to: probe)
             let at = cluster.now.advanced(byMilliseconds: milliseconds)
-            pending.insert((at, question, answer), at: pending.firstIndex { $0.at > at } ?? pending.count)
+            pending.insert((at, probe, response), at: pending.firstIndex { $0.at > at } ?? pending.count)
         }
     }
 
@@ -51,26 +53,26 @@ final class ObserverBench {
         while !observer.isIdle, step(until: end.advanced(byMilliseconds: 1_000)) {}
     }
 
-    /// The verdict of a check that looks once.
+    /// The verdict of a one-time check.
     @discardableResult
     func inspect(_ goal: Observer.Goal = .verdict()) -> Health {
         send(.inspect(goal))
         while observer.isInspecting { precondition(step(until: Moment(milliseconds: .max)), "the observer is stuck") }
-        var look = observer.look(at: cluster.now)
-        if !look.isAnswered { look.cluster.connection = .lost(since: look.at, reason: "no answer") }
-        return look.cluster.health(at: look.at)
+        var result = observer.inspectionResult(at: cluster.now)
+        if !result.hasResponse { result.cluster.connection = .lost(since: result.at, reason: "no answer") }
+        return result.cluster.health(at: result.at)
     }
 
-    /// The questions since the last call.
-    func takeAsked() -> [Question] { exchange(&asked, with: []) }
+    /// The probes since the last call.
+    func takeSent() -> [Probe] { exchange(&sent, with: []) }
 
     /// - Returns: false if nothing happens until then.
     private func step(until end: Moment) -> Bool {
         guard let next = [pending.first?.at, deadline].compactMap(\.self).min(), next <= end else { return false }
         cluster.now = max(cluster.now, next)
         if pending.first?.at == next {
-            let (_, question, answer) = pending.removeFirst()
-            send(.answer(question, answer))
+            let (_, probe, response) = pending.removeFirst()
+            send(.response(probe, response))
         } else {
             send(.time)
         }

@@ -1,4 +1,4 @@
-/// The behaviour of a cluster in a case, by the rules of Raft alone. As the judge, it knows the faults and no claims.
+/// The behaviour of a cluster in a case, by the rules of Raft alone. As the oracle, it knows the faults and no claims.
 struct TroubleModel {
     let trouble: TroubleCase
     /// The time since the faults began.
@@ -11,7 +11,7 @@ struct TroubleModel {
     private var connections: [[Bool]] = []
     private(set) var leader: Int?
 
-    /// - Parameter stopped: a member that the judge has stopped.
+    /// - Parameter stopped: a member that the oracle has stopped.
     init(trouble: TroubleCase, milliseconds: Int64, stopped: Int? = nil) {
         self.trouble = trouble
         self.milliseconds = milliseconds

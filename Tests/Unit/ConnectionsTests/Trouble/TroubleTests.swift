@@ -4,7 +4,7 @@ import Testing
 
 @testable import QuarterdeckConnections
 
-/// The observer and the verdict on the generated cases of `Tests/Campaigns/trouble`, judged by a plain model.
+/// The observer and the verdict on the generated cases of `Tests/Campaigns/trouble`, with a plain model as the oracle.
 @Suite struct TroubleTests {
     private typealias Fault = TroubleCase.Fault
 
@@ -14,7 +14,7 @@ import Testing
         return ObserverBench(trouble).inspect()
     }
 
-    /// The verdict of an outlet that has looked every few seconds for a minute.
+    /// The verdict of a consumer that has inspected every few seconds for a minute.
     private static func follow(_ bench: ObserverBench) -> Health {
         for _ in 0..<3 {
             bench.inspect(.verdict(withinMilliseconds: 5_000))
@@ -30,7 +30,7 @@ import Testing
         return bench.health
     }
 
-    /// The judge's objections to a verdict.
+    /// The oracle's objections to a verdict.
     private static func objections(to health: Health, _ model: TroubleModel) -> [String] {
         let trouble = model.trouble
         // An endpoint that leads only to a cluster of one cannot show that there were others.
@@ -93,7 +93,7 @@ import Testing
             objections += Self.objections(to: lasting, second.cluster.model)
             let isSteady = !trouble.faults.contains { $0.kind == "crash-loop" }
             if isSteady, once.status != lasting.status || once.mayFail != lasting.mayFail {
-                objections.append("the outlets disagree: \(lasting.sentence)")
+                objections.append("the consumers disagree: \(lasting.sentence)")
             }
             if !objections.isEmpty { wrong.append("\(objections) \(once.sentence)\n  \(trouble)") }
         }
@@ -109,7 +109,7 @@ import Testing
     @Test(arguments: ["etcd", "quarterdeck"]) func theFirstRestartOfAnOnlyMemberIsNoticed(engine: String) {
         let loop = Fault(kind: "crash-loop", member: 0, periodSeconds: 12)
         let health = ObserverBench(TroubleCase(engine: engine, voters: 1, faults: [loop])).inspect()
-        // The check looks until the next crash. It then finds the member down, or started once more.
+        // The check runs until the next crash. It then finds the member down, or started once more.
         #expect([.unanswered, .check(.restarts, [1])].contains(health.problems.first?.kind))
     }
 
@@ -138,12 +138,12 @@ import Testing
         #expect(!health.problems.contains { $0.remedy.contains("remove") })
     }
 
-    @Test func aLargeStoreIsHashedOnlyByAnOutletThatRunsForHours() {
+    @Test func aLargeStoreIsHashedOnlyByAConsumerThatRunsForHours() {
         let trouble = TroubleCase(faults: [Fault(kind: "other-data", member: 1)])
         let bench = ObserverBench(trouble, .onDemand(hashesLargeStores: true)) { $0.databaseBytes = 1 << 30 }
         let first = bench.inspect()
         #expect(first.sentence == "Healthy. Not checked: hashes (a store of 1.0 GB is hashed only on request).")
-        #expect(!bench.asked.contains { if case .hash = $0 { true } else { false } })
+        #expect(!bench.sent.contains { if case .hash = $0 { true } else { false } })
         for seconds: Int64 in [6 * 3_600, 15, 15] {
             bench.run(seconds: seconds)
             bench.inspect()

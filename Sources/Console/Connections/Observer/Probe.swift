@@ -2,23 +2,23 @@ import Base
 import Client
 import QuarterdeckModel
 
-/// Everything that an `Observer` can ask. None of it changes a key.
-package enum Question: Hashable, Sendable {
+/// A request that an `Observer` sends. No probe changes a key.
+package enum Probe: Hashable, Sendable {
     case login
     case status(Endpoint)
-    /// The same after a timeout. It waits as long as the user's calls do, and no round waits for it.
-    case patientStatus(Endpoint)
+    /// Status again, after a timeout. It waits as long as the user's calls do, and no round waits for it.
+    case statusRetry(Endpoint)
     /// The member's own list, which may be old.
     case members(Endpoint)
     /// The other members that a load balancer at the same endpoint leads to.
     case others(behind: EndpointIdentity)
     /// A linearizable read on a new connection.
     case read(Endpoint)
-    /// The same on the lasting connection.
+    /// The same on the existing connection.
     case reread(Endpoint)
-    /// A call that the member answers alone, with a stopwatch, and at the same moment a linearizable read.
+    /// Times a call that the member serves locally, and at the same moment a linearizable read.
     case timing(Endpoint, withRead: Bool)
-    /// The list of alarms. A member proposes that request, so its answer proves a commit.
+    /// The list of alarms. A member proposes that request, so its response proves a commit.
     case commit(Endpoint)
     /// The same, only for its duration.
     case timedCommit(Endpoint)
@@ -37,8 +37,8 @@ package enum Question: Hashable, Sendable {
     case processes
 }
 
-/// The end of a `Question`. Only the questions to this machine cannot fail.
-package enum Answer: Sendable {
+/// The result of a `Probe`. Only the probes of this machine cannot fail.
+package enum ProbeResponse: Sendable {
     case login(Outcome<Void>)
     case status(Outcome<MemberStatus>)
     case members(Outcome<MemberList>)
@@ -70,8 +70,8 @@ package enum Answer: Sendable {
     }
 }
 
-extension Question {
-    /// Whether its answer waits for messages between the members.
+extension Probe {
+    /// Whether its response waits for messages between the members.
     var needsConsensus: Bool {
         switch self {
         case .read, .reread, .commit, .timedCommit, .keyCount: true
