@@ -199,30 +199,13 @@ struct MemberCommands: SessionPart {
     private func compareHistories() async throws -> HistoryComparison {
         // A learner refuses the call.
         let learners = monitor.cluster.members.filter { $0.role == .learner }.map(\.id)
-        let places = monitor.reachable().filter { !learners.contains($0.key) }.sorted { $0.key < $1.key }
-        guard places.count > 1 else { throw NodeHostError("fewer than two voters can be asked from here") }
-        // Compare a revision that all members have reached.
-        var revision = Revision(Int64.max)
-        for place in places { revision = min(revision, try await client.status(of: place.value).header.revision) }
-        var hashes: [MemberID: KeyValueHash] = [:]
-        func hash(at revision: Revision) async throws {
-            // Writes may wait for a member that hashes, so only one does at a time.
-            for (member, endpoint) in places {
-                let limit = CallOptions(timeout: Self.checksumLimit)
-                hashes[member] = try await client.hashKV(of: endpoint, revision: revision, options: limit)
-            }
-            monitor.observer.send(.hashes(hashes, revision))
-        }
-        do { try await hash(at: revision) } catch let error as EtcdError where error.isService(.compacted) {
-            // Earlier releases refuse the compacted revision itself.
-            try await hash(at: .zero)
-            guard Set(hashes.values.map(\.header.revision)).count == 1 else {
-                throw NodeHostError("the members are at different revisions, and have compacted the lowest")
-            }
-        }
-        let checksums = hashes.sorted { $0.key < $1.key }.map { member, hash in
+        let voters = monitor.reachable().filter { !learners.contains($0.key) }
+        guard voters.count > 1 else { throw NodeHostError("fewer than two voters can be asked from here") }
+        let found = try await MemberHashes.fetch(from: voters, client, timeout: Self.checksumLimit)
+        monitor.observer.send(.hashes(found.hashes, found.revision))
+        let checksums = found.hashes.sorted { $0.key < $1.key }.map { member, hash in
             HistoryComparison.Checksum(member: member, hash: hash.hash, compactRevision: hash.compactRevision)
         }
-        return HistoryComparison(revision: revision, checksums: checksums)
+        return HistoryComparison(revision: found.revision, checksums: checksums)
     }
 }

@@ -137,15 +137,10 @@ package final class SessionStage: ScenarioStage {
     }
 
     package func hashes() async throws -> (revision: Revision, hashes: [MemberID: UInt32]) {
-        let options = CallOptions(timeout: .seconds(2))
-        // The newest revision that all of them have, so that the comparison does not wait for members that keep up.
-        var revision = Revision(.max)
-        for (node, endpoint) in endpoints where host.statuses().contains(where: { $0.id == node && [.running, .isolated].contains($0.process) }) {
-            revision = min(revision, try await session.client.status(of: endpoint, options: options).header.revision)
-        }
-        var hashes: [MemberID: UInt32] = [:]
-        for (node, endpoint) in endpoints { hashes[node] = try? await session.client.hashKV(of: endpoint, revision: revision, options: options).hash }
-        return (revision, hashes)
+        let running = host.statuses().filter { $0.process == .running || $0.process == .isolated }.map(\.id)
+        let reachable = endpoints.filter { running.contains($0.key) }
+        let found = try await MemberHashes.fetch(from: reachable, session.client, timeout: .seconds(2))
+        return (found.revision, found.hashes.mapValues(\.hash))
     }
 
     // MARK: The end
