@@ -54,7 +54,7 @@ import Testing
 
     @Test func aRefusedStatusIsAskedAgainAfterALogin() async throws {
         var calls: [String] = []
-        let reply = try await StatusReply.ask {
+        let outcome = try await ClusterLink.status {
             calls.append("status")
             throw EtcdError.service(.userEmpty)
         } logIn: {
@@ -62,13 +62,12 @@ import Testing
             return true
         }
         #expect(calls == ["status", "login", "status"])
-        if case .refused = reply { return }
-        Issue.record("a refusal is taken for \(reply)")
+        #expect(outcome.refusal?.isAboutUser == true)
     }
 
     @Test func aWrongPasswordIsNotWaitedFor() async {
         await #expect(throws: StepFailure.self) {
-            try await StatusReply.ask({ throw EtcdError.service(.authFailed) }, logIn: { false })
+            try await ClusterLink.status({ throw EtcdError.service(.authFailed) }, logIn: { false })
         }
     }
 }

@@ -15,7 +15,7 @@ package enum Outcome<Value: Sendable>: Sendable {
     package var failure: String? { refusal?.reason ?? silence?.reason }
 
     /// - Parameter timeout: that of the call that has failed.
-    init(_ error: any Error, timeout: TimeSpan) {
+    package init(_ error: any Error, timeout: TimeSpan) {
         guard let error = error as? EtcdError else {
             self = .noResponse(Silence(.unknown, error is CancellationError ? "cancelled" : "\(error)"))
             return

@@ -20,7 +20,7 @@ struct ClusterLink: Sendable {
     private final class Login: Sendable { let isDone = Mutex(false) }
     private final class Places: Sendable { let byMember = Mutex<[MemberID: Endpoint]>([:]) }
 
-    private static let statusLimit = CallOptions(timeout: .seconds(1))
+    private static let statusTimeout = TimeSpan.seconds(1)
     private static let callLimit = CallOptions(timeout: .seconds(5))
     private static let checkMilliseconds: Int64 = 10_000
 
@@ -47,18 +47,39 @@ struct ClusterLink: Sendable {
 
     // MARK: Asking
 
-    func status(of member: Blueprint.Member) async throws -> StatusReply {
-        var best = StatusReply.silent
+    /// nil: the member responds at none of its endpoints. `.refused`: it runs, and does not accept the login yet. A new
+    /// member knows a token only once it has caught up.
+    ///
+    /// This call bypasses the observer, which treats the member of a newly founded or restored cluster as foreign.
+    func status(of member: Blueprint.Member) async throws -> Outcome<MemberStatus>? {
+        var refusal: Outcome<MemberStatus>?
         for endpoint in endpoints[member.name] ?? [] {
-            let reply = try await StatusReply.ask(
-                { try await client.status(of: endpoint, options: ClusterLink.statusLimit) }, logIn: logInAsRoot)
-            switch reply {
-            case .status: return reply
-            case .refused: best = reply
-            case .silent: break
-            }
+            let options = CallOptions(timeout: ClusterLink.statusTimeout)
+            let outcome = try await ClusterLink.status({ try await client.status(of: endpoint, options: options) }, logIn: logInAsRoot)
+            if outcome.value != nil { return outcome }
+            if outcome.refusal?.isAboutUser == true { refusal = outcome }
         }
-        return best
+        return refusal
+    }
+
+    /// Calls Status. With authentication on, etcd 3.6 refuses it without a login: then logs in, and calls it again.
+    /// - Parameter logIn: returns false if the client was logged in before.
+    /// - Throws: if there is no password, or it is wrong. Waiting does not change that.
+    static func status(_ call: () async throws -> MemberStatus, logIn: () async throws -> Bool) async throws -> Outcome<MemberStatus> {
+        let first = try await outcome(of: call)
+        guard first.refusal?.isAboutUser == true, try await logIn() else { return first }
+        return try await outcome(of: call)
+    }
+
+    private static func outcome(of call: () async throws -> MemberStatus) async throws -> Outcome<MemberStatus> {
+        do {
+            let status = try await call()
+            return .success(status)
+        } catch {
+            let outcome = Outcome<MemberStatus>(error, timeout: statusTimeout)
+            guard outcome.refusal?.cause == .password else { return outcome }
+            throw StepFailure(description: "the cluster refuses the password of root: correct its password-command. A cluster from a snapshot has the snapshot's passwords")
+        }
     }
 
     /// nil: nobody answers.

@@ -131,7 +131,7 @@ struct StepRunner: Sendable {
     private func newest() async throws -> UInt64 {
         var newest: UInt64 = 0
         for member in blueprint.members {
-            newest = max(newest, try await link.status(of: member).status?.raftIndex.rawValue ?? 0)
+            newest = max(newest, try await link.status(of: member)?.value?.raftIndex.rawValue ?? 0)
         }
         return newest
     }
@@ -142,11 +142,11 @@ struct StepRunner: Sendable {
         var looks = 0
         try await patience.wait { () -> Patience.Look<Void> in
             looks += 1
-            let reply = try await link.status(of: member)
-            if case .refused(let reason) = reply {
+            let outcome = try await link.status(of: member)
+            if let reason = outcome?.refusal?.reason {
                 return .missing("\(member.name) answers, and refuses root its status: \(reason)")
             }
-            guard let status = reply.status else {
+            guard let status = outcome?.value else {
                 // (A look at the process costs more than a question to it.)
                 if looks % 16 == 0, try await !host.runs() {
                     let words = await host.lastWords()
@@ -212,10 +212,10 @@ struct StepRunner: Sendable {
             return fact
         } catch is CancellationError { throw CancellationError() } catch {
             // It works, and is only slow: its old program would not be faster.
-            let reply = try await link.status(of: member)
-            if let status = reply.status, status.leader != .none { throw error }
+            let outcome = try await link.status(of: member)
+            if let status = outcome?.value, status.leader != .none { throw error }
             // A member that refuses the login runs, and may have changed its data already.
-            if case .refused = reply { throw error }
+            if outcome?.refusal != nil { throw error }
             guard let before else { throw StepFailure(description: "\(error). Its old flags are not known, so it stays as it is") }
             throw StepFailure(description: try await reinstate(member, before, because: error))
         }
