@@ -2,6 +2,7 @@ import Base
 import QuarterdeckKeyScreens
 import QuarterdeckLedger
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 

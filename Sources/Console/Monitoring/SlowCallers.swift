@@ -3,24 +3,26 @@ import QuarterdeckModel
 
 /// Counts the lines "request stats" of etcd's logs by caller. etcd 3.5 writes one for each call that takes more than
 /// 300 ms, with the caller's address.
-struct SlowCallers: Sendable {
-    struct Caller: Hashable, Sendable {
-        var host: String
-        var method: String
-        var count = 0
-        var slowestMilliseconds: Int64 = 0
-        var lastAt: Moment
+package struct SlowCallers: Sendable {
+    package struct Caller: Hashable, Sendable {
+        package var host: String
+        package var method: String
+        package var count = 0
+        package var slowestMilliseconds: Int64 = 0
+        package var lastAt: Moment
     }
 
     private static let limit = 100
 
-    private(set) var callers: [Caller] = []
+    package private(set) var callers: [Caller] = []
     /// The lines of further callers.
-    private(set) var unlistedCount = 0
+    package private(set) var unlistedCount = 0
     /// A member's log is read.
-    private(set) var hasLog = false
+    package private(set) var hasLog = false
 
-    mutating func add(_ lines: [LogLine]) {
+    package init() {}
+
+    package mutating func add(_ lines: [LogLine]) {
         for line in lines where line.source != nil {
             hasLog = true
             guard line.text.hasPrefix("request stats") else { continue }
