@@ -4,18 +4,10 @@ import QuarterdeckMonitoring
 
 /// Findings from the members' metrics and from the recorder's own measurements.
 extension FindingReader {
-    /// A measurement counts from these times on. Heartbeats are 100 ms apart, and the other two are the limits of
-    /// the alert rules.
-    static let slowFsyncMicroseconds = 100_000
-    static let slowCommitMicroseconds = Thresholds.commitStallMicroseconds
-    static let slowLinkMicroseconds = Thresholds.roundTripMicroseconds
+    private typealias Levels = Thresholds.Findings
+
     /// Healthy clusters have a slow or a failed request now and then.
     private static let fewestRequests = 3
-    /// Reads are half a second apart, so each stall of a second delays one of them by this much.
-    private static let harmfulReadMilliseconds: Int64 = 500
-    /// Shorter reads count if so many of them come within five seconds.
-    private static let sluggishReadMilliseconds: Int64 = 250
-    private static let sluggishReadCount = 4
 
     mutating func read(_ measurements: Measurements) {
         for gap in measurements.gaps ?? [] {
@@ -55,12 +47,12 @@ extension FindingReader {
     }
 
     private mutating func read(_ read: TimedRead) {
-        guard !read.isAnswered || read.milliseconds >= Self.sluggishReadMilliseconds else { return }
+        guard !read.isAnswered || read.milliseconds >= Levels.slowReads.milliseconds else { return }
         let member = name(read.node)
         let recent = (sluggishReads[read.node] ?? []).filter { read.at - $0.at <= 5_000 }.suffix(16) + [read]
         sluggishReads[read.node] = Array(recent)
-        let isHarm = !read.isAnswered || read.milliseconds >= Self.harmfulReadMilliseconds
-        guard isHarm || recent.count >= Self.sluggishReadCount else { return }
+        let isHarm = !read.isAnswered || read.milliseconds >= Levels.harmfulReadMilliseconds
+        guard isHarm || recent.count >= Levels.slowReads.count else { return }
         let outcome =
             if read.isAnswered {
                 "took up to \(Format.span(milliseconds: read.milliseconds))"
@@ -139,9 +131,9 @@ extension FindingReader {
     ) {
         let (limit, what) =
             switch kind {
-            case .slowFsync: (Self.slowFsyncMicroseconds, "fsync on \(member)")
-            case .slowCommit: (Self.slowCommitMicroseconds, "a commit of the database on \(member)")
-            default: (Self.slowLinkMicroseconds, "a round trip from \(member) to a peer")
+            case .slowFsync: (Levels.fsyncMicroseconds, "fsync on \(member)")
+            case .slowCommit: (Thresholds.commitStallMicroseconds, "a commit of the database on \(member)")
+            default: (Thresholds.roundTripMicroseconds, "a round trip from \(member) to a peer")
             }
         guard let longest = histogram?.longest, longest.least >= limit else { return }
         let start = min(span.lowerBound, span.upperBound.advanced(byMilliseconds: Int64(-longest.least / 1_000)))

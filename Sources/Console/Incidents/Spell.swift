@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// A time in which a member was slow to answer echoes. They need neither its disk nor its peers.
 struct Spell {
@@ -15,7 +16,7 @@ struct Spell {
         case slowPath
     }
 
-    private static let slowMilliseconds: Int64 = 150
+    private static let slowMilliseconds = Thresholds.Findings.pingMilliseconds
     /// Fewer and shorter delays happen on any busy machine.
     private static let leastCount = 3
     static let leastMilliseconds: Int64 = 400

@@ -10,7 +10,9 @@ package struct Thresholds: Hashable, Sendable {
     /// etcd's tuning guide wants a round trip within a heartbeat interval, and this is its default.
     package var networkMicroseconds = 100_000
 
-    /// etcd's FAQ recommends this for the 99th percentile. More is not a problem by itself.
+    // MARK: Values that screens highlight. They are not problems.
+
+    /// etcd's FAQ recommends this for the 99th percentile.
     package static let goodFsyncMicroseconds = 10_000
 
     // MARK: From etcd's alert rules (contrib/mixin)
@@ -42,14 +44,33 @@ package struct Thresholds: Hashable, Sendable {
     /// A member that is further behind than this is worth a line.
     static let noticeableEntries: UInt64 = 100
     /// etcd keeps this many entries for members that are behind. After that it has to send a snapshot.
-    static let keptEntries: UInt64 = 5_000
+    package static let keptEntries: UInt64 = 5_000
     /// etcd itself complains about more than a second between two members.
     static let clockLimitMilliseconds: Int64 = 1_000
     /// Longer than the usual retention of automatic compaction.
     static let compactionMilliseconds: Int64 = 12 * 3_600_000
     static let manyRevisions: Int64 = 10_000
+    /// etcd's own log warns from this share of its open files on.
+    package static let descriptorPercent = 80
 
     package init() {}
+}
+
+extension Thresholds {
+    /// The levels from which a single measurement is a finding of a report. The user cannot change them, because
+    /// recordings store their findings. Commits and round trips use etcd's alert rules.
+    package enum Findings {
+        /// Heartbeats are this far apart.
+        package static let fsyncMicroseconds = 100_000
+        /// The recorder's reads are half a second apart, so each stall of a second delays one of them by this much.
+        package static let harmfulReadMilliseconds: Int64 = 500
+        /// Shorter reads count if so many of them come within five seconds.
+        package static let slowReads = (milliseconds: Int64(250), count: 4)
+        /// A ping needs neither the member's disk nor its peers.
+        package static let pingMilliseconds: Int64 = 150
+        /// The wait of a client's calls, in a member's client statistics.
+        package static let clientStallMicroseconds: Int64 = 800_000
+    }
 }
 
 extension Thresholds {

@@ -1,11 +1,9 @@
 import Base
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// The checks that read only the members' `/metrics`.
 enum PageChecks {
-    /// etcd's own log warns from this share of its open files on.
-    private static let descriptorPercent = 80
-
     /// Each member reports its own connections, so both ends of a link must report it. A learner needs only the leader.
     static func checkLinks(_ members: [ProbedMember], into checks: inout RoundChecks) {
         guard members.count > 1 else { return checks.add(.links, .holds, members.ids, "there is only one member") }
@@ -66,11 +64,11 @@ enum PageChecks {
                 continue
             }
             shares.append(open * 100 / limit)
-            guard open * 100 / limit >= descriptorPercent else { continue }
+            guard open * 100 / limit >= Thresholds.descriptorPercent else { continue }
             let text = "\(member.name) has \(Format.count(Int64(open))) of \(Format.count(Int64(limit))) files open"
             checks.add(.descriptors, .fails, [member.id], text, at: page.at)
         }
-        guard let most = shares.max(), most < descriptorPercent else { return }
+        guard let most = shares.max(), most < Thresholds.descriptorPercent else { return }
         checks.add(.descriptors, .holds, members.ids, "open files reach \(most) % of the limit")
     }
 }

@@ -1,13 +1,12 @@
 import Base
 import Client
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// Checks that each voter serves a new client, and that each member keeps up.
 struct ServiceChecks: Sendable {
     /// Longer than an election, and than the time that a restarted member needs to connect.
     static let graceMilliseconds: Int64 = 2_000
-    /// etcd keeps this many entries for a member that is behind. After that it has to send a snapshot.
-    private static let keptEntries: UInt64 = 5_000
 
     /// The highest commit index of the last round.
     private var lastCommit: UInt64?
@@ -62,7 +61,7 @@ struct ServiceChecks: Sendable {
                 continue
             }
             let lag = commit - min(commit, applied)
-            if lag == 0 || lag <= Self.keptEntries && applied >= lastCommit ?? .max {
+            if lag == 0 || lag <= Thresholds.keptEntries && applied >= lastCommit ?? .max {
                 current.append(member)
                 continue
             }

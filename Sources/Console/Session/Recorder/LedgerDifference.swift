@@ -2,6 +2,7 @@ import Base
 import QuarterdeckConnections
 import QuarterdeckLedger
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// Turns the reports of one ledger of clients into the heavy loads and the stalls since the report before.
 /// A value without clock or I/O.
@@ -20,7 +21,7 @@ struct LedgerDifference {
     private static let leastCalls = 100
     private static let leastBytes = 500_000
     private static let rowLimit = 8
-    private static let stallMicroseconds: Int64 = 800_000
+    private static let stallMicroseconds = Thresholds.Findings.clientStallMicroseconds
 
     private(set) var query = LedgerQuery()
     /// By the number of the program.
