@@ -14,6 +14,10 @@ package struct Thresholds: Hashable, Sendable {
 
     /// etcd's FAQ recommends this for the 99th percentile.
     package static let goodFsyncMicroseconds = 10_000
+    /// A call or a round trip. Within one data centre, both take less.
+    package static let highLatencyMicroseconds = 20_000
+    /// A member is fewer entries behind under any load.
+    package static let highLagEntries: UInt64 = 20
 
     // MARK: From etcd's alert rules (contrib/mixin)
 

@@ -20,9 +20,6 @@ extension MembersScreen {
         drawEvents(&canvas, layout.events, .events)
     }
 
-    /// Fewer entries than this are behind under any load.
-    private static let calmLag: UInt64 = 20
-
     private var columns: [Column<MemberState>] {
         let members = cluster.members, isSmallScreen = SizeClass(bodyRect) == .small
         let nameWidth = min(16, max(4, members.map { shownName($0).cellWidth }.max() ?? 4))
@@ -35,7 +32,7 @@ extension MembersScreen {
             Column("UNUSED", 8, .right, rank: 5) { .text($0.isUp ? $0.holesBytes.map { Format.bytes(Int($0)) } : nil, .dim) },
             Column("BEHIND", 7, .right, rank: 4) { member in
                 guard member.isUp, let lag = lag(of: member) else { return .text(nil) }
-                return .text(lag < 100_000 ? Format.count(lag) : Format.short(Int(clamping: lag)), lag < Self.calmLag ? .dim : .warn)
+                return .text(lag < 100_000 ? Format.count(lag) : Format.short(Int(clamping: lag)), lag < Thresholds.highLagEntries ? .dim : .warn)
             },
             Column("CLOCK", 7, .right, rank: 6) { member in
                 let text = member.isUp ? member.clock.map { Self.text(of: $0) } : nil

@@ -63,10 +63,6 @@ extension OverviewScreen {
         return NodeRow(member: member, state: state, isGone: !member.isUp || state == .starting, isStale: age > 3 * max(1_000, cluster.periodMilliseconds))
     }
 
-    /// Fewer entries than this are behind under any load.
-    private static let calmLag: UInt64 = 20
-    private static let calmTripMicroseconds = 20_000
-
     private var nodeColumns: [Column<NodeRow>] {
         let members = cluster.members
         // A node that faults act on carries their number: `n5 ▲2`.
@@ -83,8 +79,8 @@ extension OverviewScreen {
         var columns: [Column<NodeRow>] = [
             Column("NODE", nameWidth, rank: 0, name(nameWidth)), Column("ROLE", 11, rank: 1, role),
             Column("CLIENT ADDRESS", max(14, members.map(\.endpoint.cellWidth).max() ?? 0), rank: 7) { .text($0.member.endpoint, .dim) },
-            Column("BEHIND", 7, .right, rank: 2, figure(lag(of:), { $0 < 1_000_000 ? count($0) : Format.short(Int(clamping: $0)) }, isHigh: { $0 >= Self.calmLag })),
-            Column("ROUND TRIP", 10, .right, rank: 4, figure(trip, milliseconds, isHigh: { $0 >= Self.calmTripMicroseconds })),
+            Column("BEHIND", 7, .right, rank: 2, figure(lag(of:), { $0 < 1_000_000 ? count($0) : Format.short(Int(clamping: $0)) }, isHigh: { $0 >= Thresholds.highLagEntries })),
+            Column("ROUND TRIP", 10, .right, rank: 4, figure(trip, milliseconds, isHigh: { $0 >= Thresholds.highLatencyMicroseconds })),
             Column("LOG FSYNC", 9, .right, rank: 5) { row in
                 guard !row.isGone, let fsync = row.member.fsyncMicroseconds else { return .text(nil) }
                 let text = (row.member.isFsyncBound == true ? "≤" : "") + milliseconds(fsync)

@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
@@ -90,7 +91,7 @@ extension OverviewScreen {
             if case .worse = back { slot = .warn }
             if let trip = peer?.roundTripMicroseconds {
                 label = Format.milliseconds(trip)
-                if trip >= 20_000 { slot = .warn }
+                if trip >= Thresholds.highLatencyMicroseconds { slot = .warn }
                 ink = trip < 5_000 ? .ink(.text) : Style(foreground: .gradient(.latency, min(100, 30 + trip / 500)))
             }
         }

@@ -16,7 +16,7 @@ extension ClusterReader {
 
 extension Style {
     package static func latency(_ microseconds: Int) -> Style {
-        guard microseconds >= 20_000 else { return .ink(.text) }
+        guard microseconds >= Thresholds.highLatencyMicroseconds else { return .ink(.text) }
         return Style(foreground: .gradient(.latency, min(100, 40 + microseconds / 2_000)))
     }
 }
