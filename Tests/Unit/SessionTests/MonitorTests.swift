@@ -143,6 +143,18 @@ private final class Watched {
 
 /// Releases of etcd that are not at hand.
 @Suite struct MonitorTests {
+    /// Without them, the assessment blames the machine for a link that the user has slowed.
+    @Test func faultsReachTheObserversHistory() async throws {
+        let (client, mailbox) = (try EtcdClient(configuration: quick(try deadEndpoint())), Mailbox())
+        let cluster = ClusterState(name: "c", kind: .playground)
+        let monitor = ClusterMonitor(client: client, cluster: cluster, host: nil, mailbox: mailbox)
+        let fault = Fault.wire(from: nil, to: 2, WireFault(delayMilliseconds: 200))
+        mailbox.post(.faults([ActiveFault(id: 1, fault: fault, since: Clock.now(), ends: nil, by: "test")]))
+        #expect(monitor.observer.read(\.history.faults) == [fault])
+        await monitor.observer.stop()
+        await client.close()
+    }
+
     /// etcd 3.6 and later tell Status to the root role only; who leads is not said, but a call that wants a leader is turned away without one.
     @Test func whoMayNotAskForFiguresStillSeesWhoLives() async throws {
         let server = ScriptedServer()

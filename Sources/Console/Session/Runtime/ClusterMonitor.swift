@@ -87,11 +87,12 @@ final class ClusterMonitor: Sendable {
             for active in faults {
                 if case .clock(let node, _) = active.fault { observer.send(.report(.clockFault(node))) }
             }
+            observer.send(.context(event))
         // `quarterdeck apply` on this machine restarts members on purpose.
         case .members(.deployment(_?)):
             for member in cluster.members { excuse(member.id, seconds: 60) }
             observer.send(.context(event))
-        case .faults, .clients(.reports), .clients(.lost): observer.send(.context(event))
+        case .clients(.reports), .clients(.lost): observer.send(.context(event))
         default: break
         }
     }
