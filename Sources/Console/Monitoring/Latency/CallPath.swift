@@ -1,12 +1,12 @@
 import QuarterdeckModel
 
-/// A model of the time that a call waits for: the figures of the members, and Raft's majority. It computes how much
+/// A model of the time that a call waits for: the metrics of the members, and Raft's majority. It computes how much
 /// longer each suspect makes the calls. A follower that the majority does not need adds nothing.
 struct CallPath {
     private typealias Levels = [MemberID: Int]
 
-    /// One figure of each member.
-    private struct Figure {
+    /// One metric of each member.
+    private struct Metric {
         var keys: [MemberID: LatencyKey] = [:]
         var before: Levels = [:]
         var now: Levels = [:]
@@ -36,7 +36,7 @@ struct CallPath {
     private let needed: Int
     /// The part of the calls that each member got.
     private let shares: [(member: MemberID, share: Double)]
-    /// etcd's consensus loop stands still during each fsync. Ours continues, and may commit without the leader.
+    /// etcd's consensus loop stalls during each fsync. Ours continues, and may commit without the leader.
     private let isEtcd: Bool
     private let isRead: Bool
 
@@ -68,10 +68,10 @@ struct CallPath {
 
     /// - Parameter added: the microseconds that a call takes longer.
     func suspects(sharing added: Int) -> [LatencySuspect] {
-        let disks = figure { history.keys(.walFsync, nodes: [$0])[0] }
-        let (applies, reads) = (figure(.stage(.apply)), figure(.reading))
+        let disks = metric { history.keys(.walFsync, nodes: [$0])[0] }
+        let (applies, reads) = (metric(.stage(.apply)), metric(.reading))
         let isProbed = history.series[LatencyKey(.localCall, node: leader)] != nil
-        let processes = figure(isProbed ? .localCall : .stage(.queue))
+        let processes = metric(isProbed ? .localCall : .stage(.queue))
         let others = [disks, applies, reads, processes].map { $0.growth(of: leader) }
         let network = network(disks: disks, processes: processes, besides: others.max() ?? 0)
         var parts = [
@@ -117,23 +117,23 @@ struct CallPath {
             })
     }
 
-    private func figure(_ what: LatencyKey.What) -> Figure { figure { LatencyKey(what, node: $0) } }
+    private func metric(_ what: LatencyKey.What) -> Metric { metric { LatencyKey(what, node: $0) } }
 
-    private func figure(
+    private func metric(
         of part: (LatencySeries.Slot) -> Int? = \.histogram.mean, _ key: (MemberID) -> LatencyKey
-    ) -> Figure {
-        var figure = Figure()
+    ) -> Metric {
+        var metric = Metric()
         for member in cluster.members.map(\.id) {
-            figure.keys[member] = key(member)
-            figure.before[member] = history.level([key(member)], before, of: part)
-            figure.now[member] = history.level([key(member)], now, of: part)
+            metric.keys[member] = key(member)
+            metric.before[member] = history.level([key(member)], before, of: part)
+            metric.now[member] = history.level([key(member)], now, of: part)
         }
-        return figure
+        return metric
     }
 
     /// The round trips from the leader. etcd reports its own too rarely, so the observer's reads replace them.
-    private var trips: Figure {
-        var trips = figure(of: \.floor) { LatencyKey(.trip, node: $0) }
+    private var trips: Metric {
+        var trips = metric(of: \.floor) { LatencyKey(.trip, node: $0) }
         guard trips.now.isEmpty else {
             // A former leader had no round trip to itself.
             let usual = Array(trips.before.values).median
@@ -150,14 +150,14 @@ struct CallPath {
     }
 
     /// The members whose growth makes the calls wait. Without any: those that have grown, or else `fallback`.
-    private func owners(_ figure: Figure, fallback: [MemberID], wait: (Levels) -> Int) -> [MemberID] {
-        let grown = cluster.members.map(\.id).filter { figure.growth(of: $0) > 0 }
-        let added = wait(figure.grown) - wait(figure.usual)
+    private func owners(_ metric: Metric, fallback: [MemberID], wait: (Levels) -> Int) -> [MemberID] {
+        let grown = cluster.members.map(\.id).filter { metric.growth(of: $0) > 0 }
+        let added = wait(metric.grown) - wait(metric.usual)
         guard added >= 500 else { return fallback }
         let needed = grown.filter { member in
-            var without = figure.grown
-            without[member] = figure.usual[member]
-            return (wait(figure.grown) - wait(without)) * 4 >= added
+            var without = metric.grown
+            without[member] = metric.usual[member]
+            return (wait(metric.grown) - wait(without)) * 4 >= added
         }
         return needed.isEmpty ? grown : needed
     }
@@ -166,13 +166,13 @@ struct CallPath {
 
     private typealias Part = (suspect: LatencySuspect, adds: Int)
 
-    /// Has the figure of the slowest of the owners.
-    private func suspect(_ kind: LatencySuspect.Kind, _ figure: Figure, of owners: [MemberID]) -> LatencySuspect {
+    /// Has the value of the slowest of the owners.
+    private func suspect(_ kind: LatencySuspect.Kind, _ metric: Metric, of owners: [MemberID]) -> LatencySuspect {
         var suspect = LatencySuspect(kind: kind)
-        guard let worst = owners.max(by: { figure.now[$0] ?? -1 < figure.now[$1] ?? -1 }) else { return suspect }
+        guard let worst = owners.max(by: { metric.now[$0] ?? -1 < metric.now[$1] ?? -1 }) else { return suspect }
         suspect.owner = owners.map(name).joined(separator: ", ")
-        suspect.keys = figure.keys[worst].map { [$0] } ?? []
-        (suspect.before, suspect.now) = (figure.before[worst], figure.now[worst])
+        suspect.keys = metric.keys[worst].map { [$0] } ?? []
+        (suspect.before, suspect.now) = (metric.before[worst], metric.now[worst])
         return suspect
     }
 
@@ -186,8 +186,8 @@ struct CallPath {
         cluster.metricsFailure == nil ? nil : "not measured: no member shows its /metrics"
     }
 
-    /// - Parameter besides: the largest growth of the leader's other figures.
-    private func network(disks: Figure, processes: Figure, besides: Int) -> Part {
+    /// - Parameter besides: the largest growth of the leader's other metrics.
+    private func network(disks: Metric, processes: Metric, besides: Int) -> Part {
         let trips = trips
         func wait(_ levels: Levels) -> Int { self.wait(disks: disks.grown, trips: levels) }
         let nearest = followers.sorted { trips.now[$0] ?? .max < trips.now[$1] ?? .max }.prefix(needed)
@@ -217,7 +217,7 @@ struct CallPath {
         return (suspect, wait(trips.grown) - wait(trips.usual))
     }
 
-    private func disk(_ disks: Figure) -> Part {
+    private func disk(_ disks: Metric) -> Part {
         let trips = trips.usual
         func wait(_ levels: Levels) -> Int { self.wait(disks: levels, trips: trips) }
         // Our majority is complete with the disk in the middle.
@@ -231,19 +231,19 @@ struct CallPath {
     }
 
     /// The members that got calls, and the mean growth that a call met there.
-    private func served(_ figure: Figure, alsoAt other: MemberID? = nil) -> (owners: [MemberID], adds: Int) {
-        let floor = other.map(figure.growth) ?? 0
-        let adds = Int(shares.reduce(0) { $0 + $1.share * Double(max(floor, figure.growth(of: $1.member))) })
-        var grown = shares.filter { $0.share * Double(figure.growth(of: $0.member)) * 4 >= Double(adds) }.map(\.member)
+    private func served(_ metric: Metric, alsoAt other: MemberID? = nil) -> (owners: [MemberID], adds: Int) {
+        let floor = other.map(metric.growth) ?? 0
+        let adds = Int(shares.reduce(0) { $0 + $1.share * Double(max(floor, metric.growth(of: $1.member))) })
+        var grown = shares.filter { $0.share * Double(metric.growth(of: $0.member)) * 4 >= Double(adds) }.map(\.member)
         if let other, floor * 4 >= adds, !grown.contains(other) { grown.append(other) }
         let busiest = shares.max { $0.share < $1.share }.map { [$0.member] } ?? []
         return (adds > 0 && !grown.isEmpty ? grown : busiest, adds)
     }
 
     /// - Parameter counts: the calls of the scope wait for it.
-    private func store(_ kind: LatencySuspect.Kind, _ figure: Figure, counts: Bool) -> Part {
-        let (owners, adds) = served(figure)
-        var suspect = suspect(kind, figure, of: owners)
+    private func store(_ kind: LatencySuspect.Kind, _ metric: Metric, counts: Bool) -> Part {
+        let (owners, adds) = served(metric)
+        var suspect = suspect(kind, metric, of: owners)
         suspect.phrase = "\(kind == .apply ? "applying" : "reading keys") on \(Format.list(owners.map(name)))"
         if isUnknown(suspect) {
             let minor = cluster.members.first { $0.id == leader }?.version?.split(separator: ".").prefix(2)
@@ -255,23 +255,23 @@ struct CallPath {
         return (suspect, counts ? adds : 0)
     }
 
-    private func process(_ figure: Figure, disks: Figure, isProbed: Bool) -> Part {
-        let (owners, adds) = served(figure, alsoAt: leader)
-        var suspect = suspect(.process, figure, of: owners)
+    private func process(_ metric: Metric, disks: Metric, isProbed: Bool) -> Part {
+        let (owners, adds) = served(metric, alsoAt: leader)
+        var suspect = suspect(.process, metric, of: owners)
         let names = Format.list(owners.map(name).sorted())
         let late =
             owners.count > 1 ? "the processes of \(names), which answer" : "the process of \(names), which answers"
         suspect.phrase = isProbed ? "\(late) late" : "the queue\(owners.count > 1 ? "s" : "") on \(names)"
         if isUnknown(suspect) { suspect.gap = "not measured yet: no call was timed" }
         // etcd checks a user in its store, which a slow commit locks.
-        if isEtcd, suspect.hasGrown, owners.allSatisfy({ disks.growth(of: $0) > figure.growth(of: $0) }) {
+        if isEtcd, suspect.hasGrown, owners.allSatisfy({ disks.growth(of: $0) > metric.growth(of: $0) }) {
             suspect.gap = "not measured now: the calls that time it may wait for the disk"
         }
-        let growths = ([leader] + followers).map(figure.growth)
+        let growths = ([leader] + followers).map(metric.growth)
         guard isProbed, suspect.hasGrown, let least = growths.min(), least * 2 > growths.max() ?? 0 else {
             return (suspect, adds)
         }
-        // A slow way from the console looks the same, and the programs may have another way.
+        // A slow path from the console looks the same, and the programs may take another path.
         suspect.phrase = "the way from this console, or the process of every member"
         suspect.owner = "all, from here"
         return (suspect, scope.subject == .ownReads ? adds : 0)

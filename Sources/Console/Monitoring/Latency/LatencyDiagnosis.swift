@@ -3,9 +3,9 @@ import QuarterdeckModel
 /// Compares the calls of a scope with those before, and divides the added time among the suspects. A pure function of
 /// the history, so that a session and its replay agree.
 package struct LatencyDiagnosis: Hashable, Sendable {
-    /// The figures of "now" are those of this time, unless a cursor names other seconds.
+    /// The values of "now" are those of this time, unless a cursor names other seconds.
     package static let nowSeconds: Int64 = 10
-    /// A slowdown that is older counts as the usual level.
+    /// A slowdown that is older counts as the baseline.
     private static let memorySeconds: Int64 = 1_200
     private static let beforeSeconds: Int64 = 60
 
@@ -32,7 +32,7 @@ package struct LatencyDiagnosis: Hashable, Sendable {
 
     /// - Parameters:
     ///   - second: the present one, which is not complete.
-    ///   - cursor: the seconds to judge. nil: the last ones.
+    ///   - cursor: the seconds to diagnose. nil: the last ones.
     ///   - baseline: the seconds to compare with. nil: those before the slowdown, or else the minute before.
     package init(
         _ history: LatencyHistory, _ scope: LatencyScope, cluster: ClusterState, at second: Int64,
@@ -85,11 +85,11 @@ package struct LatencyDiagnosis: Hashable, Sendable {
         _ history: LatencyHistory, program: String? = nil, node: MemberID? = nil, cluster: ClusterState,
         at second: Int64, cursor: Range<Int64>? = nil, baseline: Range<Int64>? = nil
     ) -> LatencyDiagnosis {
-        func judge(_ subject: LatencyScope.Subject) -> LatencyDiagnosis {
+        func diagnose(_ subject: LatencyScope.Subject) -> LatencyDiagnosis {
             let scope = LatencyScope(subject, program: program, node: node)
             return LatencyDiagnosis(history, scope, cluster: cluster, at: second, cursor: cursor, baseline: baseline)
         }
-        let all = history.subjects(program: program, members: cluster.members.map(\.id), at: second).map(judge)
+        let all = history.subjects(program: program, members: cluster.members.map(\.id), at: second).map(diagnose)
         let isAnyAnswered = all.contains { $0.meanNow != nil }
         let hanging = all.filter { one in
             guard let silence = one.silence, let evidence = silence.evidence else { return false }
@@ -101,7 +101,7 @@ package struct LatencyDiagnosis: Hashable, Sendable {
         let first = hanging.first { latest - ($0.silence?.seconds.lowerBound ?? 0) <= Standstill.leastSeconds }
         if let first { return first }
         let slower = all.filter(\.isSlower)
-        // A part of the calls says less than whole calls, and least without a cause.
+        // A part of the calls shows less than whole calls, and least without a cause.
         func rank(_ one: LatencyDiagnosis) -> (Int, Int, Double) {
             let isWhole = one.scope.subject != .ownReads && one.scope.subject != .calls(.other) && one.source != .store
             let rate = isWhole ? max(1, history.rate(one.keys, one.now) ?? 0) : 1
@@ -116,23 +116,23 @@ package struct LatencyDiagnosis: Hashable, Sendable {
         let wholeFirst = all.filter { !isStorePart($0) } + all.filter(isStorePart)
         let current = wholeFirst.first { $0.meanNow != nil || $0.silence?.seconds.count ?? .max < Int(nowSeconds) }
         if let first = current ?? all.first { return first }
-        return judge(cluster.kind == .attached && history.source != .ledger ? .members(.walFsync) : .calls(.put))
+        return diagnose(cluster.kind == .attached && history.source != .ledger ? .members(.walFsync) : .calls(.put))
     }
 }
 
 extension LatencyHistory {
-    /// The kinds of calls that have figures, and the observer's own reads.
+    /// The kinds of calls that have values, and the observer's own reads.
     package func subjects(program: String?, members: [MemberID], at second: Int64) -> [LatencyScope.Subject] {
         (CallKind.allCases.map(LatencyScope.Subject.calls) + (program == nil ? [.ownReads] : [])).filter { subject in
             keys(LatencyScope(subject, program: program), members: members, at: second).contains { series[$0] != nil }
         }
     }
 
-    /// The median of the seconds' figures, so that one slow second does not change it.
-    func level(_ keys: [LatencyKey], _ range: Range<Int64>, of figure: (Slot) -> Int? = \.histogram.mean) -> Int? {
+    /// The median of the seconds' values, so that one slow second does not change it.
+    func level(_ keys: [LatencyKey], _ range: Range<Int64>, of value: (Slot) -> Int? = \.histogram.mean) -> Int? {
         let own = slots(keys, range)
         // A page of metrics covers the seconds before it, too.
         let next = own.isEmpty ? slots(keys, range.upperBound..<range.upperBound + 5).prefix(1) : []
-        return (own + next.filter { $0.second - $0.span < range.upperBound - 1 }).compactMap(figure).median
+        return (own + next.filter { $0.second - $0.span < range.upperBound - 1 }).compactMap(value).median
     }
 }

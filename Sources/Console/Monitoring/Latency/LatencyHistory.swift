@@ -21,7 +21,7 @@ package struct LatencyHistory: Hashable, Sendable {
         package var until: Moment?
     }
 
-    /// The oldest call of a program that has no answer yet.
+    /// The oldest call of a program that has no response yet.
     package struct Wait: Hashable, Sendable {
         package var program: String
         package var since: Int64
@@ -29,7 +29,7 @@ package struct LatencyHistory: Hashable, Sendable {
         var members: [MemberID]
     }
 
-    private struct Reign: Hashable {
+    private struct LeaderTerm: Hashable {
         var leader: MemberID
         var since: Int64
     }
@@ -41,7 +41,7 @@ package struct LatencyHistory: Hashable, Sendable {
     private static let idleSeconds: Int64 = 60
     /// Of faults, compactions, leaders and ledgers.
     private static let listLimit = 100
-    /// Figures for further members are dropped. A cluster has far fewer.
+    /// Values of further members are dropped. A cluster has far fewer.
     private static let seriesLimit = 2_000
 
     package private(set) var series: [LatencyKey: LatencySeries] = [:]
@@ -55,18 +55,18 @@ package struct LatencyHistory: Hashable, Sendable {
     package private(set) var crowdedAt: Int64?
     /// The best source of calls that was seen. nil: the members time no calls.
     package private(set) var source: CallSource?
-    /// Increases whenever a whole second of figures has arrived.
+    /// Increases whenever a whole second of values has arrived.
     package private(set) var version = 0
     /// The last sequence number of each ledger.
     private var ledgers: [String: Int] = [:]
-    /// From the last report of each ledger that still answers.
+    /// From the last report of each ledger that still responds.
     private var waits: [String: [Wait]] = [:]
-    /// The ledgers that have stopped answering. While there is one, a second without calls is not a known zero.
+    /// The ledgers that have stopped responding. While there is one, a second without calls is not a known zero.
     private var lostLedgers: Set<String> = []
     private var isWorkloadOn = false
     /// The last second for which a ledger has listed a call of the workload.
     private var workloadInLedgerAt: Int64 = 0
-    private var reigns: [Reign] = []
+    private var terms: [LeaderTerm] = []
     private var compactRevision: Revision?
 
     package init() {}
@@ -86,7 +86,8 @@ package struct LatencyHistory: Hashable, Sendable {
             let mark = slow.mark
             for report in reports { take(report) }
             slow.join(callsAfter: mark)
-        case .clients(.lost(let life)): if waits.removeValue(forKey: life) != nil { lostLedgers.insert(life) }
+        case .clients(.lost(let incarnation)):
+            if waits.removeValue(forKey: incarnation) != nil { lostLedgers.insert(incarnation) }
         case .logs(let lines): for line in lines { take(line) }
         default: break
         }
@@ -94,8 +95,8 @@ package struct LatencyHistory: Hashable, Sendable {
 
     private mutating func take(_ cluster: ClusterState, at now: Moment) {
         if cluster.kind == .playground { source = .ledger }
-        if let leader = cluster.leader?.id, leader != reigns.last?.leader {
-            reigns = reigns.suffix(Self.listLimit) + [Reign(leader: leader, since: now.second)]
+        if let leader = cluster.leader?.id, leader != terms.last?.leader {
+            terms = terms.suffix(Self.listLimit) + [LeaderTerm(leader: leader, since: now.second)]
         }
         if let new = cluster.compactRevision, let old = exchange(&compactRevision, with: new), new > old {
             compacted(at: now)
@@ -172,9 +173,9 @@ package struct LatencyHistory: Hashable, Sendable {
             (CallKind.put, sample.putHistogram, sample.put, sample.failedCalls - failedGets),
             (.get, sample.readHistogram, sample.read, failedGets),
         ]
-        for (kind, histogram, figures, failed) in kinds {
+        for (kind, histogram, summary, failed) in kinds {
             let slot = Slot(
-                second: second, histogram: histogram ?? LatencyHistogram(), maximum: figures?.maxMicroseconds,
+                second: second, histogram: histogram ?? LatencyHistogram(), maximum: summary?.maxMicroseconds,
                 failed: failed)
             add(slot, kind, .workload, program: Self.workloadName, node: 0)
         }
@@ -205,7 +206,7 @@ package struct LatencyHistory: Hashable, Sendable {
                 if !program.isConsole {
                     take(times, of: program.identity.title)
                 } else if times.slowest.key.bytes.starts(with: WorkloadSample.keyPrefix.utf8) {
-                    // The workload times its calls itself, but only the ledger can join one with its way.
+                    // The workload times its calls itself, but only the ledger can join one with its trace.
                     addSlowest(of: times, program: Self.workloadName)
                     workloadInLedgerAt = Int64(times.second)
                 }
@@ -300,7 +301,9 @@ package struct LatencyHistory: Hashable, Sendable {
     // MARK: Reading
 
     /// Before the first known leader, that one.
-    package func leader(at second: Int64) -> MemberID? { (reigns.last { $0.since <= second } ?? reigns.first)?.leader }
+    package func leader(at second: Int64) -> MemberID? {
+        (terms.last { $0.since <= second } ?? terms.first)?.leader
+    }
 
     /// The source of the calls that `keys` returns. The workload's own times are better than a part of the calls.
     package func source(of scope: LatencyScope, at second: Int64) -> CallSource? {
@@ -314,7 +317,7 @@ package struct LatencyHistory: Hashable, Sendable {
         let nodes = scope.node.map { [$0] } ?? members
         let callers = scope.node.map { [$0] } ?? members + [0]
         switch scope.subject {
-        case .members(let figure): return keys(figure, nodes: nodes)
+        case .members(let metric): return keys(metric, nodes: nodes)
         case .ownReads: return nodes.map { LatencyKey(.ownRead, node: $0) }
         case .calls(let kind):
             if let program = scope.program { return callers.map { LatencyKey(.program(program, kind), node: $0) } }
@@ -325,23 +328,23 @@ package struct LatencyHistory: Hashable, Sendable {
         }
     }
 
-    /// One for each node: pushed figures where there are any, else scraped ones.
-    package func keys(_ figure: LatencySource, nodes: [MemberID]) -> [LatencyKey] {
+    /// One for each node: pushed metrics where there are any, else scraped ones.
+    package func keys(_ metric: LatencySource, nodes: [MemberID]) -> [LatencyKey] {
         let what: LatencyKey.What =
-            switch figure {
+            switch metric {
             case .walFsync: .stage(.logWrite)
             case .backendCommit: .stage(.backendCommit)
             case .peerRoundTrip: .peers
             }
         return nodes.map { node in
-            let (pushed, scraped) = (LatencyKey(what, node: node), LatencyKey(.scraped(figure), node: node))
+            let (pushed, scraped) = (LatencyKey(what, node: node), LatencyKey(.scraped(metric), node: node))
             guard let last = series[pushed]?.fine.last?.second else { return scraped }
             // The member may run etcd now.
             return series[scraped]?.fine.last?.second ?? 0 > last + Self.idleSeconds ? scraped : pushed
         }
     }
 
-    /// One slot for each second that has figures, oldest first.
+    /// One slot for each second that has values, oldest first.
     package func slots(_ keys: [LatencyKey], _ range: Range<Int64>) -> [Slot] {
         var sums: [Int64: Slot] = [:]
         for slot in keys.flatMap({ series[$0]?.slots(range) ?? [] }) {
@@ -350,7 +353,7 @@ package struct LatencyHistory: Hashable, Sendable {
         return sums.values.sorted { $0.second < $1.second }
     }
 
-    /// nil: there are no figures.
+    /// nil: there are no values.
     package func sum(_ keys: [LatencyKey], _ range: Range<Int64>) -> Slot? {
         var sum: Slot?
         for slot in keys.flatMap({ series[$0]?.slots(range) ?? [] }) where sum?.add(slot) == nil { sum = slot }
@@ -378,7 +381,7 @@ package struct LatencyHistory: Hashable, Sendable {
     }
 
     /// Records a second, over the time in which they were collected. nil: not known.
-    package func rate(_ keys: [LatencyKey], _ range: Range<Int64>, of figure: (Slot) -> Int = \.histogram.total) -> Int?
+    package func rate(_ keys: [LatencyKey], _ range: Range<Int64>, of value: (Slot) -> Int = \.histogram.total) -> Int?
     {
         let slots = slots(keys, range)
         let counted = countedSince(keys)
@@ -392,6 +395,6 @@ package struct LatencyHistory: Hashable, Sendable {
             end = max(end, range.upperBound - Standstill.leastSeconds + 1)
         }
         let seconds = Int(end - start)
-        return (slots.reduce(0) { $0 + figure($1) } + seconds / 2) / seconds
+        return (slots.reduce(0) { $0 + value($1) } + seconds / 2) / seconds
     }
 }

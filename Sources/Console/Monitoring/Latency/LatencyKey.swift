@@ -48,7 +48,7 @@ package enum CallSource: Hashable, Sendable {
     }
 }
 
-/// A figure that each member reports about itself.
+/// A metric that each member reports about itself.
 package enum LatencySource: String, CaseIterable, Hashable, Sendable {
     case walFsync = "WAL fsync"
     case backendCommit = "Backend commit"

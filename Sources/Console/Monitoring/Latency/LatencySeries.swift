@@ -1,7 +1,7 @@
 import Algorithms
 import QuarterdeckModel
 
-/// A figure over time: every second of the last eight minutes, and every five seconds of the last hour. Seconds without
+/// A metric over time: every second of the last eight minutes, and every five seconds of the last hour. Seconds without
 /// data have no slot.
 package struct LatencySeries: Hashable, Sendable {
     package struct Slot: Hashable, Sendable {

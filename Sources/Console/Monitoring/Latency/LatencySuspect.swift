@@ -1,6 +1,6 @@
 import QuarterdeckModel
 
-/// A part of the calls' way, with its figure before and now.
+/// A part of the calls' path, with its value before and now.
 package struct LatencySuspect: Hashable, Sendable {
     package enum Kind: String, CaseIterable, Sendable {
         case network, disk
@@ -13,18 +13,18 @@ package struct LatencySuspect: Hashable, Sendable {
     }
 
     package var kind: Kind
-    /// Whose figure it is: `n1 → n2, n3`. Empty if it cannot be measured.
+    /// The members that it was measured on: `n1 → n2, n3`. Empty if it cannot be measured.
     package var owner = ""
     /// The part in a sentence: `the disk of n1`.
     package var phrase = ""
-    /// The series of its figure.
+    /// The series of its metric.
     package var keys: [LatencyKey] = []
     /// Microseconds, or for the load a number a second.
     package var before: Int?
     package var now: Int?
-    /// Why it has no figure, or why its figure proves nothing.
+    /// Why it has no value, or why its value proves nothing.
     package var gap: String?
-    /// Its share of the time that the calls take longer. Above 0 only if its own figure has grown.
+    /// Its share of the time that the calls take longer. Above 0 only if its own value has grown.
     package var percent = 0
 
     package var hasGrown: Bool { gap == nil && Self.hasGrown(before, now, by: kind == .load ? 2 : 500) }
@@ -35,7 +35,7 @@ package struct LatencySuspect: Hashable, Sendable {
         return now - before >= max(least, before / 2)
     }
 
-    /// Its figure in one slot of its series.
+    /// Its value in one slot of its series.
     package func figure(of slot: LatencySeries.Slot) -> Int? {
         if kind == .load { return slot.histogram.total / Int(slot.span) }
         return kind == .network ? slot.floor : slot.histogram.mean

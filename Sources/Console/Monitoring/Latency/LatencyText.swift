@@ -78,7 +78,7 @@ package struct LatencyText {
         "A call of \(wait.program) has waited \(Format.span(seconds: second - wait.since))."
     }
 
-    /// The slow calls that etcd has traced, where the figures do not cover whole calls. Empty: there are none.
+    /// The slow calls that etcd has traced, where the metrics do not cover whole calls. Empty: there are none.
     package func traces(in seconds: Range<Int64>) -> [String] {
         guard diagnosis.source == .store || diagnosis.source == nil else { return [] }
         let traced = history.slow.all.filter { call in

@@ -7,7 +7,7 @@ import enum QuarterdeckModel.CallKind
 
 /// The slowest call of a program in one second, or one that etcd has traced.
 package struct SlowCall: Hashable, Sendable {
-    /// A part of its way. Times are microseconds.
+    /// A part of its trace. Times are microseconds.
     package struct Step: Hashable, Sendable {
         package var title: String
         /// From the call's start.
@@ -43,7 +43,7 @@ package struct SlowCall: Hashable, Sendable {
     /// The clocks of a node's threads differ by less than this.
     private static let toleranceMicroseconds: Int64 = 200
 
-    /// Whether this can be its way. A write is known by its revision, and a read by its time.
+    /// Whether this can be its trace. A write is known by its revision, and a read by its time.
     func fits(_ way: ObservedWay, of node: MemberID) -> Bool {
         let (length, tolerance) = (Int64(microseconds), Self.toleranceMicroseconds)
         guard failure == nil, way.length <= length + tolerance else { return false }
@@ -54,8 +54,8 @@ package struct SlowCall: Hashable, Sendable {
             && abs(at + length - way.at - way.length) <= tolerance + length / 20
     }
 
-    /// Its way, in the order of time. nil: it was not sampled.
-    /// - Parameter voters: the members whose answers a write may wait for.
+    /// Its trace, in the order of time. nil: it was not sampled.
+    /// - Parameter voters: the members whose responses a write may wait for.
     package func steps(voters: [MemberID], name: (MemberID) -> String) -> [Step]? {
         switch way {
         case nil: return nil
@@ -100,7 +100,7 @@ package struct SlowCall: Hashable, Sendable {
     }
 }
 
-/// A bounded list of slow calls, which joins each with the way that a node has sampled for it.
+/// A bounded list of slow calls, which joins each with the trace that a node has sampled for it.
 package struct SlowCalls: Hashable, Sendable {
     private struct Sample: Hashable {
         var way: ObservedWay
@@ -109,14 +109,14 @@ package struct SlowCalls: Hashable, Sendable {
 
     /// Beyond it, the newest third and the slowest third stay.
     static let limit = 1_500
-    /// A ledger is read up to 4 s after a call, and a busy node samples 60 ways a second.
+    /// A ledger is read up to 4 s after a call, and a busy node samples 60 traces a second.
     private static let sampleLimit = 1_024
 
     /// In the order of their arrival.
     package private(set) var all: [SlowCall] = []
     private var samples: [Sample] = []
     private var lastNumber = 0
-    /// The calls after this number may still get their way.
+    /// The calls after this number may still get their trace.
     private var settled = 0
 
     mutating func add(_ call: SlowCall) {
@@ -135,7 +135,7 @@ package struct SlowCalls: Hashable, Sendable {
         if samples.count > Self.sampleLimit * 5 / 4 { samples.removeFirst(samples.count - Self.sampleLimit) }
     }
 
-    /// Call it after each report. A call gets two chances, since its way may arrive after it.
+    /// Call it after each report. A call gets two chances, since its trace may arrive after it.
     mutating func join(callsAfter fresh: Int) {
         for index in all.indices.reversed().prefix(while: { all[$0].number > settled }) where all[index].way == nil {
             let fitting = samples.filter { all[index].fits($0.way, of: $0.node) }

@@ -7,8 +7,8 @@ package struct Slowdown: Hashable, Sendable {
     private static let leastSlow = 3
     /// So many normal seconds in a row end it.
     private static let endingCount = 2
-    /// The usual level is the median of these normal seconds.
-    private static let usualCounts = 3...30
+    /// The baseline is the median of these normal seconds.
+    private static let baselineCounts = 3...30
 
     /// From its first slow second until after its last one.
     package var seconds: Range<Int64>
@@ -71,13 +71,14 @@ package struct Slowdown: Hashable, Sendable {
         var open: Open?
         for slot in slots {
             guard let mean = slot.histogram.mean else { continue }
-            if normal.count >= usualCounts.lowerBound, let usual = normal.map(\.mean).median, isSlow(mean, usual: usual)
+            if normal.count >= baselineCounts.lowerBound, let usual = normal.map(\.mean).median,
+                isSlow(mean, usual: usual)
             {
                 if open == nil {
                     let end = normal[normal.count - 1].second + 1
                     // The time to compare with has no earlier slowdown in it.
                     let clean = normal.filter { $0.second >= found.last?.seconds.upperBound ?? .min }
-                    let earlier = clean.count < usualCounts.lowerBound ? found.last?.before : nil
+                    let earlier = clean.count < baselineCounts.lowerBound ? found.last?.before : nil
                     let before = earlier ?? (clean.first ?? normal[0]).second..<end
                     open = Open(since: start(of: (slot.second, mean), notBefore: end), before: before)
                 }
@@ -91,7 +92,7 @@ package struct Slowdown: Hashable, Sendable {
                 if ended.slowSeconds >= leastSlow { found.append(slowdown) }
                 open = nil
             }
-            if open == nil { normal = normal.suffix(usualCounts.upperBound - 1) + [(slot.second, mean)] }
+            if open == nil { normal = normal.suffix(baselineCounts.upperBound - 1) + [(slot.second, mean)] }
         }
         return found + (open.map { $0.slowSeconds >= leastSlow ? [$0.slowdown] : [] } ?? [])
     }

@@ -6,20 +6,20 @@ package struct Standstill: Hashable, Sendable {
     /// A sign that calls wait, and that their program has not just stopped.
     package enum Evidence: Hashable, Sendable {
         case openCall(LatencyHistory.Wait)
-        /// The observer's reads get no answer any more.
+        /// The observer's reads get no response any more.
         case ownReads
-        /// The members that got the last calls no longer answer the observer.
+        /// The members that got the last calls no longer respond to the observer.
         case members([String])
     }
 
-    /// The figures of a second arrive up to two seconds after it.
+    /// The values of a second arrive up to two seconds after it.
     static let leastSeconds: Int64 = 3
 
     /// Until the present second.
     package var seconds: Range<Int64>
     package var evidence: Evidence?
 
-    /// nil: calls are answered as often as before, or there never were any.
+    /// nil: calls complete as often as before, or there never were any.
     init?(_ history: LatencyHistory, _ scope: LatencyScope, keys: [LatencyKey], cluster: ClusterState, at second: Int64)
     {
         if case .members = scope.subject { return nil }
@@ -55,10 +55,10 @@ package struct Standstill: Hashable, Sendable {
 }
 
 extension LatencyHistory {
-    /// The last second with figures.
+    /// The last second with values.
     func lastSecond(_ keys: [LatencyKey]) -> Int64? { keys.compactMap { series[$0]?.fine.last?.second }.max() }
 
-    /// The seconds since the last figures, if that is much longer than the usual pause between them.
+    /// The seconds since the last values, if that is much longer than the usual pause between them.
     package func quietSeconds(_ keys: [LatencyKey], at second: Int64) -> Range<Int64>? {
         guard let last = lastSecond(keys), second - last > Standstill.leastSeconds else { return nil }
         let recent = slots(keys, last - 60..<last + 1)
