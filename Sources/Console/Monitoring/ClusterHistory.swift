@@ -45,7 +45,7 @@ package struct ClusterHistory: Sendable {
         case .members(.deployment(_?)): actedAt = now
         default: break
         }
-        latency.hear(event, cluster: cluster, at: now)
+        latency.handle(event, cluster: cluster, at: now)
     }
 
     /// Takes the duration of one of the observer's probes.

@@ -21,7 +21,7 @@ import Testing
             let start = Moment(milliseconds: second * 1_000)
             state = Sample.cluster(kind: engine == .ours ? .playground : .attached, now: start, nodes: members)
             cluster = TimedCluster(engine, state, seed: seed, at: start)
-            history.hear(.cluster(state), cluster: state, at: start)
+            history.handle(.cluster(state), cluster: state, at: start)
         }
 
         mutating func play(seconds: Int) { play(seconds: seconds) { $0 } }
@@ -31,7 +31,7 @@ import Testing
                 let events = cluster.play(second: second)
                 second += 1
                 let now = Moment(milliseconds: second * 1_000)
-                for event in events { history.hear(try change(event), cluster: state, at: now) }
+                for event in events { history.handle(try change(event), cluster: state, at: now) }
             }
             means = Dictionary(grouping: cluster.stopwatch, by: \.kind).mapValues {
                 $0.reduce(0) { $0 + $1.microseconds } / $0.count
@@ -56,8 +56,8 @@ import Testing
             if trouble == .hidden { cluster.hidden = delay }
         }
 
-        mutating func hear(_ event: DataEvent) {
-            history.hear(event, cluster: state, at: Moment(milliseconds: second * 1_000))
+        mutating func handle(_ event: DataEvent) {
+            history.handle(event, cluster: state, at: Moment(milliseconds: second * 1_000))
         }
 
         var diagnosis: LatencyDiagnosis { .foremost(history, cluster: state, at: second) }
@@ -128,7 +128,7 @@ import Testing
         var run = Run(.ours)
         run.play(seconds: 12)
         let event = run.cluster.hang(from: run.second)
-        if hangs { run.hear(event) }
+        if hangs { run.handle(event) }
         run.second += seconds
         let (diagnosis, text) = (run.diagnosis, run.text.measurement(isPast: false)[0])
         #expect(diagnosis.meanNow == nil && diagnosis.meanBefore != nil && diagnosis.suspects.last?.now == 0)
@@ -189,7 +189,7 @@ import Testing
             at: Moment(milliseconds: seconds.lowerBound * 1_000), node: run.cluster.leader, level: .info,
             part: "", text: "")
         line.trace = LoggedTrace(message: "trace[7] put", fields: [("duration", "220ms")])
-        run.hear(.logs([line]))
+        run.handle(.logs([line]))
         #expect(run.text.traces(in: seconds).last == "etcd's log has puts of up to 220 ms.")
     }
 
@@ -228,7 +228,7 @@ import Testing
     @Test func aReportThatComesTwiceCountsOnce() {
         var run = Run(.ours)
         let events = run.cluster.play(second: run.second)
-        for event in events + events { run.history.hear(event, cluster: run.state, at: Moment(milliseconds: 0)) }
+        for event in events + events { run.history.handle(event, cluster: run.state, at: Moment(milliseconds: 0)) }
         let key = LatencyKey(.calls(.put, .ledger), node: run.cluster.leader)
         #expect(run.history.sum([key], 0..<Int64.max)?.histogram.total == 6)
     }
@@ -247,7 +247,7 @@ import Testing
         #expect(steps.map(\.title) == titles)
         #expect(steps[2].length == nil && steps[3].length ?? 0 > 15_000)
         #expect(steps[5].start + (steps[5].length ?? 0) == put.microseconds)
-        #expect(run.history.slow.all.allSatisfy { $0.way != nil })
+        #expect(run.history.slow.all.allSatisfy { $0.trace != nil })
     }
 
     @Test func aTraceOfEtcd37IsRead() throws {

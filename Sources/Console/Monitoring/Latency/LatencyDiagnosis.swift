@@ -24,7 +24,7 @@ package struct LatencyDiagnosis: Hashable, Sendable {
     /// The last one that ended before `now` did.
     package let earlier: Slowdown?
     /// No call has been measured lately. `now` is then a part of that time.
-    package let silence: Standstill?
+    package let stall: CallStall?
     /// The members that got the slower calls. Empty if they are not known.
     package let slowMembers: [String]
     /// In a fixed order.
@@ -45,16 +45,16 @@ package struct LatencyDiagnosis: Hashable, Sendable {
         let all = Slowdown.all(in: history.slots(keys, min(second, now.lowerBound - Self.memorySeconds)..<second))
         slowdown = all.last { $0.seconds.overlaps(now) && (cursor != nil || !$0.isOver) }
         earlier = all.last { $0.isOver && $0.seconds.upperBound <= now.upperBound }
-        silence = cursor == nil ? Standstill(history, scope, keys: keys, cluster: cluster, at: second) : nil
-        if let silence {
-            now = now.clamped(to: silence.seconds)
+        stall = cursor == nil ? CallStall(history, scope, keys: keys, cluster: cluster, at: second) : nil
+        if let stall {
+            now = now.clamped(to: stall.seconds)
         } else if let slowdown {
             now = now.clamped(to: slowdown.seconds)
         } else if cursor == nil, let earlier, now.contains(earlier.seconds.upperBound) {
             now = earlier.seconds.upperBound..<now.upperBound
         }
         self.now = now
-        let end = silence?.seconds.lowerBound ?? now.lowerBound
+        let end = stall?.seconds.lowerBound ?? now.lowerBound
         let recent = end - Self.beforeSeconds..<end
         let isAfter = earlier.map { recent.overlaps($0.seconds) || $0.seconds.upperBound == now.lowerBound } ?? false
         before = baseline ?? slowdown?.before ?? (isAfter ? earlier?.before : nil) ?? recent
@@ -92,13 +92,13 @@ package struct LatencyDiagnosis: Hashable, Sendable {
         let all = history.subjects(program: program, members: cluster.members.map(\.id), at: second).map(diagnose)
         let isAnyAnswered = all.contains { $0.meanNow != nil }
         let hanging = all.filter { one in
-            guard let silence = one.silence, let evidence = silence.evidence else { return false }
+            guard let stall = one.stall, let evidence = stall.evidence else { return false }
             if case .openCall = evidence { return true }
             // Beside calls that are answered, weaker evidence counts only for a while.
-            return !isAnyAnswered || one.scope.subject != .ownReads && silence.seconds.count < beforeSeconds
+            return !isAnyAnswered || one.scope.subject != .ownReads && stall.seconds.count < beforeSeconds
         }
-        let latest = hanging.compactMap { $0.silence?.seconds.lowerBound }.max() ?? 0
-        let first = hanging.first { latest - ($0.silence?.seconds.lowerBound ?? 0) <= Standstill.leastSeconds }
+        let latest = hanging.compactMap { $0.stall?.seconds.lowerBound }.max() ?? 0
+        let first = hanging.first { latest - ($0.stall?.seconds.lowerBound ?? 0) <= CallStall.leastSeconds }
         if let first { return first }
         let slower = all.filter(\.isSlower)
         // A part of the calls shows less than whole calls, and least without a cause.
@@ -114,7 +114,7 @@ package struct LatencyDiagnosis: Hashable, Sendable {
         }
         let isStorePart = { (one: LatencyDiagnosis) in one.source == .store && one.scope.subject != .ownReads }
         let wholeFirst = all.filter { !isStorePart($0) } + all.filter(isStorePart)
-        let current = wholeFirst.first { $0.meanNow != nil || $0.silence?.seconds.count ?? .max < Int(nowSeconds) }
+        let current = wholeFirst.first { $0.meanNow != nil || $0.stall?.seconds.count ?? .max < Int(nowSeconds) }
         if let first = current ?? all.first { return first }
         return diagnose(cluster.kind == .attached && history.source != .ledger ? .members(.walFsync) : .calls(.put))
     }

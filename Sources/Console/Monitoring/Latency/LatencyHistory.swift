@@ -74,7 +74,7 @@ package struct LatencyHistory: Hashable, Sendable {
     // MARK: Taking events
 
     /// - Parameter cluster: the state with this event.
-    package mutating func hear(_ event: DataEvent, cluster: ClusterState, at now: Moment) {
+    package mutating func handle(_ event: DataEvent, cluster: ClusterState, at now: Moment) {
         switch event {
         case .cluster: take(cluster, at: now)
         case .samples(let samples): for sample in samples { take(sample) }
@@ -246,7 +246,7 @@ package struct LatencyHistory: Hashable, Sendable {
             SlowCall(
                 at: max(0, line.at.bounded.microseconds - Int64(trace.microseconds)), microseconds: trace.microseconds,
                 kind: trace.kind, operation: trace.kind == .other ? "compact" : trace.kind.rawValue,
-                key: Key(trace.key), member: line.node, way: .traced(trace.steps)))
+                key: Key(trace.key), member: line.node, trace: .traced(trace.steps)))
     }
 
     private mutating func take(_ active: [ActiveFault], at now: Moment) {
@@ -365,7 +365,7 @@ package struct LatencyHistory: Hashable, Sendable {
         let own = waits.values.joined().filter { wait in
             wait.program == scope.program ?? wait.program && scope.node.map(wait.members.contains) != false
         }
-        return own.filter { second - $0.since >= Standstill.leastSeconds }
+        return own.filter { second - $0.since >= CallStall.leastSeconds }
             .min { ($0.since, $0.program) < ($1.since, $1.program) }
     }
 
@@ -392,7 +392,7 @@ package struct LatencyHistory: Hashable, Sendable {
         if let counted {
             start = min(start, max(counted, range.lowerBound))
             // The last seconds may not have been reported yet.
-            end = max(end, range.upperBound - Standstill.leastSeconds + 1)
+            end = max(end, range.upperBound - CallStall.leastSeconds + 1)
         }
         let seconds = Int(end - start)
         return (slots.reduce(0) { $0 + value($1) } + seconds / 2) / seconds

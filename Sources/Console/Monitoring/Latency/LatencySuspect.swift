@@ -36,7 +36,7 @@ package struct LatencySuspect: Hashable, Sendable {
     }
 
     /// Its value in one slot of its series.
-    package func figure(of slot: LatencySeries.Slot) -> Int? {
+    package func value(of slot: LatencySeries.Slot) -> Int? {
         if kind == .load { return slot.histogram.total / Int(slot.span) }
         return kind == .network ? slot.floor : slot.histogram.mean
     }

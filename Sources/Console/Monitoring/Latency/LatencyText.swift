@@ -31,7 +31,7 @@ package struct LatencyText {
     /// The first sentence. Empty: there were no calls.
     /// - Parameter isPast: the diagnosis is about a cursor.
     package func measurement(isPast: Bool) -> [String] {
-        if let silence = diagnosis.silence { return texts(of: silence) }
+        if let stall = diagnosis.stall { return texts(of: stall) }
         guard let now = diagnosis.meanNow else { return [] }
         guard diagnosis.isSlower, let before = diagnosis.meanBefore else { return level(now, isPast: isPast) }
         let factor = "\(Format.count((now + before / 2) / max(1, before))) times slower"
@@ -53,14 +53,14 @@ package struct LatencyText {
         return ["\(claim): mean \(change).\(whole)", "\(claim): mean \(change).", "\(claim): \(change).", brief]
     }
 
-    private func texts(of silence: Standstill) -> [String] {
-        let (length, since) = (Format.span(seconds: Int64(silence.seconds.count)), clock(silence.seconds.lowerBound))
+    private func texts(of stall: CallStall) -> [String] {
+        let (length, since) = (Format.span(seconds: Int64(stall.seconds.count)), clock(stall.seconds.lowerBound))
         let none = diagnosis.scope.subject == .ownReads ? "None of \(subject)" : "No \(subject)"
         let unanswered = "\(none) have been answered for \(length)"
-        switch silence.evidence {
+        switch stall.evidence {
         case nil: return ["\(none) were measured since \(since).", "\(title): none since \(since)"]
         case .openCall(let wait):
-            let call = Self.text(of: wait, at: silence.seconds.upperBound)
+            let call = Self.text(of: wait, at: stall.seconds.upperBound)
             return ["\(unanswered). \(call)", "\(unanswered), and calls wait.", "Calls wait: no answer for \(length)"]
         case .ownReads where diagnosis.scope.subject == .ownReads: return ["\(unanswered).", "No answer for \(length)"]
         case .ownReads:

@@ -16,7 +16,7 @@ package struct SlowCall: Hashable, Sendable {
         package var length: Int?
     }
 
-    enum Way: Hashable, Sendable {
+    enum Trace: Hashable, Sendable {
         case sampled(ObservedWay, by: MemberID)
         case traced([LoggedTrace.Step])
     }
@@ -35,31 +35,31 @@ package struct SlowCall: Hashable, Sendable {
     package var member: MemberID = 0
     package var failure: String?
     var revision = Revision.zero
-    var way: Way?
+    var trace: Trace?
 
-    package var isTraced: Bool { if case .traced = way { true } else { false } }
+    package var isTraced: Bool { if case .traced = trace { true } else { false } }
     package var endSecond: Int64 { (at + Int64(microseconds)) / 1_000_000 }
 
     /// The clocks of a node's threads differ by less than this.
     private static let toleranceMicroseconds: Int64 = 200
 
     /// Whether this can be its trace. A write is known by its revision, and a read by its time.
-    func fits(_ way: ObservedWay, of node: MemberID) -> Bool {
+    func fits(_ trace: ObservedWay, of node: MemberID) -> Bool {
         let (length, tolerance) = (Int64(microseconds), Self.toleranceMicroseconds)
-        guard failure == nil, way.length <= length + tolerance else { return false }
-        guard way.isRead else {
-            return revision > 0 && way.firstRevision <= revision.rawValue && revision.rawValue <= way.lastRevision
+        guard failure == nil, trace.length <= length + tolerance else { return false }
+        guard trace.isRead else {
+            return revision > 0 && trace.firstRevision <= revision.rawValue && revision.rawValue <= trace.lastRevision
         }
-        return kind == .get && node == member && way.at >= at - tolerance
-            && abs(at + length - way.at - way.length) <= tolerance + length / 20
+        return kind == .get && node == member && trace.at >= at - tolerance
+            && abs(at + length - trace.at - trace.length) <= tolerance + length / 20
     }
 
     /// Its trace, in the order of time. nil: it was not sampled.
     /// - Parameter voters: the members whose responses a write may wait for.
     package func steps(voters: [MemberID], name: (MemberID) -> String) -> [Step]? {
-        switch way {
+        switch trace {
         case nil: return nil
-        case .sampled(let way, let node): return steps(of: way, by: node, voters: voters, name: name)
+        case .sampled(let trace, let node): return steps(of: trace, by: node, voters: voters, name: name)
         case .traced(let traced):
             var start = 0
             let steps = traced.map { step in
@@ -70,31 +70,33 @@ package struct SlowCall: Hashable, Sendable {
         }
     }
 
-    private func steps(of way: ObservedWay, by node: MemberID, voters: [MemberID], name: (MemberID) -> String) -> [Step]
+    private func steps(of trace: ObservedWay, by node: MemberID, voters: [MemberID], name: (MemberID) -> String)
+        -> [Step]
     {
-        let outside = max(0, microseconds - Int(way.length))
+        let outside = max(0, microseconds - Int(trace.length))
         // Two machines' clocks may differ. That can only move time between the first step and the last.
-        let lead = Int(way.at - at).clamped(to: 0...outside)
-        let proposed = lead + Int(way.queue)
-        let agreed = proposed + Int(way.consensus)
+        let lead = Int(trace.at - at).clamped(to: 0...outside)
+        let proposed = lead + Int(trace.queue)
+        let agreed = proposed + Int(trace.consensus)
         let (own, isForwarded) = (name(node), node != member)
         var steps = isForwarded ? [Step(title: "\(name(member)) → \(own)", start: 0, length: lead)] : []
         let queued = isForwarded ? lead : 0
         steps.append(Step(title: "queue on \(own)", start: queued, length: proposed - queued))
-        if way.isRead {
-            steps.append(Step(title: "leader confirmed", start: proposed, length: Int(way.consensus)))
+        if trace.isRead {
+            steps.append(Step(title: "leader confirmed", start: proposed, length: Int(trace.consensus)))
         } else {
-            let written = way.logWrite > 0 ? Int(way.logWrite) : nil
+            let written = trace.logWrite > 0 ? Int(trace.logWrite) : nil
             steps.append(Step(title: "log write on \(own)", start: proposed, length: written))
             steps += voters.filter { $0 != node }.map { voter in
-                let answer = way.answers.first { $0.member == voter }
+                let answer = trace.answers.first { $0.member == voter }
                 return Step(title: "answer of \(name(voter))", start: proposed, length: answer.map { Int($0.after) })
             }
         }
         // The leader applies an entry only when its own log has it.
-        let end = agreed + Int(way.work)
-        let begun = (proposed + Int(way.logWrite)).clamped(to: agreed...end)
-        steps.append(Step(title: way.isRead ? "read on \(own)" : "apply on \(own)", start: begun, length: end - begun))
+        let end = agreed + Int(trace.work)
+        let begun = (proposed + Int(trace.logWrite)).clamped(to: agreed...end)
+        steps.append(
+            Step(title: trace.isRead ? "read on \(own)" : "apply on \(own)", start: begun, length: end - begun))
         let reply = isForwarded ? "\(own) → \(name(member)), reply" : "reply"
         return steps + [Step(title: reply, start: end, length: outside - lead)]
     }
@@ -103,7 +105,7 @@ package struct SlowCall: Hashable, Sendable {
 /// A bounded list of slow calls, which joins each with the trace that a node has sampled for it.
 package struct SlowCalls: Hashable, Sendable {
     private struct Sample: Hashable {
-        var way: ObservedWay
+        var trace: ObservedWay
         var node: MemberID
     }
 
@@ -130,16 +132,16 @@ package struct SlowCalls: Hashable, Sendable {
         all = worst.sorted { $0.number < $1.number } + newest
     }
 
-    mutating func add(_ ways: [ObservedWay], of node: MemberID) {
-        samples += ways.map { Sample(way: $0, node: node) }
+    mutating func add(_ traces: [ObservedWay], of node: MemberID) {
+        samples += traces.map { Sample(trace: $0, node: node) }
         if samples.count > Self.sampleLimit * 5 / 4 { samples.removeFirst(samples.count - Self.sampleLimit) }
     }
 
     /// Call it after each report. A call gets two chances, since its trace may arrive after it.
     mutating func join(callsAfter fresh: Int) {
-        for index in all.indices.reversed().prefix(while: { all[$0].number > settled }) where all[index].way == nil {
-            let fitting = samples.filter { all[index].fits($0.way, of: $0.node) }
-            all[index].way = fitting.max { $0.way.length < $1.way.length }.map { .sampled($0.way, by: $0.node) }
+        for index in all.indices.reversed().prefix(while: { all[$0].number > settled }) where all[index].trace == nil {
+            let fitting = samples.filter { all[index].fits($0.trace, of: $0.node) }
+            all[index].trace = fitting.max { $0.trace.length < $1.trace.length }.map { .sampled($0.trace, by: $0.node) }
         }
         settled = fresh
     }

@@ -4,7 +4,7 @@ import QuarterdeckScreenKit
 
 extension Model {
     mutating func receive(_ event: DataEvent) {
-        defer { world.latency.hear(event, cluster: cluster, at: now) }
+        defer { world.latency.handle(event, cluster: cluster, at: now) }
         switch event {
         case .cluster(let state):
             let hadLeader = hasLeader

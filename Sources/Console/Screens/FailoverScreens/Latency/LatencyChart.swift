@@ -196,7 +196,7 @@ extension LatencyScreen {
         if isCause { figures[1].style = .ink(.warn, .bold) }
         drawFigures(&canvas, row, owner: suspect.owner, figures)
         guard let axis else { return }
-        var values = axis.columns(latency.slots(suspect.keys, axis.seconds)).map { $0.flatMap(suspect.figure) }
+        var values = axis.columns(latency.slots(suspect.keys, axis.seconds)).map { $0.flatMap(suspect.value) }
         if suspect.keys.isEmpty {
             values = (0..<axis.count).map { latency.counts[axis.start(of: $0).second]?.proposals }
         }

@@ -63,9 +63,9 @@ struct LatencyScreen: Screen {
         guard trouble.tone != .bad || state.cursor != nil, let diagnosis = state.diagnosis else { return trouble }
         let text = LatencyText(diagnosis, latency, zone: timeZoneOffsetSeconds)
         let texts = text.measurement(isPast: state.cursor != nil)
-        guard !texts.isEmpty else { return trouble.tone == .warning ? trouble : silence }
-        if let silence = diagnosis.silence {
-            let line = Sentence.Line(tone: silence.evidence == nil ? .neutral : .warning, texts: texts)
+        guard !texts.isEmpty else { return trouble.tone == .warning ? trouble : stall }
+        if let stall = diagnosis.stall {
+            let line = Sentence.Line(tone: stall.evidence == nil ? .neutral : .warning, texts: texts)
             let next = trouble.tone == .warning ? trouble.line : clientFault ?? slowDisk ?? lastSlowdown
             return Sentence(line: line, next: next)
         }
@@ -115,7 +115,7 @@ struct LatencyScreen: Screen {
             texts: ["The nodes' times do not include a fault that is on: \(fault).", "Not in these times: \(fault)."])
     }
 
-    private var silence: Sentence {
+    private var stall: Sentence {
         guard cluster.connection == .connected else { return clusterSentence }
         let time = state.cursor.map { "at \(Format.clock($0, zone: timeZoneOffsetSeconds))" }
         let text = "Nothing was timed \(time ?? "in the last \(LatencyDiagnosis.nowSeconds) s")."

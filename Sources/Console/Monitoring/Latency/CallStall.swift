@@ -2,7 +2,7 @@ import QuarterdeckModel
 
 /// The last seconds, in which no call of a scope was measured. A call counts when it ends, so one that hangs is in no
 /// histogram.
-package struct Standstill: Hashable, Sendable {
+package struct CallStall: Hashable, Sendable {
     /// A sign that calls wait, and that their program has not just stopped.
     package enum Evidence: Hashable, Sendable {
         case openCall(LatencyHistory.Wait)
@@ -60,10 +60,10 @@ extension LatencyHistory {
 
     /// The seconds since the last values, if that is much longer than the usual pause between them.
     package func quietSeconds(_ keys: [LatencyKey], at second: Int64) -> Range<Int64>? {
-        guard let last = lastSecond(keys), second - last > Standstill.leastSeconds else { return nil }
+        guard let last = lastSecond(keys), second - last > CallStall.leastSeconds else { return nil }
         let recent = slots(keys, last - 60..<last + 1)
         let pause = zip(recent, recent.dropFirst()).map { Int($1.second - $0.second) - 1 }.median
-        let usual = pause.map { Standstill.leastSeconds + 2 * Int64($0) } ?? .max
+        let usual = pause.map { CallStall.leastSeconds + 2 * Int64($0) } ?? .max
         return second - last > min(usual, LatencyDiagnosis.nowSeconds) ? last + 1..<second : nil
     }
 }
