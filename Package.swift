@@ -270,7 +270,7 @@ let console = [
         [
             "Auth", "Backup", "Base", "CProcesses", "Client", "Connections", "HTTP", "Incidents", "Kubernetes",
             "Ledger", "Model", "Monitoring", "Platform", "Playground", "Processes", "Replica", "Server", "Simulation",
-            "Store", "System", "Transfer", "Shop", "Values", "YAML", "Algorithms", "HeapModule",
+            "Store", "System", "Transfer", "Shop", "Values", "YAML", "Algorithms", "DequeModule", "HeapModule",
         ]),
     module(
         "Console/Terminal",

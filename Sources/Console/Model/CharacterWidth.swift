@@ -34,13 +34,22 @@ public enum CharacterWidth {
     /// The number of code points, if each is a character of one cell by itself. Such a text needs no search for grapheme clusters, which is slow.
     package static func plainCount(_ text: String) -> Int? {
         var text = text
-        if text.withUTF8({ $0.reduce(0, |) < 0x80 }) { return text.utf8.count }
+        if text.withUTF8(isASCII) { return text.utf8.count }
         var count = 0
         for scalar in text.unicodeScalars {
             guard (0x20..<0x300).contains(scalar.value) && scalar.value != 0xad || isPlainSign(scalar.value) else { return nil }
             count += 1
         }
         return count
+    }
+
+    /// A frame calls this for each text. Without optimization, `reduce` is far slower than a loop.
+    private static func isASCII(_ bytes: UnsafeBufferPointer<UInt8>) -> Bool {
+        guard let start = bytes.baseAddress else { return true }
+        let count = bytes.count
+        var index = 0
+        while index < count, start[index] < 0x80 { index += 1 }
+        return index == count
     }
 
     /// Punctuation, arrows, lines, blocks and Braille: most of the signs that the console draws.

@@ -1,14 +1,22 @@
+import DequeModule
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckPlayground
 import Synchronization
 
-/// Delivers everything but keys to the console's thread. Any thread posts, and the console's thread takes all posts at
-/// once. One byte in a pipe wakes it, however many posts there are.
+/// Delivers everything but keys to the console's thread. Any thread posts, and the console's thread takes the posts in
+/// order. One byte in a pipe wakes it, however many posts there are.
 package final class Mailbox: Sendable {
+    private struct Post {
+        var event: DataEvent
+        /// Monotonic nanoseconds.
+        var postedAt: Int64
+        var weightBytes = 0
+    }
+
     private struct State {
-        var events: [DataEvent] = []
+        var posts: Deque<Post> = []
         /// The index of a waiting `.cluster`: only the newest state has to be drawn.
         var clusterIndex: Int?
         var isWoken = false
@@ -69,21 +77,21 @@ package final class Mailbox: Sendable {
 
     package func post(_ event: DataEvent) {
         for tap in taps.withLock({ $0 }) { tap.listener(event) }
+        var post = Post(event: event, postedAt: Clock.monotonicNanoseconds())
+        if case .watch(_, .events(let events)) = event { post.weightBytes = events.reduce(0) { $0 + $1.weightBytes } }
         let mustWake = state.withLock { state in
             if case .cluster(let new) = event {
                 // The first state of a history must follow the events of the one before.
-                if let index = state.clusterIndex, case .cluster(let old) = state.events[index],
+                if let index = state.clusterIndex, case .cluster(let old) = state.posts[index].event,
                     old.historyNumber == new.historyNumber
                 {
-                    state.events[index] = event
+                    state.posts[index].event = event
                     return false
                 }
-                state.clusterIndex = state.events.count
+                state.clusterIndex = state.posts.count
             }
-            if case .watch(_, .events(let events)) = event {
-                state.weightBytes = events.reduce(state.weightBytes) { $0 + $1.weightBytes }
-            }
-            state.events.append(event)
+            state.weightBytes += post.weightBytes
+            state.posts.append(post)
             defer { state.isWoken = true }
             return !state.isWoken
         }
@@ -93,20 +101,39 @@ package final class Mailbox: Sendable {
     /// The `HistoryGuard.number` that the console's thread knows of.
     var shownHistory: Int { takenHistories.load(ordering: .relaxed) }
 
-    /// All posts since the last call, in order.
+    /// All waiting posts, in order.
     package func take() -> [DataEvent] {
-        var buffer = (UInt64(0), UInt64(0))
-        _ = withUnsafeMutableBytes(of: &buffer) { read(descriptor, $0.baseAddress, $0.count) }
-        return state.withLock { state in
-            defer { state = State() }
-            for case .newHistory in state.events { takenHistories.add(1, ordering: .relaxed) }
-            return state.events
+        emptyPipe()
+        let events = state.withLock { exchange(&$0, with: State()).posts }.map(\.event)
+        for case .newHistory in events { takenHistories.add(1, ordering: .relaxed) }
+        return events
+    }
+
+    /// The oldest post. The others stay here, so that `room` counts them. The descriptor is readable until this
+    /// function has returned nil.
+    package func next() -> DataEvent? {
+        state.withLock { state in
+            guard let post = state.posts.popFirst() else {
+                emptyPipe()
+                state.isWoken = false
+                return nil
+            }
+            if let index = state.clusterIndex { state.clusterIndex = index > 0 ? index - 1 : nil }
+            state.weightBytes -= post.weightBytes
+            if case .newHistory = post.event { takenHistories.add(1, ordering: .relaxed) }
+            return post.event
         }
+    }
+
+    /// The age of the oldest waiting post. 0 if there is none.
+    package var backlogMilliseconds: Int64 {
+        guard let oldest = state.withLock({ $0.posts.isEmpty ? nil : $0.posts[0].postedAt }) else { return 0 }
+        return max(0, Clock.monotonicNanoseconds() - oldest) / 1_000_000
     }
 
     /// Returns when the console's thread has caught up. A faster stream waits here, and so does its server.
     package func room() async {
-        while state.withLock({ $0.events.count > Self.backlogLimit || $0.weightBytes > Self.backlogLimitBytes }) {
+        while state.withLock({ $0.posts.count > Self.backlogLimit || $0.weightBytes > Self.backlogLimitBytes }) {
             if Task.isCancelled { return }
             try? await Clock.sleep(for: .milliseconds(10))
         }
@@ -115,6 +142,11 @@ package final class Mailbox: Sendable {
     /// The number of waiting posts from which on streams have to wait: two seconds' worth of frames.
     private static let backlogLimit = 64
     private static let backlogLimitBytes = 4 << 20
+
+    private func emptyPipe() {
+        var buffer = (UInt64(0), UInt64(0))
+        _ = withUnsafeMutableBytes(of: &buffer) { read(descriptor, $0.baseAddress, $0.count) }
+    }
 
     private func wake() {
         var byte: UInt8 = 1

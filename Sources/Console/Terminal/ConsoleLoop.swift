@@ -10,16 +10,12 @@ import QuarterdeckUI
 
 /// The console's thread: keyboard, mailbox and signals in, frames out. Nothing in it waits for the cluster.
 package final class ConsoleLoop {
-    /// Pace of frames, in nanoseconds. Input is drawn at once; data wait for the next frame of their clock (a clock, not a debounce,
-    /// so that a steady stream cannot starve the screen).
-    private enum Pace {
-        static let data: Int64 = 50_000_000
-        /// For figures that the members report regularly. Each reports at its own moment, and a frame for each would be most of an idle console's work.
-        static let figures: Int64 = 200_000_000
-        static let unfocused: Int64 = 500_000_000
-        /// The upper bound of 30 frames a second, also for a key held down.
-        static let input: Int64 = 33_000_000
-    }
+    /// A mailbox gets this much time between two reads of the keyboard, or the time for one post.
+    private static let sliceNanoseconds: Int64 = 10_000_000
+    /// The posts of the time in `$EDITOR` get longer, so that the first frame after it is usually up to date.
+    private static let editorSliceNanoseconds: Int64 = 500_000_000
+    /// Older posts show that the thread does not keep up. Younger ones have only waited for a frame to end.
+    private static let backlogLimitMilliseconds: Int64 = 500
 
     /// Monotonic nanoseconds. nil: nothing is animated.
     private var nextAnimation: Int64?
@@ -36,13 +32,10 @@ package final class ConsoleLoop {
     private let themes: ThemeLibrary
     private var model: Model
     private var renderer: Renderer
-    private var lastFrame: Int64 = 0
-    private var lastInputFrame: Int64 = 0
-    private var needsFrame = false
-    /// Nothing but regular figures has arrived since the last frame.
-    private var hasOnlyFigures = true
-    private var answersInput = false
-    private var isFocused = true
+    private var pacer = FramePacer()
+    /// The model's `nextDeadline`, and whether it is animated, when it was last settled.
+    private var deadline: Moment?
+    private var isAnimated = false
     private var end: ConsoleEnd?
     /// The person has asked to keep the temporary data of the playground.
     package var keepsData: Bool { model.keepsData }
@@ -84,16 +77,20 @@ package final class ConsoleLoop {
         }
         // The window was closed. (A terminal without its other end counts as readable too, but gives nothing.)
         if !hasRead, ready >> QD_HUNG_UP_SHIFT & 1 != 0 { end = end ?? .signal(.hangUp) }
-        if ready & 2 != 0 {
-            for event in take(from: mailbox) { apply(.data(event)) }
-        }
+        // A key is answered before the data.
+        if hasRead { drawIfDue() }
+        if ready & 2 != 0 { receiveData() }
         if ready & 16 != 0 { updatePresent() }
         if end == nil, let next = (present?.runner ?? runner).takeSuccessor() { go(to: next) }
         if ready & 8 != 0, let clusters {
-            for event in clusters.mailbox.take() { apply(.data(event)) }
+            forOneSlice {
+                guard let event = clusters.mailbox.next() else { return false }
+                apply(.data(event))
+                return true
+            }
             if end == nil, let opened = clusters.takeOpened() { go(to: opened) }
         }
-        if let deadline = model.nextDeadline, deadline <= runner.now() { apply(.tick) }
+        if let deadline, deadline <= modelTime() { apply(.tick) }
         animateIfDue()
         drawIfDue()
     }
@@ -102,66 +99,112 @@ package final class ConsoleLoop {
         let now = Clock.monotonicNanoseconds()
         if let due = nextAnimation, now < due { return }
         if nextAnimation != nil { apply(.animate) }
-        nextAnimation = model.isAnimated ? now + Model.animationMilliseconds * 1_000_000 : nil
-    }
-
-    private func take(from mailbox: Mailbox) -> [DataEvent] {
-        let events = mailbox.take()
-        for case .alerts(let news) in events where news.rings { terminal.write("\u{7}") }
-        return events
+        nextAnimation = isAnimated ? now + Model.animationMilliseconds * 1_000_000 : nil
     }
 
     private func timeoutNanoseconds() -> Int64 {
         var timeout = Int64.max
-        if let deadline = model.nextDeadline { timeout = runner.nanoseconds(until: deadline) }
+        if let deadline { timeout = runner.nanoseconds(until: deadline) }
         if let nextAnimation { timeout = min(timeout, max(0, nextAnimation - Clock.monotonicNanoseconds())) }
-        if needsFrame { timeout = min(timeout, max(0, frameDue() - Clock.monotonicNanoseconds())) }
+        if let due = pacer.due { timeout = min(timeout, max(0, due - Clock.monotonicNanoseconds())) }
         return timeout == .max ? -1 : timeout
     }
 
-    private func frameDue() -> Int64 {
-        // The first key after a rest is drawn at once; only a stream of them is paced.
-        if answersInput { return lastInputFrame + Pace.input }
-        return lastFrame + (!isFocused ? Pace.unfocused : hasOnlyFigures ? Pace.figures : Pace.data)
-    }
+    // MARK: Frames
 
     private func drawIfDue() {
-        guard needsFrame, end == nil, frameDue() <= Clock.monotonicNanoseconds() else { return }
+        guard let due = pacer.due, end == nil, due <= Clock.monotonicNanoseconds() else { return }
         draw()
     }
 
     private func draw() {
         let start = Clock.monotonicNanoseconds()
+        let used = Self.threadNanoseconds()
+        let lag = isLive ? min(mailbox.backlogMilliseconds, runner.now() - model.now) : 0
+        if !model.isSettled || model.world.lag.isBehind || lag >= ConsoleLag.limitMilliseconds {
+            apply(.lag(milliseconds: lag))
+        }
         renderer.show(view(model), theme: model.theme, on: terminal)
-        lastFrame = start
-        if answersInput { lastInputFrame = start }
-        needsFrame = false
-        hasOnlyFigures = true
-        answersInput = false
+        pacer.drew(from: start, to: Clock.monotonicNanoseconds(), cost: Self.threadNanoseconds() - used)
+    }
+
+    /// The processor time of this thread.
+    private static func threadNanoseconds() -> Int64 {
+        var time = timespec()
+        clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
+        return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
+    }
+
+    // MARK: The model's clock
+
+    /// A recording has its own clock, and a snapshot does not age.
+    private var isLive: Bool { model.replay == nil && model.cluster.file == nil }
+
+    /// The model's clock does not pass the oldest waiting post. Otherwise a program whose reports are in the mailbox
+    /// would seem silent.
+    private func modelTime() -> Moment {
+        let now = runner.now()
+        return min(now, max(model.now, now.advanced(byMilliseconds: -mailbox.backlogMilliseconds)))
+    }
+
+    /// The model ticks each second. After a longer gap the whole process was stopped or starved, and has heard nothing.
+    private func notePause(until time: Moment) {
+        let gap = time - model.now - 1_000
+        guard gap >= ConsoleLag.limitMilliseconds, isLive else { return }
+        carryOut(update(&model, .lag(milliseconds: gap), at: time))
     }
 
     // MARK: What arrives
 
-    private func apply(_ action: Action) {
-        let commands = update(&model, action, at: runner.now())
-        needsFrame = true
-        switch action {
-        // A change of a role or of a member's health comes with an event, too.
-        case .data(.cluster), .data(.samples), .data(.metrics), .data(.timings), .data(.frames): break
-        default: hasOnlyFigures = false
+    /// Repeats the step until it returns false, or the keyboard has to be read again.
+    private func forOneSlice(of nanoseconds: Int64 = sliceNanoseconds, _ step: () -> Bool) {
+        let limit = Clock.monotonicNanoseconds() + nanoseconds
+        while end == nil, step(), Clock.monotonicNanoseconds() < limit {}
+    }
+
+    private func next(from mailbox: Mailbox) -> DataEvent? {
+        let event = mailbox.next()
+        if case .alerts(let news)? = event, news.rings { terminal.write("\u{7}") }
+        return event
+    }
+
+    private func receiveData(for nanoseconds: Int64 = sliceNanoseconds) {
+        forOneSlice(of: nanoseconds) {
+            let time = modelTime()
+            guard let event = next(from: mailbox) else { return false }
+            notePause(until: time)
+            switch event {
+            // A change of a role or of a member's health comes with an event, too.
+            case .cluster, .samples, .metrics, .timings, .frames: pacer.request(.figures)
+            default: pacer.request(.data)
+            }
+            finishUpdate(ingest(&model, event, at: time))
+            return true
         }
+        pacer.hasBacklog = mailbox.backlogMilliseconds > Self.backlogLimitMilliseconds
+    }
+
+    private func apply(_ action: Action) {
+        let time = modelTime()
+        notePause(until: time)
+        pacer.request(.data)
+        finishUpdate(update(&model, action, at: time))
+    }
+
+    private func finishUpdate(_ commands: [Command]) {
+        if model.isSettled { (deadline, isAnimated) = (model.nextDeadline, model.isAnimated) }
         carryOut(commands)
     }
 
     private func handle(_ event: TerminalEvent) {
-        answersInput = true
+        pacer.request(.input)
         switch event {
         case .key(let key): apply(.key(key))
         case .mouse(let event): apply(.mouse(event))
         case .paste(let text): apply(.paste(text))
         case .refusedPaste(let reason): apply(.refusedPaste(reason))
         case .focused(let has):
-            isFocused = has
+            pacer.isFocused = has
             apply(.focused(has))
         case .privateMode: break
         }
@@ -177,7 +220,7 @@ package final class ConsoleLoop {
                 terminal.reenter()
                 renderer.invalidate()
                 resizeIfNeeded()
-                needsFrame = true
+                pacer.request(.data)
             case .interrupt, .terminate, .hangUp, .quit: end = end ?? .signal(signal)
             }
         }
@@ -188,7 +231,7 @@ package final class ConsoleLoop {
         guard let size = terminal.takeNewSize() else { return }
         renderer.invalidate()
         apply(.resized(size))
-        answersInput = true
+        pacer.request(.input)
     }
 
     /// Leaves a cluster for another one. Its first frame is there before the new one is asked anything, and the old one ends meanwhile.
@@ -205,7 +248,7 @@ package final class ConsoleLoop {
     private func start() {
         runner.perform(.lesson(.attend))
         runner.start()
-        carryOut(model.start())
+        finishUpdate(model.start())
     }
 
     // MARK: The past
@@ -226,15 +269,22 @@ package final class ConsoleLoop {
         present = (runner, mailbox, model)
         (runner, mailbox, model) = (replay, box, model.inPast(of: replay.cluster, at: replay.now()))
         replay.start()
+        (deadline, isAnimated) = (nil, false)
     }
 
     private func updatePresent() {
         guard var session = present.take() else { return }
         var page: DataEvent?
-        for event in take(from: session.mailbox) {
+        var commands: [Command] = []
+        forOneSlice {
+            guard let event = next(from: session.mailbox) else { return false }
             if case .lesson = event { page = event }
-            for case .cluster(let command) in update(&session.model, .data(event), at: session.runner.now()) { session.runner.perform(command) }
+            commands += ingest(&session.model, event, at: session.runner.now())
+            return true
         }
+        // No frame settles this model, and a repair in it must continue.
+        commands += update(&session.model, .tick, at: session.runner.now())
+        for case .cluster(let command) in commands { session.runner.perform(command) }
         present = session
         // A lesson continues beside its recording.
         if let page { apply(.data(page)) }
@@ -268,7 +318,7 @@ package final class ConsoleLoop {
         case .ringBell: terminal.write("\u{7}")
         case .redraw:
             renderer.invalidate()
-            needsFrame = true
+            pacer.request(.data)
         case .openPast(let moment): openPast(moment)
         case .openRecording(let path, let moment): openRecording(path, at: moment)
         case .leavePast: leavePast()
@@ -288,8 +338,7 @@ package final class ConsoleLoop {
         if let signal = terminal.stopJob(signals, note: hasNodes ? "The nodes of this playground stand still until fg." : nil) { return end = end ?? .signal(signal) }
         renderer.invalidate()
         resizeIfNeeded()
-        needsFrame = true
-        answersInput = true
+        pacer.request(.input)
     }
 
     private func useTheme(_ name: String) {
@@ -326,12 +375,13 @@ package final class ConsoleLoop {
         let result = ExternalEditor.edit(content, fileExtension: fileExtension, terminal: terminal, signals: signals)
         renderer.invalidate()
         resizeIfNeeded()
+        receiveData(for: Self.editorSliceNanoseconds)
         switch result {
         case .edited(let bytes): apply(.data(.editorClosed(id, content: bytes, message: nil)))
         case .unchanged: apply(.data(.editorClosed(id, content: nil, message: "nothing changed")))
         case .failed(let message): apply(.data(.editorClosed(id, content: nil, message: message)))
         case .interrupted(let signal): end = end ?? .signal(signal)
         }
-        answersInput = true
+        pacer.request(.input)
     }
 }

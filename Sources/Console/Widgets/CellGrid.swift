@@ -126,8 +126,9 @@ public struct CellGrid: Sendable {
         var result: [CellRun] = []
         let old = previous?.size == size ? previous : nil
         for row in 0..<size.rows {
-            var column = old.map { firstDifference(from: $0, in: row) } ?? 0
-            while column < size.columns {
+            let changed = old.map { changedColumns(from: $0, in: row) } ?? 0..<size.columns
+            var column = changed.lowerBound
+            while column < changed.upperBound {
                 if let old, isSame(as: old, column, row) { column += 1; continue }
                 var start = column
                 if self[start, row].isContinuation, start > 0 { start -= 1 }
@@ -145,23 +146,34 @@ public struct CellGrid: Sendable {
         return result
     }
 
-    /// A column before which the row has not changed. Most rows are unchanged, and comparing their memory is several times as quick as comparing cells.
-    private func firstDifference(from other: CellGrid, in row: Int) -> Int {
-        guard clusters == other.clusters else { return 0 }
-        return cells.withUnsafeBytes { own in
-            other.cells.withUnsafeBytes { theirs in
-                let stride = MemoryLayout<Cell>.stride, start = row * size.columns * stride, end = start + size.columns * stride
-                var at = start
-                while at + 8 <= end, own.loadUnaligned(fromByteOffset: at, as: UInt64.self) == theirs.loadUnaligned(fromByteOffset: at, as: UInt64.self) { at += 8 }
-                return (at - start) / stride
+    /// Outside of these columns the row has not changed. Most cells are unchanged, and comparing their memory is several
+    /// times as quick as comparing cells.
+    private func changedColumns(from other: CellGrid, in row: Int) -> Range<Int> {
+        guard size.columns > 0, clusters == other.clusters else { return 0..<size.columns }
+        return cells.withUnsafeBytes { ownBytes in
+            other.cells.withUnsafeBytes { otherBytes in
+                let (own, theirs) = (ownBytes.baseAddress!, otherBytes.baseAddress!)
+                let stride = MemoryLayout<Cell>.stride
+                let start = row * size.columns * stride
+                var (from, to) = (start, start + size.columns * stride)
+                func isEqual(at offset: Int) -> Bool {
+                    own.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+                        == theirs.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+                }
+                while from + 8 <= to, isEqual(at: from) { from += 8 }
+                while to - 8 >= from, isEqual(at: to - 8) { to -= 8 }
+                return (from - start) / stride..<(to - start + stride - 1) / stride
             }
         }
     }
 
     private func isSame(as other: CellGrid, _ column: Int, _ row: Int) -> Bool {
         let a = self[column, row], b = other[column, row]
-        if a.cluster == 0 && b.cluster == 0 { return a == b }
-        return a.style == b.style && scalars(column, row) == other.scalars(column, row)
+        guard a.foreground.raw == b.foreground.raw, a.background.raw == b.background.raw,
+            a.attributes.rawValue == b.attributes.rawValue
+        else { return false }
+        if a.cluster == 0 && b.cluster == 0 { return a.scalar == b.scalar }
+        return scalars(column, row) == other.scalars(column, row)
     }
 
     /// The text of part of a row, wide characters once.

@@ -48,6 +48,16 @@ import Testing
         }
     }
 
+    @Test func aConsoleThatWasStoppedSaysThatItCatchesUp() async throws {
+        try await withPlayground(nodes: 1) { console, _ in
+            console.terminal.signal(SIGSTOP)
+            // The length of the pause is the input: the console reports one of 3 s or more.
+            try await Task.sleep(for: .milliseconds(3_200))
+            console.terminal.signal(SIGCONT)
+            try wait(console, "the notice") { $0.text.contains("catching up") }
+        }
+    }
+
     @Test func anEditedKeyReachesTheCluster() async throws {
         try await withPlayground(nodes: 1) { console, client in
             try await client.put("greeting", "hello")

@@ -67,7 +67,7 @@ public struct LatencyHistogram: Hashable, Codable, Sendable {
             filled.insert(contentsOf: repeatElement(0, count: first - bucket), at: 0)
             first = bucket
         }
-        filled += repeatElement(0, count: max(0, bucket - first + 1 - filled.count))
+        while filled.count <= bucket - first { filled.append(0) }
         filled[bucket - first] = min(filled[bucket - first] + count, Bounds.count.upperBound)
     }
 
@@ -82,13 +82,18 @@ public struct LatencyHistogram: Hashable, Codable, Sendable {
 
     private func place(of share: Double) -> (lower: Int, upper: Int, fraction: Double)? {
         var wanted = max(1, Int((share * Double(total)).rounded(.up)))
-        let buckets = buckets
-        for bucket in buckets {
-            guard wanted > bucket.count else {
-                return (bucket.lower, bucket.upper ?? bucket.lower, (Double(wanted) - 0.5) / Double(bucket.count))
-            }
-            wanted -= bucket.count
+        let bounds = boundsMicroseconds
+        let end = min(first + filled.count, bounds.count + 1)
+        guard first < end else { return nil }
+        // Charts call this for each second, so it does not build `buckets`.
+        var bucket = first
+        while bucket < end - 1, wanted > filled[bucket - first] {
+            wanted -= filled[bucket - first]
+            bucket += 1
         }
-        return buckets.last.map { ($0.lower, $0.upper ?? $0.lower, 1) }
+        let count = filled[bucket - first]
+        let lower = bucket > 0 ? bounds[bucket - 1] : 0
+        let fraction = wanted > count ? 1 : (Double(wanted) - 0.5) / Double(count)
+        return (lower, bucket < bounds.count ? bounds[bucket] : lower, fraction)
     }
 }

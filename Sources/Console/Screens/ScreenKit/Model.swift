@@ -11,6 +11,8 @@ public struct Model: Sendable {
     /// Names the palette offers; set by the app from the files it found.
     public var themeNames: [String] = [Theme.quarterdeckDark.name]
     package var isFocused = true
+    /// False: streams have changed the world, and the screen has not derived its lists and figures from it yet.
+    package var isSettled = true
     package var paletteHistory: [String] = []
     /// The target of a jump in a replay, until the recording is there. The next jump starts from it.
     package var replayTarget: Moment?

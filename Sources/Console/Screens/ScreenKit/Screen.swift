@@ -62,7 +62,7 @@ package protocol Screen: ConsoleUser, Sendable {
     mutating func forget()
     /// What time alone brings about.
     mutating func advance()
-    /// After every change: selections inside their lists, what is visible being loaded.
+    /// Before each frame and key, and after an answer: keeps selections inside their lists, and loads what is visible.
     mutating func settle()
     /// When time will bring something about; nil: nothing waits.
     var due: Moment? { get }

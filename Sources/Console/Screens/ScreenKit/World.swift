@@ -24,6 +24,7 @@ package struct World: Sendable {
     package private(set) var verdict: ClusterVerdict
     package var hasClusterData = false
     package var clusterHeardAt: Moment?
+    package var lag = ConsoleLag()
     /// Newest last; at most `eventLimit`.
     package var events: [ClusterEvent] = []
     package var rates = RateSeries()

@@ -16,6 +16,8 @@ public enum Action: Sendable {
     /// The next picture of an animation is due. It does not depend on the clock, which a paused recording stops.
     case animate
     case data(DataEvent)
+    /// The age of the newest data that the model has. 0: the console has caught up.
+    case lag(milliseconds: Int64)
     /// The colours that `ConsoleCommand.useTheme` asked for.
     case theme(Theme)
 }

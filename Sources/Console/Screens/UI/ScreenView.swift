@@ -20,7 +20,7 @@ func drawing(of model: Model, audit: DrawingAudit? = nil) -> CellGrid {
         if let cursor = canvas.grid.cursor, !layout.window.contains(cursor) { canvas.grid.cursor = nil }
         model.drawHeader(&canvas, layout.header)
         if !layout.tabs.isEmpty { model.drawTabs(&canvas, layout.tabs) }
-        canvas.sentence(model.shownScreen.sentence(in: model), layout.sentence)
+        canvas.sentence(model.world.lag.sentence ?? model.shownScreen.sentence(in: model), layout.sentence)
         if layout.news.isEmpty { model.drawNews(&canvas, layout.window) } else { model.drawLastAction(&canvas, layout.news) }
         model.drawHints(&canvas, layout.hints)
         model.drawLesson(&canvas)
@@ -243,6 +243,7 @@ extension Model {
         case .refused: return [Span("✕ login refused", .bad)]
         case .connected:
             guard let heard = clusterHeardAt else { return [Span("◷ connecting", .warn)] }
+            if world.lag.isCatchingUp(at: now) { return [Span("◷ catching up", .warn)] }
             let age = now - heard
             if age > 3 * max(1_000, cluster.periodMilliseconds) { return [Span("◷ \(Format.age(milliseconds: age)) old", .warn)] }
             if let streamTrouble { return [Span("▲ \(streamTrouble)", .warn)] }

@@ -7,6 +7,11 @@ import QuarterdeckWidgets
 ///
 /// Cost: O(1) for input, O(batch · log) for data; never proportional to the number of keys.
 public func update(_ model: inout Model, _ action: Action, at now: Moment) -> [Command] {
+    // Input acts on the lists of the screen, so they must match the data.
+    switch action {
+    case .key, .mouse, .paste, .animate: if !model.isSettled { model.derive() }
+    default: break
+    }
     model.move(to: now)
     switch action {
     case .key(let key): model.take(.key(key))
@@ -18,24 +23,59 @@ public func update(_ model: inout Model, _ action: Action, at now: Moment) -> [C
     case .tick: break
     case .animate: model.shownScreen.animate(in: &model)
     case .data(let event): model.receive(event)
+    case .lag(let milliseconds): model.world.lag.note(milliseconds, at: model.now)
     case .theme(let theme):
         model.theme = theme
         model.say("theme \(theme.name)", .dim)
     }
-    model.advance()
-    model.settle()
-    model.resumeTypeAhead()
-    var commands = model.console.takeCommands()
-    if model.mode == .readOnly {
-        // Obstacles have refused such commands before, so this drops one only if an obstacle was forgotten.
-        let all = commands.count
-        commands.removeAll(where: \.changesCluster)
-        if commands.count < all { model.say("read-only: nothing was written", .warn) }
+    model.derive()
+    return model.takeCommands()
+}
+
+/// Like `update` with `.data`, but an event of a stream leaves the model unsettled. Streams send a hundred events a
+/// second, and deriving a screen can take milliseconds. The caller must call `update` before the next `view`.
+package func ingest(_ model: inout Model, _ event: DataEvent, at now: Moment) -> [Command] {
+    guard event.isOfStream else { return update(&model, .data(event), at: now) }
+    model.move(to: now)
+    model.receive(event)
+    // Watches filter and trim their events as they arrive, which bounds their memory.
+    if case .watch = event { model.advance() } else { model.advanceRates() }
+    model.isSettled = false
+    return model.takeCommands()
+}
+
+extension DataEvent {
+    /// It arrives unasked, at the cluster's rate. The other events are rare, or answer a request of the console.
+    fileprivate var isOfStream: Bool {
+        switch self {
+        case .cluster, .events, .raft, .samples, .frames, .time, .metrics, .timings, .workload, .canary, .canaryCheck,
+            .logs, .changes, .watch, .clients:
+            true
+        default: false
+        }
     }
-    return commands
 }
 
 extension Model {
+    fileprivate mutating func derive() {
+        advance()
+        settle()
+        resumeTypeAhead()
+    }
+
+    fileprivate mutating func takeCommands() -> [Command] {
+        var commands = console.takeCommands()
+        if mode == .readOnly {
+            // Obstacles have refused such commands before, so this drops one only if an obstacle was forgotten.
+            let all = commands.count
+            commands.removeAll(where: \.changesCluster)
+            if commands.count < all { say("read-only: nothing was written", .warn) }
+        }
+        return commands
+    }
+
+    fileprivate mutating func advanceRates() { if !hasRareStates { world.rates.advance(to: now) } }
+
     /// Small steps back are ignored: events may have earlier times. If the clock was set back, the model follows, and nothing waits for
     /// the old time to come again.
     mutating func move(to time: Moment) {
@@ -46,6 +86,8 @@ extension Model {
             if let toast = console.toast, time < toast.at { console.toast?.at = time }
             world.now = time
         } else if now < time {
+            // The clock races while the console catches up, and a message must stay long enough to be read.
+            if world.lag.isBehind { console.toast?.at = time }
             world.now = time
         }
         world.elections.clock = now.microseconds
@@ -53,14 +95,15 @@ extension Model {
 
     /// Changes that depend on time alone.
     mutating func advance() {
-        if !hasRareStates { world.rates.advance(to: now) }
+        advanceRates()
         for screen in Screens.all where screen.id == console.screen || screen.runsUnseen { screen.advance(in: &self) }
         if let toast = console.toast, now - toast.at >= toast.milliseconds { console.toast = nil }
         if let form = overlay as? Form, form.isOver(at: now) { overlay = nil }
     }
 
-    /// Called after every change. Keeps selections inside their lists, and lets the screen load its data.
+    /// Keeps selections inside their lists, and lets the screen derive its figures and load its data.
     mutating func settle() {
+        isSettled = true
         console.members.show(cluster.members.map(\.id), at: now)
         console.events.resize(to: events.count)
         shownScreen.settle(in: &self)

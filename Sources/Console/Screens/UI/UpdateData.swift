@@ -113,10 +113,12 @@ extension Model {
             world.elections.forgetTerms()
         }
         let revision = max(cluster.revision ?? 0, state.revision ?? 0)
-        world.cluster = state
-        if isReadOnly { world.cluster.mode = .readOnly }
+        var state = state
+        if isReadOnly { state.mode = .readOnly }
         // The stream of changes may be ahead of the status that is polled.
-        if revision > 0 { world.cluster.revision = revision }
+        if revision > 0 { state.revision = revision }
+        // Each assignment computes the verdict.
+        world.cluster = state
         console.members.show(cluster.members.map(\.id), at: now)
         if state.connection == .connected { world.clusterHeardAt = now }
         world.hasClusterData = hasClusterData || !state.members.isEmpty

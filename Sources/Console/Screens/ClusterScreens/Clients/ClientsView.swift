@@ -57,7 +57,7 @@ extension ClientsScreen {
     }
 
     func troubles(of program: ClientProgram) -> [ClientTrouble] {
-        program.troubles(at: now.microseconds, in: clientSurroundings)
+        world.lag.isCatchingUp(at: now) ? [] : program.troubles(at: now.microseconds, in: clientSurroundings)
     }
 
     private func callRate(_ program: ClientProgram) -> Double { program.rate(at: now.microseconds, \.calls) }

@@ -24,7 +24,8 @@ extension ClusterReader {
 
     /// The worst first.
     package var clientTroubles: [ClientTrouble] {
-        clients.programs.isEmpty ? [] : clients.troubles(at: now.microseconds, in: clientSurroundings)
+        if world.lag.isCatchingUp(at: now) { return [] }
+        return clients.programs.isEmpty ? [] : clients.troubles(at: now.microseconds, in: clientSurroundings)
     }
 
     package static func line(of trouble: ClientTrouble) -> Sentence.Line {
