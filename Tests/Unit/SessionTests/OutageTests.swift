@@ -78,9 +78,17 @@ import Testing
         #expect(Self.figure(costs.report(Self.election(1, at: 1_042, members: 42), since: Self.at(1_000), until: Self.at(1_050))) == nil, "writes still wait")
         #expect(Self.figure(costs.report(Self.election(2, at: 5_000, members: 1_582), since: Self.at(3_418), until: Self.at(5_000))) == nil)
         let (changed, unexplained) = costs.receive(.over(Outage(since: Self.at(1_010), milliseconds: 9_000)))
-        #expect(changed.map(Self.figure) == [9_000, 9_000] && changed.map(\.id) == [1, 2] && unexplained == nil)
+        #expect(changed.map(Self.figure) == [9_010, 9_010] && changed.map(\.id) == [1, 2] && unexplained == nil)
         // A word that comes late gets the same figure.
-        #expect(Self.figure(costs.report(Self.election(2, at: 5_000, members: 1_600), since: Self.at(3_418), until: Self.at(5_020))) == 9_000)
+        #expect(Self.figure(costs.report(Self.election(2, at: 5_000, members: 1_600), since: Self.at(3_418), until: Self.at(5_020))) == 9_010)
+    }
+
+    @Test(arguments: [(1_160, 930), (995, 930), (500, 1_430)] as [(Int64, Int64)])
+    func anOutageCountsFromTheLossUnlessWritesWaitedBefore(firstWrite: Int64, expected: Int64) {
+        var costs = OutageCosts()
+        _ = costs.receive(.over(Outage(since: Self.at(firstWrite), milliseconds: 1_930 - firstWrite)))
+        let event = costs.report(Self.election(1, at: 1_919, members: 925), since: Self.at(1_000), until: Self.at(1_925))
+        #expect(Self.figure(event) == expected)
     }
 
     @Test func withoutWritersTheMembersTell() {

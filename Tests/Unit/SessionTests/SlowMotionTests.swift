@@ -180,6 +180,18 @@ import Testing
         }
     }
 
+    @Test func aFaultStartsNoCanaryDuringAGuide() async throws {
+        try await PlaygroundSession.run { session in
+            let canary = session.runner.traffic.canary
+            session.runner.perform(.setGuide(isOn: true))
+            try await session.add(.kill(session.followers[0]))
+            #expect(!canary.isRunning)
+            session.runner.perform(.setGuide(isOn: false))
+            try await session.perform { .healAllFaults($0) }
+            try await session.wait("the canary's writes") { !session.canary.isEmpty }
+        }
+    }
+
     @Test func onlyRootSeesTheKeysOfEntries() async throws {
         try await PlaygroundSession.run(nodes: 1) { session in
             let id = session.ids[0]

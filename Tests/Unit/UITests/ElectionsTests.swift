@@ -30,7 +30,7 @@ import Testing
         script.canary(0, 16_000_000, outages: [(10_000_000, 11_092_000)], failures: 45)
         var session = Self.session(script)
         session.press(KeyPress("4"))
-        #expect(session.screen.contains("✕ 1,092 ms without an answer "), "\(session.screen)")
+        #expect(session.screen.contains("✕ no writes for 1,092 ms "), "\(session.screen)")
     }
 
     @Test func aKillIsToldWithCausePhasesAndCost() throws {
@@ -96,7 +96,7 @@ import Testing
         #expect(pending.causeText == "kill n1 (you)" && pending.electedAt == nil)
         #expect(session.model.elections.elections.isEmpty)
         session.press(KeyPress("4"))
-        #expect(session.screen.contains("No leader for 900 ms: writes wait.") && session.screen.contains("You killed n1, which led term 11."))
+        #expect(session.screen.contains("No leader for 900 ms: writes wait.") && session.screen.contains("You killed n1."))
         for (at, event) in Self.killed().sorted where at > 10_900_000 { session.advance(to: Self.killed().moment(at)); session.tell(event) }
         #expect(session.model.elections.pending == nil && session.model.elections.elections.count == 1)
     }
@@ -199,7 +199,7 @@ import Testing
         #expect(Self.session(Self.killed(verdicts: false)).model.elections.elections.last?.check == nil)
         var session = Self.session(Self.killed(verdicts: false))
         session.press(KeyPress("4"))
-        #expect(session.screen.contains("canary waited") && !session.screen.contains("lost writes"),
+        #expect(session.screen.contains("no writes") && !session.screen.contains("lost writes"),
                 "only what was measured")
         var script = Self.killed(verdicts: false)
         script.verdict(9_500_000, acknowledged: 900)
@@ -267,7 +267,7 @@ import Testing
         let election = session.model.elections.elections.last
         #expect(election?.toleranceMilliseconds == 250 && election?.isOutline == true)
         #expect(session.screen.contains("± 250 ms"))
-        #expect(session.screen.contains("Only nodes of this program report them."))
+        #expect(session.screen.contains("These members do not report them."))
     }
 
     @Test func memoryIsBounded() {
@@ -367,16 +367,16 @@ import Testing
             // A window without room for all panels shows the list when it has the keyboard.
             session.press(KeyPress("4"), KeyPress(.backTab))
             var layout: ElectionsLayout { session.model.electionsScreen.layout }
-            session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: layout.list.column + 10, row: layout.list.row + 3))))
+            session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: layout[.elections].column + 10, row: layout[.elections].row + 3))))
             #expect(session.model.electionsScreen.shown?.number == 2)
-            session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: layout.steps.column + 10, row: layout.steps.row + 2))))
+            session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: layout[.steps].column + 10, row: layout[.steps].row + 2))))
             #expect(session.model.electionsScreen.state.step == 1)
             let plot = session.model.electionsScreen.timelinePlot
             let kill = plot.column + Int((session.model.electionsScreen.shown!.lostAt - session.model.electionsScreen.timelineStart) / session.model.electionsScreen.state.perColumn)
             session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: kill, row: plot.row))))
             #expect(session.model.electionsScreen.state.step == 0)
-            session.press(KeyPress(.backTab), KeyPress(.backTab), KeyPress(.backTab))
-            session.act(.mouse(MouseEvent(kind: .wheelDown, position: Position(column: layout.list.column + 10, row: layout.list.row + 3))))
+            session.press(KeyPress(.tab), KeyPress(.tab))
+            session.act(.mouse(MouseEvent(kind: .wheelDown, position: Position(column: layout[.elections].column + 10, row: layout[.elections].row + 3))))
             #expect(session.model.electionsScreen.shown?.number == 1)
         }
     }

@@ -171,6 +171,7 @@ struct FakeCluster {
             }
             return [.bookmarks(bookmarks.sorted())]
         case .members(let command): return isBusy ? [] : done(command.request)
+        case .setGuide: return []
         case .scrapeMetrics, .followKeys, .tryAccess, .readOld, .cancelSearch, .closeWatch, .refresh, .replay: return []
         }
     }

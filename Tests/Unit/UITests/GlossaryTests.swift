@@ -47,7 +47,7 @@ import Testing
         check(states.map { RoleLanes.text($0).label }, on: .overview)
         check(["quorum", "commit", "applied", "term 12", "t12", "rev", "RW", "ASK", "RO", "REPLAY", "CHAOS 2 on", "NOSPACE", "CORRUPT", "probe", "snapshot"], on: .overview)
         check(
-            ["heartbeats", "canary", "term", "1 column", "no writes", "canary waited", "lost writes", "votes"]
+            ["heartbeats", "canary", "term", "1 column", "no writes", "lost writes", "votes"]
                 + Election.Phase.allCases.map(\.title), on: .elections)
         check(LatencySuspect.Kind.allCases.map(\.rawValue), on: .latency)
         check(LatencySource.allCases.map { $0.title.lowercased() }, on: .latency)

@@ -71,12 +71,17 @@ import Testing
         session.tell(ClientScript.news(of: nodes))
         #expect(session.screen.contains("Its entries 412 and 413"), "\(session.screen)")
         session.tell(.time(ClusterTime(mode: .normal, atMicroseconds: now)))
-        #expect(session.screen.contains("A call of billing has waited 3 s. Give it all three"), "\(session.screen)")
+        #expect(!session.screen.contains("A call of billing"), "slow motion explains the wait so far")
+        nodes.now = now + 6_000_000
+        session.advance(to: Moment(microseconds: nodes.now))
+        session.tell(.cluster(cluster))
+        session.tell(ClientScript.news(of: nodes))
+        #expect(session.screen.contains("A call of billing has waited 9 s. Give it all three"), "\(session.screen)")
     }
 
     @Test func aSplitVoteHasItsTable() {
         let split = Self.session(until: FrameScript.split, Size(columns: 80, rows: 24))
-        #expect(split.screen.contains("Split vote in term 5") && split.screen.contains("Votes by term"))
+        #expect(split.screen.contains("Split vote in term 5") && split.screen.contains("[Votes]"))
         let ballots = Self.session(until: FrameScript.elected).model.electionsScreen.state.ballots
         #expect(ballots.map(\.outcome) == [.split, .won(FrameScript.id(2))])
     }
@@ -86,7 +91,7 @@ import Testing
         session.press(KeyPress("("), KeyPress(.down))
         #expect(session.model.electionsScreen.picture.nodes.map(\.term) == [4, 4, 4])
         let election = try #require(session.model.electionsScreen.shown)
-        let step = try #require(election.steps.firstIndex { $0.text == "n1 votes for n2" })
+        let step = try #require(election.summary.firstIndex { $0.text == "n2 asks for votes; n1 votes for it" })
         for _ in 0..<step { session.press(KeyPress(.down)) }
         let screen = session.model.electionsScreen
         #expect(
@@ -105,7 +110,7 @@ import Testing
             session.act(.animate)
         }
         let election = try #require(session.model.electionsScreen.shown)
-        #expect(!session.model.isAnimated && moments == moments.sorted() && steps.count == election.steps.count)
+        #expect(!session.model.isAnimated && moments == moments.sorted() && steps.count == election.summary.count)
     }
 
     @Test func keysActOnTheSelectedNodeAndMessage() {
@@ -231,26 +236,20 @@ import Testing
         #expect(window.title.contains("╎"))
     }
 
-    @Test func panelsTileTheBodyAndTheFocusIsInSight() {
-        let sizes = [(80, 24), (100, 30), (110, 24), (120, 36), (160, 50), (200, 60), (260, 90)]
+    @Test func panelsTileTheBody() {
+        let sizes = [(80, 24), (80, 36), (100, 30), (110, 24), (120, 36), (160, 50), (200, 60), (260, 90)]
         for (columns, rows) in sizes {
             let body = ScreenLayout(Size(columns: columns, rows: rows)).body
-            for subject in ElectionsLayout.Subject.allCases {
-                for (nodes, detailRows) in [(0, 0), (1, 3), (3, 0), (3, 4), (5, 3), (7, 0), (7, 4), (9, 0)] {
-                    for focused in ElectionsScreen.panels {
-                        let contents = ElectionsLayout.Contents(subject: subject, nodes: nodes, detailRows: detailRows)
-                        let layout = ElectionsLayout(body: body, contents, focused: focused)
-                        let own = [
-                            layout.nodes, layout.messages, layout.timeline, layout.steps, layout.cost, layout.list,
-                        ]
-                        let panels = (own + [layout.detail]).filter { !$0.isEmpty }
-                        let note: Comment = "\(columns)x\(rows) \(contents) \(focused)"
-                        let air = SizeClass(body) == .small ? 0 : 1
-                        let area = panels.reduce(0) { $0 + $1.columns * $1.rows }
-                        #expect(area == body.columns * (body.rows - air), note)
-                        #expect(panels.allSatisfy { $0.rows >= 4 && $0.columns >= 30 }, note)
-                        #expect(!own[ElectionsScreen.panels.firstIndex(of: focused)!].isEmpty, note)
-                    }
+            for kind in ElectionsLayout.Kind.allCases {
+                for nodes in [0, 1, 3, 5, 7, 9] {
+                    let layout = ElectionsLayout(body: body, kind, nodes: nodes)
+                    let places = Set(ElectionsScreen.panels.map { layout[$0] }.filter { !$0.isEmpty })
+                    let note: Comment = "\(columns)x\(rows) \(kind) \(nodes) nodes"
+                    let air = SizeClass(body) == .small ? 0 : 1
+                    #expect(places.reduce(0) { $0 + $1.columns * $1.rows } == body.columns * (body.rows - air), note)
+                    #expect(places.allSatisfy { $0.rows >= 4 && $0.columns >= 30 }, note)
+                    let needed: [Panel] = kind == .story ? [.timeline, .cost, .elections] : [.messages, .votes]
+                    #expect((needed + [.nodes, .steps]).allSatisfy { !layout[$0].isEmpty }, note)
                 }
             }
         }

@@ -32,6 +32,8 @@ package struct ClientBook: Sendable {
     private var findings: [CallID: WriteFinding] = [:]
     /// In the order of their first calls.
     package private(set) var programs: [ClientProgram] = []
+    /// Grows whenever `programs` changes, so that a screen knows when to derive its figures again.
+    package private(set) var generation = 0
     package var authors: [Revision: WriteAuthor] = [:]
     /// Why there is no ledger. nil: there is one, or it is not known yet.
     package private(set) var absence: (reason: String, isRefused: Bool)?
@@ -116,6 +118,7 @@ package struct ClientBook: Sendable {
         var places: [[String]: Int] = [:]
         var rhythms = Dictionary(programs.map { ($0.id, $0.rhythm) }) { first, _ in first }
         programs = []
+        generation += 1
         for ledger in ledgers {
             for (number, report) in ledger.programs.sorted(by: { $0.key < $1.key }) {
                 let source = ProgramSource(life: ledger.life, number: number)

@@ -45,7 +45,7 @@ package struct ClientImpact: Sendable {
     ///   - recovery: the time from which the cluster answered again. nil: the start of the window.
     package init(_ program: ClientProgram, during window: ClosedRange<Int64>, recovery: Int64? = nil, now: Int64) {
         self.program = program
-        hasLostLease = program.troubles(at: now).contains { $0.kind == .lostLease }
+        hasLostLease = program.isPresent(at: now) && program.lostLease(at: now) != nil
         for wait in program.waits(at: now) where wait.overlaps(window) {
             guard wait.upperBound - wait.lowerBound > waitedMicroseconds else { continue }
             waitedMicroseconds = wait.upperBound - wait.lowerBound
@@ -147,7 +147,8 @@ package struct ClientImpact: Sendable {
         guard failedCount > 0 else { return nil }
         let operations = Set(failedCalls.map { ClientText.safe($0.operation) })
         let kind = operations.count == 1 && failedCalls.count == failedCount ? operations.first ?? "call" : "call"
-        return failedCount == 1 ? "a \(kind)" : Format.plural(Int64(failedCount), kind == "watch" ? "call" : kind)
+        let article = kind.first.map { "aeiou".contains($0) } == true ? "an" : "a"
+        return failedCount == 1 ? "\(article) \(kind)" : Format.plural(Int64(failedCount), kind == "watch" ? "call" : kind)
     }
 
     private var waitsAndFailures: String? {

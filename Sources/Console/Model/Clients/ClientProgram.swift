@@ -38,6 +38,11 @@ package struct ClientProgram: Sendable {
         !report.isConsole && fault.covers(report.identity, row: id.number)
     }
 
+    /// This console, another console, or the recorder. Their calls probe the cluster, and are meant to fail with a node.
+    package var isObserver: Bool {
+        report.isConsole || report.identity.library.hasPrefix(ProgramIdentity.consoleLibrary)
+    }
+
     package var name: String { report.isConsole ? Self.consoleName : report.identity.title }
     /// The name, with the process if another program has the same name.
     package var label: String { hasNamesake ? "\(name) \(report.identity.process)" : name }

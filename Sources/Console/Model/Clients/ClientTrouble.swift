@@ -19,6 +19,8 @@ package struct ClientTrouble: Hashable, Sendable {
     package var program: ProgramSource
     /// From the longest to the shortest.
     package var texts: [String]
+    /// The time in which it began, in microseconds. nil: the speed of the cluster cannot cause it.
+    package var onset: ClosedRange<Int64>?
 
     package var text: String { texts[0] }
     /// Its calls do not reach the cluster.
@@ -33,12 +35,14 @@ extension ClientProgram {
     private static let memoryMicroseconds: Int64 = 600_000_000
 
     package func troubles(at now: Int64, in cluster: ClientSurroundings = ClientSurroundings()) -> [ClientTrouble] {
+        guard !isObserver else { return [] }
         let outage = absenceTrouble(at: now, in: cluster) ?? failureTrouble(at: now, in: cluster)
         var troubles = outage.map { [$0] } ?? []
-        guard !report.isConsole, report.summedPrograms == 0, isPresent(at: now) else { return troubles }
-        func add(_ kind: ClientTrouble.Kind, _ fact: String, _ detail: String) {
+        guard report.summedPrograms == 0, isPresent(at: now) else { return troubles }
+        func add(_ kind: ClientTrouble.Kind, _ fact: String, _ detail: String, onset: ClosedRange<Int64>? = nil) {
             let start = "\(label) \(fact)"
-            troubles.append(ClientTrouble(kind: kind, program: id, texts: [start + detail + ".", start + "."]))
+            let texts = [start + detail + ".", start + "."]
+            troubles.append(ClientTrouble(kind: kind, program: id, texts: texts, onset: onset))
         }
         func age(_ since: Int64) -> String { Format.age(milliseconds: (now - since) / 1_000) }
         let recent = Self.watchGraceMicroseconds...Self.memoryMicroseconds
@@ -46,15 +50,16 @@ extension ClientProgram {
             let range = ClientText.range(watch.key, watch.rangeEnd)
             add(
                 .lostWatch, "has not watched \(range) for \(age(watch.endedAt))",
-                ": \(ClientText.safe(watch.endReason))")
+                ": \(ClientText.safe(watch.endReason))", onset: watch.endedAt...watch.endedAt)
         }
         if let lease = lostLease(at: now) {
             let ttl = Format.span(seconds: Int64(lease.ttlSeconds))
             let keys = lease.keys.first.map { ", with \(Format.text($0.wrappedValue))" } ?? ""
+            let onset = lease.renewedAt...lease.renewedAt + Int64(max(0, min(lease.ttlSeconds, 86_400))) * 1_000_000
             if lease.state == .gone {
-                add(.lostLease, "lost its lease of \(ttl) while it ran", keys + ", and has no other")
+                add(.lostLease, "lost its lease of \(ttl) while it ran", keys + ", and has no other", onset: onset)
             } else {
-                add(.lostLease, "has not renewed its lease of \(ttl) for \(age(lease.renewedAt))", keys)
+                add(.lostLease, "has not renewed its lease of \(ttl) for \(age(lease.renewedAt))", keys, onset: onset)
             }
         }
         for watch in openWatches where watch.behindSince > 0 && now - watch.behindSince >= Self.lagMicroseconds {
@@ -92,12 +97,13 @@ extension ClientProgram {
             absence.microseconds >= shortest, absence.microseconds <= longest
         else { return nil }
         let kind: ClientTrouble.Kind = absence.hasLostConnection ? .lostConnection : .silent
-        return ClientTrouble(kind: kind, program: id, texts: sentences(about: absence, in: cluster))
+        let onset = absence.time.lowerBound...absence.time.lowerBound + 2 * usual + 1_000_000
+        return ClientTrouble(kind: kind, program: id, texts: sentences(about: absence, in: cluster), onset: onset)
     }
 
     /// Its calls still go to a node that has failed, and wait or fail there.
     private func failureTrouble(at now: Int64, in cluster: ClientSurroundings) -> ClientTrouble? {
-        guard !report.isConsole, isPresent(at: now), cluster.hasFailedNode(of: self, by: now) else { return nil }
+        guard isPresent(at: now), cluster.hasFailedNode(of: self, by: now) else { return nil }
         let failed = report.failedCalls.filter { now - $0.end < 5_000_000 && cluster.failures[$0.member] != nil }
         let fact: String
         // The failure itself ends the calls that are open, so one moment of failures is not a trouble.
@@ -111,12 +117,12 @@ extension ClientProgram {
             return nil
         }
         let advised = cluster.advice(for: self).map { ["\(fact) \($0.remedy)"] } ?? []
-        return ClientTrouble(kind: .failing, program: id, texts: advised + [fact])
+        return ClientTrouble(kind: .failing, program: id, texts: advised + [fact], onset: now - 5_000_000...now)
     }
 
     /// A lease that it kept alive, and that no later one has replaced, with keys if it had some. A lease that the
     /// program never tried to renew only limits the life of a key.
-    private func lostLease(at now: Int64) -> LeaseReport? {
+    func lostLease(at now: Int64) -> LeaseReport? {
         let hasRenewedLostLease = report.failures.contains { $0.message == LedgerConnection.Failure.leaseGone }
         return report.leases.last { lease in
             let isLost = lease.state == .gone || lease.state == .granted && lease.isOverdue(at: now - 1_000_000)

@@ -32,6 +32,8 @@ package struct Election: Hashable, Sendable, Identifiable {
         package var text: String
         /// In a step of several nodes, the time of the last one.
         package var lastAt: Int64?
+        /// The text without the reasons for refusals, for a narrow window.
+        package var shortText: String?
 
         package init(at: Int64, glyph: Unicode.Scalar, tone: EventTone, text: String) {
             self.at = at
@@ -89,6 +91,8 @@ package struct Election: Hashable, Sendable, Identifiable {
     /// Rounds of voting without a winner.
     package var splitVotes = 0
     package var steps: [Step] = []
+    /// The same steps in fewer lines. Empty for an outline.
+    var summary: [Step] = []
     /// "n3's timer of 1,040 ms fired first (n2 had 231 ms left)"
     package var remark: String?
     /// The possible error of the times. nil: the nodes reported the events as they happened.
@@ -247,7 +251,9 @@ struct ElectionFacts {
         election.splitVotes = rounds.count { $0 > (fromTerm ?? 0) && (term == nil || $0 < election.term) }
         election.isSlowed = time.wasSlowed(from: election.lostAt, to: election.committedAt ?? end)
         election.remark = election.isSlowed ? nil : remark(election, series)
-        election.steps = steps(election, mine, now)
+        let drafts = steps(election, mine, now)
+        election.steps = drafts.map { $0.step($0.text(names.list($0.nodes))) }
+        election.summary = drafts.summary(names)
         return election
     }
 
@@ -372,25 +378,20 @@ struct ElectionFacts {
         return left > 0 ? (left, false) : nil
     }
 
-    private struct Draft {
-        var at: Int64
-        var glyph: Unicode.Scalar
-        var tone: EventTone
-        var nodes: [MemberID]
-        var text: (String) -> String
-        var lastAt: Int64?
-    }
-
-    private func steps(_ election: Election, _ mine: [RaftEvent], _ now: Int64) -> [Election.Step] {
-        var drafts: [Draft] = []
+    private func steps(_ election: Election, _ mine: [RaftEvent], _ now: Int64) -> [StepDraft] {
+        var drafts: [StepDraft] = []
         var groups: [String: Int] = [:]
-        func add(_ at: Int64, _ glyph: Unicode.Scalar, _ tone: EventTone, _ text: String) {
-            drafts.append(Draft(at: at, glyph: glyph, tone: tone, nodes: [], text: { _ in text }))
+        func add(
+            _ at: Int64, _ glyph: Unicode.Scalar, _ tone: EventTone, _ text: String, _ kind: StepDraft.Kind = .other,
+            summary: String? = nil
+        ) {
+            drafts.append(
+                StepDraft(at: at, glyph: glyph, tone: tone, nodes: [], text: { _ in text }, kind: kind, summary: summary))
         }
         /// The same event of several nodes is one line.
         func group(
             _ key: String, _ at: Int64, _ glyph: Unicode.Scalar, _ tone: EventTone, _ node: MemberID,
-            _ text: @escaping (String) -> String
+            _ kind: StepDraft.Kind = .other, _ text: @escaping (String) -> String
         ) {
             if let index = groups[key] {
                 if !drafts[index].nodes.contains(node) {
@@ -399,12 +400,14 @@ struct ElectionFacts {
                 }
             } else {
                 groups[key] = drafts.count
-                drafts.append(Draft(at: at, glyph: glyph, tone: tone, nodes: [node], text: text))
+                drafts.append(StepDraft(at: at, glyph: glyph, tone: tone, nodes: [node], text: text, kind: kind))
             }
         }
         func verb(_ nodes: String, _ verb: String) -> String { "\(nodes) \(verb)\(nodes.contains(" ") ? "" : "s")" }
         func vote(_ voter: MemberID, _ candidate: MemberID, _ event: RaftEvent, isPre: Bool) {
-            group("cast \(isPre) \(candidate) \(event.term)", event.atMicroseconds, isPre ? "◃" : "◂", isPre ? .candidate : .ok, voter) {
+            let key = "cast \(isPre) \(candidate) \(event.term)"
+            let kind = StepDraft.Kind.response(to: candidate, isPreVote: isPre, refusal: nil)
+            group(key, event.atMicroseconds, isPre ? "◃" : "◂", isPre ? .candidate : .ok, voter, kind) {
                 isPre ? "\($0) would vote for \(names[candidate])" : "\(verb($0, "vote")) for \(names[candidate])"
             }
         }
@@ -415,8 +418,12 @@ struct ElectionFacts {
         let isFault = if case .fault = election.cause { true } else { false }
         for mark in marks where mark.at >= from && mark.at <= to {
             let words = FaultText.cause(mark.fault) { names[$0] }, wasLeader = mark.isOn && election.previous.map { mark.fault.touches($0) } ?? false
-            add(mark.at, mark.isOn ? (mark.fault.endsNode ? "✕" : "▲") : "▽", mark.isOn ? .bad : .ok,
-                (mark.isOn ? mark.by == "you" ? FaultText.byYou(words) : "\(mark.by): \(words)" : "healed: \(words) (\(mark.by))") + (wasLeader ? "; it led" + reign(election) : ""))
+            let act = mark.by == "you" ? FaultText.byYou(words) : "\(mark.by): \(words)"
+            let text = mark.isOn ? act : "healed: \(words) (\(mark.by))"
+            let isNamed = wasLeader && election.previous.map { words.hasSuffix(" " + names[$0]) } == true
+            add(
+                mark.at, mark.isOn ? (mark.fault.endsNode ? "✕" : "▲") : "▽", mark.isOn ? .bad : .ok,
+                text + (wasLeader ? "; it led" + reign(election) : ""), summary: text + (isNamed ? ", the leader" : ""))
         }
         if !isFault, let previous = election.previous, !drafts.contains(where: { $0.at <= election.lostAt }) {
             switch election.cause {
@@ -432,14 +439,21 @@ struct ElectionFacts {
             switch event.kind {
             // No timer runs out by itself while the time is held.
             case .electionTimeout where time.mode(atMicroseconds: at) == .held:
-                add(at, "╌", .candidate, "You fired \(node)'s timer")
-            case .electionTimeout(let after): add(at, "╌", .candidate, "\(node)'s timer fires (\(Format.exact(after.microseconds)))")
+                add(at, "▲", .warn, "You fired \(node)'s timer")
+            case .electionTimeout(let after):
+                add(
+                    at, "▲", .warn, "\(node)'s timer fires (\(Format.exact(after.microseconds)))",
+                    summary: "\(node) gets no heartbeat, and its timer runs out")
             case .leaderConnectionLost(let leader):
                 group("lost \(leader)", at, "≠", .warn, event.node) { "\(verb($0, "lose")) the connection to \(names[leader])" }
             case .diskStuck(let after): add(at, "▲", .warn, "\(node)'s disk is stuck for \(Format.exact(after.microseconds))")
             case .diskRecovered(let after): add(at, "▽", .ok, "\(node)'s disk works again after \(Format.exact(after.microseconds))")
-            case .preVoteAsked: add(at, "◌", .candidate, "\(node) asks for pre-votes, term \(event.term)")
-            case .voteAsked: add(at, "▸", .candidate, "\(node) asks for votes, term \(event.term)")
+            case .preVoteAsked:
+                let asks = "\(node) asks for pre-votes"
+                add(at, "◌", .candidate, "\(asks), term \(event.term)", .request(event.node, isPreVote: true), summary: asks)
+            case .voteAsked:
+                let asks = "\(node) asks for votes"
+                add(at, "╌", .candidate, "\(asks), term \(event.term)", .request(event.node, isPreVote: false), summary: asks)
             case .voteCast(let candidate, let isPre): vote(event.node, candidate, event, isPre: isPre)
             case .voteReceived(let voter, true, let isPre):
                 // The vote is listed already if the voter itself reported it.
@@ -447,29 +461,36 @@ struct ElectionFacts {
                 if voter != candidate, !casts.contains("\(event.term) \(isPre) \(candidate) \(voter)") { vote(voter, candidate, event, isPre: isPre) }
             case .voteReceived: break
             case .voteRefused(let candidate, let isPre, let reason):
-                group("refused \(isPre) \(candidate) \(event.term) \(reason)", at, "✕", .warn, event.node) { "\(verb($0, "refuse")) \(names[candidate]): \(reason)" }
+                let kind = StepDraft.Kind.response(to: candidate, isPreVote: isPre, refusal: reason)
+                group("refused \(isPre) \(candidate) \(event.term) \(reason)", at, "✕", .warn, event.node, kind) {
+                    "\(verb($0, "refuse")) \(names[candidate]): \(reason)"
+                }
             case .elected(let votes, let voters):
                 let supporters = supporters(of: event.node, event.term, mine, until: at)
                 // The leader counted fewer votes if some were still under way.
                 let isExact = supporters.count == votes && votes > 1
-                add(at, "♛", .leader, "\(node) leads term \(event.term): \(votes) of \(voters) votes" + (isExact ? " (\(names.list(supporters)))" : "") + ", \(needed) needed")
+                let leads = "\(node) leads term \(event.term)"
+                let count = "\(votes) of \(voters) votes" + (isExact ? " (\(names.list(supporters)))" : "")
+                add(
+                    at, "♛", .leader, "\(leads): \(count), \(needed) needed",
+                    summary: voters > 1 ? "\(leads): \(votes) of \(voters) votes are a majority" : leads)
             case .steppedDown(let reason): add(at, "▽", .warn, "\(node) steps down: \(reason)")
-            case .firstCommit: if event.node == election.leader { add(at, "✓", .ok, "first entry of term \(event.term) committed") }
-            case .transferStarted(let target): add(at, "▸", .accent, "\(node) hands leadership to \(names[target])")
+            case .firstCommit:
+                guard event.node == election.leader else { break }
+                add(
+                    at, "✓", .ok, "first entry of term \(event.term) committed",
+                    summary: "\(node) commits its first entry, and can serve writes")
+            case .transferStarted(let target): add(at, "→", .accent, "\(node) hands leadership to \(names[target])")
             case .transferAborted(let target): add(at, "✕", .warn, "\(node) gives up handing over to \(names[target])")
             case .leaderChanged(let leader) where leader == election.leader && leader != event.node && at >= election.electedAt ?? .max:
-                group("follows \(leader)", at, "●", .follower, event.node) { "\(verb($0, "follow")) \(names[leader])" }
+                group("follows \(leader)", at, "●", .follower, event.node, .following) { "\(verb($0, "follow")) \(names[leader])" }
             case .membershipChanged(let text): add(at, "·", .dim, text)
             case nil: add(at, "·", .warn, "\(Format.plural(Int64(event.missed), "event")) of \(node) were missed")
             case .leaderChanged, .roleChanged, .snapshotSent, .snapshotInstalled, .peerLost, .peerFound: break
             }
         }
         let sorted = drafts.enumerated().sorted { $0.element.at != $1.element.at ? $0.element.at < $1.element.at : $0.offset < $1.offset }.map(\.element)
-        return sorted.prefix(ElectionFacts.stepLimit).map {
-            var step = Election.Step(at: $0.at, glyph: $0.glyph, tone: $0.tone, text: $0.text(names.list($0.nodes)))
-            step.lastAt = $0.lastAt
-            return step
-        }
+        return Array(sorted.prefix(ElectionFacts.stepLimit))
     }
 
     /// The nodes that voted for a leader: those that it counted, or else those that reported their vote by then.

@@ -34,6 +34,8 @@ package struct ElectionHistory: Hashable, Sendable {
     static let checkLimit = 600
     /// A write that took longer than this waited for the cluster.
     package static let waitMicroseconds: Int64 = 100_000
+    /// The events of the cluster have whole milliseconds at both ends of an outage.
+    private static let roundingMicroseconds: Int64 = 2_000
 
     package private(set) var lanes: [NodeLane] = []
     package private(set) var votes: [VoteMark] = []
@@ -104,11 +106,11 @@ package struct ElectionHistory: Hashable, Sendable {
                 if let away { lanes[place].setHealth(away.state, at: away.since.microseconds) } else if !lanes[place].healths.isEmpty { lanes[place].setHealth(.starting, at: at) }
             }
             // A node reports its own role better.
-            let isSilent = lanes[place].toldAt.map { at - $0 > 3_000_000 } ?? true
+            let isSilent = lanes[place].toldAt.map { at - $0 > NodeLane.silenceMicroseconds } ?? true
             let state = verdict[member.id]?.state ?? .starting
             if isSilent, away == nil {
                 // A member that has not reported yet keeps its role. One that has no leader, or cannot be asked, does not.
-                if state != .starting || lanes[place].roles.isEmpty { lanes[place].setRole(state, at: at) }
+                if state != .starting || lanes[place].roles.isEmpty { lanes[place].inferRole(state, at: at) }
             }
             if isSilent, state == .leader, let term = member.term { heard(term: term, at: at) }
         }
@@ -145,8 +147,8 @@ package struct ElectionHistory: Hashable, Sendable {
                 lanes[place].toldAt = max(lanes[place].toldAt ?? 0, event.atMicroseconds)
                 switch event.kind {
                 case .roleChanged(let role):
-                    lanes[place].setRole(MemberVerdict.State(MemberState.Role(role)), at: event.atMicroseconds)
-                case .elected: lanes[place].setRole(.leader, at: event.atMicroseconds)
+                    lanes[place].reportRole(MemberVerdict.State(MemberState.Role(role)), at: event.atMicroseconds)
+                case .elected: lanes[place].reportRole(.leader, at: event.atMicroseconds)
                 default: break
                 }
             }
@@ -165,6 +167,7 @@ package struct ElectionHistory: Hashable, Sendable {
         // A late event may belong to the last elections, so they are assembled again.
         for election in elections.suffix(3) where !election.isOutline || events.contains(where: { $0.term == election.term }) { affected.insert(election.term) }
         for term in affected.sorted() { assemble(term) }
+        dateLastFault()
         refreshPending()
     }
 
@@ -201,7 +204,7 @@ package struct ElectionHistory: Hashable, Sendable {
             // Also corrects the role after missed events.
             if lanes[place].toldAt.map({ $0 <= sample.atMicroseconds }) ?? true {
                 lanes[place].toldAt = sample.atMicroseconds
-                lanes[place].setRole(MemberVerdict.State(sample.role), at: sample.atMicroseconds)
+                lanes[place].reportRole(MemberVerdict.State(sample.role), at: sample.atMicroseconds)
                 if sample.role == .leader {
                     heard(term: sample.term, at: sample.atMicroseconds)
                     heardLeader(sample.node, sample.term)
@@ -223,6 +226,7 @@ package struct ElectionHistory: Hashable, Sendable {
             guard (elections[index].electedAt ?? elections[index].lostAt) > earliest else { break }
             elections[index].clients = clients(elections[index])
         }
+        dateLastFault()
     }
 
     /// Drops the oldest quarter of the writes, except those around elections. These have a limit of their own. Each write is looked at once.
@@ -330,6 +334,25 @@ package struct ElectionHistory: Hashable, Sendable {
             default: break
             }
         }
+        dateLastFault()
+    }
+
+    /// A fault has the time of its request, and on a busy machine the leader serves for a while longer. The time
+    /// without writes begins when the fault takes effect, so the fault moves there. Headline, steps and lanes then
+    /// count from the same moment.
+    private mutating func dateLastFault() {
+        guard let election = elections.last, !election.isOutline, case .fault = election.cause,
+            let outage = election.noWrites, let sign = election.detectedAt, let node = election.previous,
+            let mark = marks.lastIndex(where: { $0.isOn && $0.at == election.lostAt && $0.fault.touches(node) })
+        else { return }
+        let starts = [election.clients?.firstAcknowledged, election.committedAt].compactMap { $0.map { $0 - outage } }
+        guard let start = starts.first(where: { $0 <= sign + Self.roundingMicroseconds }) ?? starts.last,
+            case let effect = min(start, sign), effect - election.lostAt > Self.roundingMicroseconds
+        else { return }
+        marks[mark].at = effect
+        marks.sort { $0.at < $1.at }
+        for place in lanes.indices { lanes[place].postponeLoss(from: election.lostAt, to: effect) }
+        assemble(election.term)
     }
 
     /// The last events that may belong to an election of which only the outline is known.
@@ -438,6 +461,21 @@ package struct ElectionHistory: Hashable, Sendable {
             let step = Election.Step(at: at, glyph: "●", tone: .ok, text: "first client write acknowledged")
             steps.insert(step, at: steps.firstIndex { $0.at > at } ?? steps.count)
         }
+        return steps
+    }
+
+    /// The steps as the screen lists them. The step that ends the outage has the outage's length as its time.
+    package func summary(of election: Election) -> [Election.Step] {
+        var steps = election.isOutline ? election.steps : election.summary
+        if let at = election.clients?.firstAcknowledged {
+            let step = Election.Step(at: at, glyph: "●", tone: .ok, text: "The canary's first write succeeds")
+            steps.insert(step, at: steps.firstIndex { $0.at > at } ?? steps.count)
+        }
+        guard let end = election.noWrites.map({ election.lostAt + $0 }), !election.isOutline,
+            let last = steps.lastIndex(where: { $0.tone == .ok && abs($0.at - end) <= Self.roundingMicroseconds }),
+            last > 0, steps[last - 1].at <= end, last + 1 == steps.count || end <= steps[last + 1].at
+        else { return steps }
+        steps[last].at = end
         return steps
     }
 

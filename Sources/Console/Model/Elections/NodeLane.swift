@@ -17,6 +17,36 @@ package struct NodeLane: Hashable, Sendable {
     private(set) var healths: [Change] = []
     /// The last report of the node itself, which is better than those of others.
     var toldAt: Int64?
+    /// The times of the roles that were inferred from the cluster's status since its last own report of a role.
+    var inferredAt: [Int64] = []
+
+    /// A node that has not reported for this long gets its role from the cluster's status.
+    static let silenceMicroseconds: Int64 = 3_000_000
+
+    /// A role from the cluster's status. Its time is that of the console, which may be behind or ahead of the events.
+    mutating func inferRole(_ state: MemberVerdict.State, at: Int64) {
+        if let last = roles.last, last.state != state { inferredAt.append(at, limit: 16) }
+        setRole(state, at: at)
+    }
+
+    /// A role that the node has reported. It replaces the roles that were inferred around that time or later, which
+    /// could crown a node before its own campaign.
+    mutating func reportRole(_ state: MemberVerdict.State, at: Int64) {
+        let replaced = inferredAt.filter { $0 > at - Self.silenceMicroseconds }
+        if !replaced.isEmpty { roles.removeAll { replaced.contains($0.at) } }
+        inferredAt = []
+        setRole(state, at: at)
+    }
+
+    /// Moves the start of a fault to a later time.
+    mutating func postponeLoss(from old: Int64, to new: Int64) {
+        func postpone(in list: inout [Change], _ isLoss: (MemberVerdict.State) -> Bool) {
+            guard let index = list.lastIndex(where: { $0.at == old && isLoss($0.state) }) else { return }
+            list[index].at = min(new, index + 1 < list.count ? list[index + 1].at : new)
+        }
+        postpone(in: &healths) { $0 != .starting }
+        postpone(in: &roles) { $0 == .starting }
+    }
 
     mutating func setRole(_ state: MemberVerdict.State, at: Int64) {
         NodeLane.insert(Change(at: at, state: state), into: &roles)

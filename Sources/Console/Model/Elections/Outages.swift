@@ -36,6 +36,7 @@ package struct OutageCosts: Sendable {
     private static let memory = 16
     /// Shorter outages without an election are normal and are not reported.
     private static let noteMilliseconds: Int64 = 1_000
+    private static let startToleranceMilliseconds: ClosedRange<Int64> = -30...1_000
 
     package init() {}
 
@@ -53,7 +54,19 @@ package struct OutageCosts: Sendable {
         return waitingSince == nil ? event : event.costing(nil)
     }
 
-    private func measured(_ election: Election) -> Int64? { outages.filter { Self.belongs(election, to: $0) }.map(\.milliseconds).max() }
+    private func measured(_ election: Election) -> Int64? {
+        outages.filter { Self.belongs(election, to: $0) }.map(length).max()
+    }
+
+    /// An outage that begins at about the loss of a leader counts from that loss. The first write after the loss may
+    /// be late, since the canary starts together with the fault, and a write that was under way had not waited yet.
+    private func length(of outage: Outage) -> Int64 {
+        let losses = elections.filter { Self.belongs($0, to: outage) }.compactMap(\.since)
+        guard let loss = losses.min(), Self.startToleranceMilliseconds.contains(outage.since - loss) else {
+            return outage.milliseconds
+        }
+        return outage.until - loss
+    }
 
     /// - Returns: changed events, and the outage itself if no election explains it.
     package mutating func receive(_ news: OutageNews) -> (changed: [ClusterEvent], unexplained: Outage?) {

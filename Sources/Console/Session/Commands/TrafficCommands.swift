@@ -9,6 +9,7 @@ final class TrafficCommands: SessionPart {
     let canary: Canary
     private let outages: OutageMeter
     private let workload = Mutex<Workload?>(nil)
+    private let hasGuide = Atomic(false)
 
     init(_ context: SessionContext) {
         let (mailbox, configuration) = (context.mailbox, context.client.configuration)
@@ -35,6 +36,14 @@ final class TrafficCommands: SessionPart {
             canary.setWished(isOn)
             return .succeeded()
         }
+    }
+
+    /// A guided experiment is on the screen.
+    var isGuided: Bool { hasGuide.load(ordering: .relaxed) }
+
+    func setGuide(isOn: Bool) {
+        hasGuide.store(isOn, ordering: .relaxed)
+        if isOn { canary.disarm() }
     }
 
     func setWorkload(_ id: RequestID, _ settings: WorkloadSettings?) {

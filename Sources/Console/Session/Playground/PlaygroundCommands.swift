@@ -42,12 +42,12 @@ struct PlaygroundCommands: SessionPart {
 
     func abandon() { services?.start.abandon() }
 
-    /// A user's program shows the effect of a fault itself, and the canary would run its revisions up. Scenarios and
-    /// lessons quote the canary's measurements.
-    func needsCanary(for command: ClusterCommand) -> Bool {
+    /// A user's program shows the effect of a fault itself, and the canary would run its revisions up. Scenarios
+    /// quote the canary's measurements. A guided experiment needs logs that have only the user's writes.
+    func needsCanary(for command: ClusterCommand, isGuided: Bool) -> Bool {
         guard let host, command.change?.disturbsNodes == true else { return false }
         if case .runScenario = command { return true }
-        return host.clients?.hasCaller != true || scenarios?.isRunning == true
+        return !isGuided && host.clients?.hasCaller != true || scenarios?.isRunning == true
     }
 
     func setShop(_ id: RequestID, isOpen: Bool) {

@@ -76,6 +76,9 @@ final class Canary: Sendable {
         start()
     }
 
+    /// Stops a run that no person has asked for.
+    func disarm() { state.withLock { $0.armedUntil = 0 } }
+
     func setResting(_ isResting: Bool) { state.withLock { $0.isResting = isResting } }
 
     private var isResting: Bool { state.withLock { $0.isResting } }

@@ -180,7 +180,7 @@ package final class ClusterSession: CommandRunner, SessionPart {
                 return commands.runNow(request) { .failed("nothing was changed: \(mismatch)") }
             }
             // Start the canary before the change, to show its effect on clients.
-            if playground.needsCanary(for: command) { traffic.canary.arm() }
+            if playground.needsCanary(for: command, isGuided: traffic.isGuided) { traffic.canary.arm() }
             journal.began(command)
             route(command)
         }
@@ -227,6 +227,7 @@ package final class ClusterSession: CommandRunner, SessionPart {
         case .setShop(let id, let isOpen): playground.setShop(id, isOpen: isOpen)
         case .setWorkload(let id, let settings): traffic.setWorkload(id, settings)
         case .setCanary(let id, let isOn): traffic.setCanary(id, isOn: isOn)
+        case .setGuide(let isOn): traffic.setGuide(isOn: isOn)
 
         case .record(let id, let path): recording.record(id, to: path)
         case .report(let topic): recording.report(topic)

@@ -4,28 +4,23 @@ import QuarterdeckWidgets
 
 /// The panel beside the messages: the open entry, or else the votes by term.
 extension ElectionsScreen {
-    private static let shownTerms = 3
-
-    var detailRows: Int {
-        if state.entry != nil { return 3 }
-        let ballots = state.ballots
-        let isWorthIt = ballots.count > 1 || ballots.contains { $0.candidates.count > 1 }
-        // A small window has room for one panel.
-        return isWorthIt && !isSmall ? min(ballots.count, Self.shownTerms) + 1 : 0
+    /// An entry is open, or the votes had more than one term or candidate.
+    var hasDetail: Bool {
+        state.entry != nil || state.ballots.count > 1 || state.ballots.contains { $0.candidates.count > 1 }
     }
 
     func drawDetail(_ canvas: inout Canvas, _ rect: Rect) {
-        guard !rect.isEmpty else { return }
         if let entry = state.entry { drawEntry(entry, &canvas, rect) } else { drawVotes(&canvas, rect) }
     }
 
     // MARK: An entry
 
     private func drawEntry(_ id: EntryID, _ canvas: inout Canvas, _ rect: Rect) {
-        let title = [Span("Entry \(Format.count(id.index))", .title, .bold), Span(" of term \(id.term)", .dim)]
+        let label = "Entry \(Format.count(id.index)) of term \(id.term)"
+        let title = self.title(label, of: .votes) + (layout.tabs.contains(.votes) ? [Span(" " + label, .text)] : [])
         let keys = Self.marked(replay == nil ? "`←→` others  `Esc` close" : "`h` `l` others  `Esc` close")
         let hasRoom = (title + keys).cellWidth + 10 <= rect.columns
-        let inside = canvas.panel(rect, title: title, keys: hasRoom ? keys : [])
+        let inside = canvas.panel(rect, isFocused: panel == .votes, title: title, keys: hasRoom ? keys : [])
         let detail = elections.detail(of: id, in: picture)
         let lines = [(content(of: detail), Slot.text), (copies(of: detail), .dim), fate(of: detail)]
         for (row, (texts, slot)) in zip(inside.row..<inside.endRow, lines) {
@@ -83,9 +78,16 @@ extension ElectionsScreen {
 
     private func drawVotes(_ canvas: inout Canvas, _ rect: Rect) {
         let ballots = state.ballots
-        let earlier = ballots.count - Self.shownTerms
+        let shownTerms = max(1, rect.content.rows - 1)
+        let earlier = ballots.count - shownTerms
         let right = earlier > 0 ? Format.plural(Int64(earlier), "earlier term") : "\(picture.quorum) votes win"
-        var inside = canvas.panel(rect, title: [Span("Votes by term", .title, .bold)], right: [Span(right, .dim)])
+        var inside = canvas.panel(
+            rect, isFocused: panel == .votes, title: title("Votes by term", of: .votes), right: [Span(right, .dim)])
+        guard !ballots.isEmpty else {
+            canvas.text(
+                "The votes of an election appear here.", inside.column, inside.row, width: inside.columns, .ink(.dim))
+            return
+        }
         let voters = picture.nodes.filter(\.isVoter)
         let width = min(10, voters.map(\.name.cellWidth).max() ?? 2) + 1
         var columns = [Column<Ballot>("TERM", 5, rank: 0) { .text("\($0.term)") }]
@@ -105,6 +107,6 @@ extension ElectionsScreen {
                 }
             })
         _ = inside.takeTop(1)
-        canvas.list(Table(ballots.suffix(Self.shownTerms), columns), ListCursor(isPage: true), inside)
+        canvas.list(Table(ballots.suffix(shownTerms), columns), ListCursor(isPage: true), inside)
     }
 }

@@ -1,5 +1,6 @@
 import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckWidgets
 
 /// How leaders were lost and found: the nodes and their messages, lanes over time, and each election with its steps
 /// and its cost.
@@ -10,7 +11,7 @@ struct ElectionsScreen: Screen {
     var console: Console
 
     static let id = ViewID.elections
-    static let panels: [Panel] = [.nodes, .messages, .timeline, .steps, .cost, .elections]
+    static let panels: [Panel] = [.nodes, .messages, .votes, .steps, .timeline, .cost, .elections]
     static let mainPanel = Panel.elections
     static let contexts: [Context] = [.elections]
     static let lists: [Panel: PanelList<ElectionsScreen>] = [
@@ -19,6 +20,19 @@ struct ElectionsScreen: Screen {
         .messages: PanelList(\.state.messages.cursor, head: 0, resting: .marked),
     ]
     static let initial = ElectionsState()
+
+    // Without optimization, the accessors of `ClusterReader` copy the whole world, and a frame calls them hundreds of
+    // times.
+    var elections: ElectionHistory { world.elections }
+    var cluster: ClusterState { world.cluster }
+    var now: Moment { world.now }
+    var bodyRect: Rect { ScreenLayout(world.size).body }
+    var isSmall: Bool { ScreenLayout.isSmall(world.size) }
+    var panel: Panel {
+        get { console.panel }
+        set { console.panel = newValue }
+    }
+    var enlargedPanel: Panel? { isSmall || isEnlarged ? panel : nil }
 
     /// The election that steps and cost are about.
     var shown: Election? {
@@ -43,10 +57,12 @@ struct ElectionsScreen: Screen {
     }
 
     func hint(of verb: Verb) -> String? {
-        guard case .own(let own) = verb, timeMode != .normal else { return nil }
+        guard case .own(let own) = verb else { return nil }
         return switch own.verb as? ElectionsVerb {
-        case .slowMotion: timeMode == .slow ? "normal" : "slow"
-        case .holdTime: isHeld ? "run" : "hold time"
+        case .slowMotion where timeMode != .normal: timeMode == .slow ? "normal" : "slow"
+        case .holdTime where timeMode != .normal: isHeld ? "run" : "hold time"
+        case .restartDown where timeMode == .normal && cluster.kind == .playground && !downMembers.isEmpty:
+            "restart" + (downMembers.count == 1 ? " " + Format.fitted(downMembers[0].name, 8) : "")
         default: nil
         }
     }
@@ -54,6 +70,7 @@ struct ElectionsScreen: Screen {
 
 extension Panel {
     static let messages = Panel("messages")
+    static let votes = Panel("votes")
     static let timeline = Panel("timeline")
     static let steps = Panel("steps")
     static let cost = Panel("cost")

@@ -2,7 +2,7 @@ import QuarterdeckModel
 import QuarterdeckScreenKit
 
 /// The part of the timeline and the election that the person looks at.
-struct ElectionsState: Hashable, Sendable {
+struct ElectionsState: Sendable {
     /// Index into `zooms`.
     var zoom = ElectionsState.liveZoom
     /// The zoom to come back to when following again.
@@ -32,9 +32,17 @@ struct ElectionsState: Hashable, Sendable {
     var entry: EntryID?
     /// The ticks since a replay has reached the selected step. nil: the election is not being played.
     var playedTicks: Int?
+    /// An election has been played, and the close-up stays until Esc.
+    var isReplaying = false
     /// The time ran slowly before it was held.
     var runsSlowly = false
     var experiment: Experiment?
+    /// The session knows that a guide is on the screen.
+    var isGuideAnnounced = false
+    var effects = ProgramEffects()
+    /// The layout and the focus when the screen was last settled.
+    var layoutKind = ElectionsLayout.Kind.story
+    var focus = Panel.nodes
 
     /// Microseconds a column.
     static let zooms: [Int64] = [

@@ -65,6 +65,15 @@ extension ElectionsScreen {
         panel = .nodes
     }
 
+    /// Tells the session, whose canary must not start during a guide.
+    mutating func announceGuide(_ isOn: Bool) {
+        guard isOn != state.isGuideAnnounced else { return }
+        state.isGuideAnnounced = isOn
+        ask(.setGuide(isOn: isOn))
+    }
+
+    mutating func leave() { announceGuide(false) }
+
     /// Notices the goal, and selects the node that the next key needs.
     mutating func settleExperiment() {
         guard let experiment = state.experiment, !experiment.isDone, moment == nil else { return }

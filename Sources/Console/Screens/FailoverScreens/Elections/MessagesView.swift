@@ -21,7 +21,6 @@ extension ElectionsScreen {
     }
 
     func drawMessages(_ canvas: inout Canvas, _ rect: Rect) {
-        guard !rect.isEmpty else { return }
         let names = min(10, picture.nodes.map(\.name.cellWidth).max() ?? 2)
         let way = rect.columns >= 100 ? 16 : rect.columns >= 60 ? 9 : 4
         let columns: [Column<Transit>] = [
@@ -36,10 +35,10 @@ extension ElectionsScreen {
         let empty =
             !picture.hasFrames
             ? "These nodes do not report their messages."
-            : moment == nil && timeMode == .normal ? "At normal speed, messages are too quick to see." : "No message."
+            : moment == nil && timeMode == .normal ? "Messages appear in slow motion: S starts it." : "No message."
         drawList(
             &canvas, rect, .messages,
-            title: [Span("On the way", .title, .bold), Span(count > 0 ? " \(count)" : "", .dim)],
+            title: [Span("Messages", .title, .bold), Span(count > 0 ? " \(count) on the way" : "", .dim)],
             keys: canDrop && rect.columns >= 44 ? Self.marked(keys) : [],
             Table(state.traffic, columns, empty: [[Span(empty, .dim)]]))
     }

@@ -7,7 +7,9 @@ extension ElectionsScreen {
     private typealias Node = ClusterPicture.Node
 
     func drawNodes(_ canvas: inout Canvas, _ rect: Rect) {
-        guard !rect.isEmpty else { return }
+        var rect = rect
+        // An enlarged panel shows the open entry below the nodes.
+        if enlargedPanel != nil, state.entry != nil { drawDetail(&canvas, rect.takeBottom(5)) }
         let width = rect.content.columns
         var columns = nodeColumns(width: width)
         var log: LogWindow?
@@ -22,9 +24,10 @@ extension ElectionsScreen {
         } else {
             columns += indexColumns
         }
-        var title = [Span("Nodes", .title, .bold)]
+        var title = self.title("Nodes", of: .nodes)
         if let moment, let shown {
-            title.append(Span(" at \(Format.relative(moment - shown.lostAt)) of election \(shown.number)", .accent))
+            title.append(
+                Span(" at \(Format.relative(elapsed(moment, in: shown))) of election \(shown.number)", .accent))
         }
         let legend =
             log?.indexes.isEmpty == false && width >= 150 ? "a cell is an entry's term; [ ] is not committed" : nil
@@ -117,7 +120,7 @@ extension ElectionsScreen {
             case .slow: "`S` normal speed  `F` hold"
             case .held, .stepping: "`A` step  `S` slow  `F` run"
             }
-        return ["\(time)  \(onNode)  `↵` entry", "\(time)  \(onNode)", time]
+        return ["\(time)  \(onNode)  `↵` entry", "\(time)  \(onNode)", time, "`S` slow  `F` hold"]
     }
 
     /// The row below the nodes, from the longest text to the shortest.
@@ -126,7 +129,9 @@ extension ElectionsScreen {
             if replay != nil { return ["This recording has no logs, timers or messages.", "No logs were recorded."] }
             if moment != nil { return ["The logs, timers and messages of this moment are not kept.", "Only roles."] }
             guard hasClusterData, samples.isEmpty, !elections.hasTime else { return [] }
-            return ["These members report terms and indexes, but no votes, timers or entries.", "They report no more."]
+            return [
+                "These members report terms and indexes, but no votes, timers or entries.", "Only terms and indexes.",
+            ]
         }
         let legend = "A cell of a log is an entry, and shows its term. [ ] is not committed."
         guard moment == nil, obstacle(to: .experiment) == nil else { return [legend, "[ ] is not committed."] }

@@ -6,82 +6,72 @@ import QuarterdeckWidgets
 /// A row of the timeline: one program, or all that have no row of their own.
 struct ProgramLane {
     /// The worst first. Never empty.
-    var impacts: [ClientImpact]
+    var tracks: [ProgramEffects.Track]
     var label: String
 }
 
 /// The user's programs in the Elections view.
 extension ElectionsScreen {
-    /// A call that begins this long after the first commit of the new leader is not part of the election.
-    private static let aftermathMicroseconds: Int64 = 1_000_000
+    /// With fewer rows, a choice of some programs would hide more than it shows.
+    private static let rowsForSome = 5
 
-    /// The effect on each program that existed then, the worst first.
-    func impacts(of election: Election) -> [ClientImpact] {
-        guard election.cause != .firstLeader else { return [] }
-        let end = election.electedAt == nil ? now.microseconds : election.end + Self.aftermathMicroseconds
-        let recovery = election.committedAt ?? election.electedAt ?? now.microseconds
-        return impacts(during: election.lostAt - 50_000...max(election.lostAt, end), recovery: recovery)
-    }
-
-    private func impacts(during window: ClosedRange<Int64>, recovery: Int64? = nil) -> [ClientImpact] {
-        let time = now.microseconds
-        let all = clients.userPrograms.filter { $0.report.summedPrograms == 0 && $0.existed(during: window, now: time) }
-            .map { ClientImpact($0, during: window, recovery: recovery, now: time) }
-        return all.sorted { $0.severity > $1.severity }
-    }
-
-    /// The programs of the selected election, or else those of the last minute. The worst first.
-    var programImpacts: [ClientImpact] {
-        guard clients.hasLedger else { return [] }
-        let election = state.selection == nil ? nil : shown
-        return election.map(impacts(of:)) ?? impacts(during: now.microseconds - 60_000_000...now.microseconds)
-    }
-
-    /// Every program has a lane, or is counted in the last one.
+    /// Programs share one lane, unless there is room. Every program is in one of the lanes.
     func programLanes(rows: Int) -> [ProgramLane] {
-        let all = programImpacts
-        let own = all.count <= rows ? all.count : max(0, rows - 1)
-        let lanes = all.prefix(own).map { ProgramLane(impacts: [$0], label: $0.program.label) }
+        let all = state.effects.tracks
+        let own = all.count <= rows ? all.count : rows < Self.rowsForSome ? 0 : rows - 1
+        let lanes = all.prefix(own).map { ProgramLane(tracks: [$0], label: $0.impact.program.label) }
         let rest = Array(all.dropFirst(own))
         let label = "\(Format.count(rest.count)) \(own == 0 ? "programs" : "more")"
-        return rest.isEmpty ? lanes : lanes + [ProgramLane(impacts: rest, label: label)]
-    }
-
-    var programLanes: [ProgramLane] {
-        programLanes(rows: max(2, (bodyRect.rows - elections.lanes.count) / (enlargedPanel == .timeline ? 2 : 4)))
+        return rest.isEmpty ? lanes : lanes + [ProgramLane(tracks: rest, label: label)]
     }
 
     /// The room for the figures beside the lanes of one election.
-    var figuresWidth: Int { state.selection != nil && bodyRect.columns >= 78 && !programImpacts.isEmpty ? 21 : 0 }
+    var figuresWidth: Int {
+        guard state.selection != nil, state.effects.nameWidth > 0, bodyRect.columns >= 78 else { return 0 }
+        return bodyRect.columns >= ElectionsLayout.wideColumns ? 34 : 26
+    }
 
     /// A lane of several programs shows the worst sign of each moment.
     func drawLane(of lane: ProgramLane, _ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int) {
-        let (programs, time) = (lane.impacts.map(\.program), now.microseconds)
-        func fill(_ span: ClosedRange<Int64>, _ glyph: Unicode.Scalar, _ slot: Slot) {
-            for column in axis.columns(from: span.lowerBound, to: span.upperBound) ?? 0..<0 {
-                canvas.glyph(glyph, column, row, .ink(slot))
-            }
+        let (derivedAt, time) = (state.effects.at, world.now.microseconds)
+        let (start, end) = (axis.start, axis.end)
+        func fill(_ from: Int64, _ to: Int64, _ glyph: Unicode.Scalar, _ slot: Slot) {
+            guard from < end, to >= start || to >= derivedAt,
+                let columns = axis.columns(from: from, to: to >= derivedAt ? max(to, time) : to)
+            else { return }
+            canvas.fill(Rect(column: columns.lowerBound, row: row, columns: columns.count, rows: 1), glyph, .ink(slot))
         }
-        for program in programs {
-            let last = program.isPresent(at: time) ? time : program.report.lastAt
-            fill(program.report.firstAt...max(last, program.report.firstAt), "─", .ok)
+        for track in lane.tracks { fill(track.presence.lowerBound, track.presence.upperBound, "─", .ok) }
+        let waits = lane.tracks.flatMap(\.waits).filter { $0.upperBound >= min(start, derivedAt) }
+        for wait in waits where wait.upperBound < derivedAt { fill(wait.upperBound, wait.upperBound, "●", .ok) }
+        // The answer to one program does not interrupt the wait of another.
+        for wait in waits where axis.column(of: wait.lowerBound) != axis.column(of: wait.upperBound) || wait.upperBound >= min(end, derivedAt) {
+            fill(wait.lowerBound, wait.upperBound, "╌", .warn)
         }
-        for wait in programs.flatMap({ $0.waits(at: time) }) {
-            fill(wait, "╌", .warn)
-            if wait.upperBound < time { fill(wait.upperBound...wait.upperBound, "●", .ok) }
+        // In the live timeline no text names the absent program, so a shared lane would accuse all of them.
+        let showsAbsences = lane.tracks.count == 1 || state.selection != nil
+        for absence in lane.tracks.flatMap(\.absences) where showsAbsences {
+            fill(absence.time.lowerBound, absence.time.upperBound, "?", absence.hasLostConnection ? .bad : .warn)
         }
-        for impact in lane.impacts {
-            for absence in impact.program.absences(at: time) where absence.isOver || absence == impact.absence {
-                fill(absence.time, "?", absence.hasLostConnection ? .bad : .warn)
-            }
+        for failure in lane.tracks.flatMap(\.failures) {
+            if let column = axis.column(of: failure) { canvas.glyph("✕", column, row, .ink(.bad, .bold)) }
         }
-        for call in programs.flatMap(\.report.failedCalls) {
-            if let column = axis.column(of: call.end) { canvas.glyph("✕", column, row, .ink(.bad, .bold)) }
-        }
-        guard figuresWidth > 0 else { return }
-        let figures = lane.impacts.count == 1 ? lane.impacts[0].figures : Self.tally(lane.impacts)[0]
-        let slot: Slot = lane.impacts[0].isHarmed ? .warn : .dim
-        canvas.text(figures, axis.endColumn + 1, row, width: figuresWidth - 1, .ink(slot))
+        let width = figuresWidth - 2
+        guard width > 0, shown?.isSlowed == false else { return }
+        let impacts = lane.tracks.map(\.impact)
+        let texts = Self.figures(of: impacts)
+        let text = texts.first { $0.cellWidth <= width } ?? texts[texts.count - 1]
+        canvas.text(text, axis.endColumn + 2, row, width: width, .ink(impacts[0].outcome >= .harmed ? .warn : .dim))
+    }
+
+    /// The text beside a lane, from the longest to the shortest.
+    private static func figures(of impacts: [ClientImpact]) -> [String] {
+        let worst = impacts[0]
+        guard impacts.count > 1 else { return [worst.figures] }
+        guard worst.isHarmed else { return [tally(impacts).joined(separator: ", "), tally(impacts)[0]] }
+        let named = "\(worst.program.label), \(worst.figures)"
+        let first = "\(worst.program.label), \(worst.figures.split(separator: ", ")[0])"
+        return ["worst: \(named)", "worst: \(first)", first, tally(impacts)[0]]
     }
 
     /// The counts by outcome, the worst first: `2 harmed`, `3 answered`.
@@ -96,10 +86,10 @@ extension ElectionsScreen {
         }
     }
 
-    /// The sentence about an election that is over. It has a tick only if calls of every program were answered after
+    /// The programs in the election that is shown. The tone is good only if calls of every program were answered after
     /// the fault. nil: no program existed then.
     func programSentence(of election: Election) -> Sentence.Line? {
-        let impacts = impacts(of: election)
+        let impacts = state.effects.impacts
         guard let worst = impacts.first else { return nil }
         let cluster = clientSurroundings
         let own = worst.sentences(in: cluster, suspect: election.previous)
@@ -120,12 +110,12 @@ extension ElectionsScreen {
     /// programs are expected to wait, and the logs are the news.
     func programOutage(below first: Sentence.Line) -> Sentence.Line? {
         guard moment == nil, elections.time.now.mode == .normal else { return nil }
-        return clientTroubles.first { $0.kind == .failing || $0.isAbsence && first.tone == .bad }.map(Self.line(of:))
+        return headlineTroubles.first { $0.kind == .failing || $0.isAbsence && first.tone == .bad }.map(Self.line(of:))
     }
 
     /// The rows of the Cost panel: the wait of each harmed program, and the fate of its failed calls.
-    func programCosts(of election: Election) -> [(title: String, text: String, isBad: Bool)] {
-        impacts(of: election).filter(\.isHarmed).prefix(3).flatMap { impact in
+    var programCosts: [(title: String, text: String, isBad: Bool)] {
+        state.effects.impacts.filter(\.isHarmed).prefix(3).flatMap { impact in
             let calls = impact.failedCalls.sorted { $0.doubt != nil && $1.doubt == nil }.prefix(2).map { call in
                 let title = "  \(ClientText.safe(call.operation)) \(Format.text(call.key))"
                 return (title: title, text: ClientText.shortFate(of: call, clients.finding(of: call)), isBad: true)

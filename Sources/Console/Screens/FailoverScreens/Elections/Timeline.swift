@@ -4,37 +4,23 @@ import QuarterdeckWidgets
 
 /// Roles, votes, clients and phases on one time axis. It shows the present, or one election over the whole width.
 extension ElectionsScreen {
-    var layout: ElectionsLayout {
-        let contents = ElectionsLayout.Contents(
-            subject: subject, nodes: elections.lanes.count, clientLanes: programLanes.count + 1,
-            detailRows: detailRows, hasMessages: picture.hasFrames)
-        return ElectionsLayout(body: bodyRect, contents, focused: panel, enlarged: enlargedPanel)
-    }
-
-    private var subject: ElectionsLayout.Subject {
-        if state.step != nil, picture.hasFrames { return .step }
-        guard panel == .nodes || panel == .messages else { return .report }
-        return timeMode == .normal ? .present : .slowMotion
-    }
-
     // MARK: Time and columns
 
     private var labelWidth: Int {
-        let names = elections.lanes.map(\.name) + (programLanes + programLanes(rows: 1)).map(\.label)
-        return max(bodyRect.columns >= 110 ? 12 : 9, min(16, names.map(\.cellWidth).max() ?? 0) + 2)
+        let isWide = bodyRect.columns >= ElectionsLayout.wideColumns
+        // The lane that programs share is called `12 programs`.
+        let programs = state.effects.nameWidth > 0 ? max(11, state.effects.nameWidth) : 0
+        let longest = max(programs, world.elections.lanes.map(\.name.cellWidth).max() ?? 0)
+        return max(isWide ? 12 : 9, min(16, longest) + (programs > 0 && !isWide ? 1 : 2))
     }
 
     /// The place of the lanes.
     var timelinePlot: Rect {
-        let inside = layout.timeline.content
-        let columns = inside.columns - labelWidth - figuresWidth
-        return Rect(column: inside.column + labelWidth, row: inside.row + 1, columns: columns, rows: inside.rows - 1)
+        let inside = layout[.timeline].content
+        return Rect(column: inside.column + labelWidth, row: inside.row + 1, columns: timelineWidth, rows: inside.rows - 1)
     }
 
-    var timelineWidth: Int {
-        let width = timelinePlot.columns
-        return width > 0 ? width : max(1, bodyRect.columns - labelWidth - 2 * Rect.marginColumns)
-    }
+    var timelineWidth: Int { max(1, bodyRect.content.columns - labelWidth - figuresWidth) }
 
     /// The left edge, on a grid of whole columns.
     var timelineStart: Int64 {
@@ -42,25 +28,29 @@ extension ElectionsScreen {
         return end - Int64(timelineWidth) * step
     }
 
-    private var axis: TimeAxis { TimeAxis(column: timelinePlot.column, columns: timelinePlot.columns, start: timelineStart, microsecondsPerColumn: state.perColumn) }
-
     /// The election that the axis is about. nil: it is about the present.
     private var centre: Election? { state.selection == nil ? nil : shown }
 
     // MARK: The panel
 
     func drawTimeline(_ canvas: inout Canvas, _ rect: Rect) {
-        guard !rect.isEmpty else { return }
-        let axis = axis, step = axis.microsecondsPerColumn
+        let (plot, elections, centre, step) = (timelinePlot, elections, centre, state.perColumn)
+        let axis = TimeAxis(column: plot.column, columns: plot.columns, start: timelineStart, microsecondsPerColumn: step)
+        let labelWidth = plot.column - rect.content.column
         let span = Int64(axis.columns) * step / 1_000
         var title = "Last \(span < 120_000 ? "\(span / 1_000) s" : Format.age(milliseconds: span))", keys: [Span] = []
         if let centre {
             title = centre.electedAt == nil ? "No leader" : "Election \(centre.number) of \(elections.elections.last?.number ?? centre.number)"
         } else if state.right != nil {
-            title = "Held"
+            title = "Timeline, stopped"
         }
-        if state.right != nil, rect.columns >= 110 { keys = [Span(replay == nil ? "space" : "Esc", .key, .bold), Span(" back to now", .dim)] }
-        let inside = canvas.panel(rect, isFocused: panel == .timeline, title: [Span(title, .title, .bold)], right: [Span("1 column = \(Self.text(of: step))", .dim)], keys: keys)
+        if state.right != nil, rect.columns >= 78 { keys = [Span(replay == nil ? "space" : "Esc", .key, .bold), Span(" back to now", .dim)] }
+        let recording = recordingPath.map { [Span("● recording \(Format.fittedTail($0, 30))", .bad)] }
+        // The labels of a slowed election have the nodes' time, which does not pass evenly.
+        let scale = centre?.isSlowed == true ? "nodes' clocks" : "1 column = \(Self.text(of: step))"
+        let inside = canvas.panel(
+            rect, isFocused: panel == .timeline, title: [Span(title, .title, .bold)],
+            right: recording ?? [Span(scale, .dim)], keys: recording == nil ? keys : [])
         guard inside.rows > 2, axis.columns > 10 else { return }
         guard !elections.lanes.isEmpty else { return drawPlaceholder(&canvas, inside, connectionText) }
         let cursor = cursorPlace(axis)
@@ -72,20 +62,20 @@ extension ElectionsScreen {
             canvas.lane(lane, axis, row, until: elections.clock)
             row += 1
         }
-        drawMarks(&canvas, axis, timelinePlot)
+        drawMarks(&canvas, axis, plot)
         func next(_ title: String, _ draw: (inout Canvas, Int) -> Void) {
             guard row < inside.endRow else { return }
             canvas.text(title, inside.column, row, width: labelWidth - 1, .ink(.text))
             draw(&canvas, row)
             row += 1
         }
-        let lanes = programLanes(rows: max(1, min(programLanes.count, inside.endRow - row)))
+        let lanes = programLanes(rows: max(1, inside.endRow - row))
         for lane in lanes { next(lane.label) { drawLane(of: lane, &$0, axis, $1) } }
         if lanes.isEmpty || isCanaryOn || hasOwnWrites(axis) {
             next(writer(from: axis.start, to: axis.end).label) { drawClients(&$0, axis, $1) }
         }
         let isLarge = SizeClass(bodyRect) == .large
-        if isLarge {
+        if isLarge, inside.endRow - row >= 6 {
             next("heartbeats") { drawHeartbeats(&$0, axis, $1) }
             next("term") { drawTerms(&$0, axis, $1) }
         }
@@ -97,17 +87,17 @@ extension ElectionsScreen {
         let rest = Rect(column: inside.column, row: row, columns: inside.columns, rows: inside.endRow - row)
         guard !rest.isEmpty else { return }
         if let election = centre ?? elections.pending, election.cause != .firstLeader {
-            drawPhases(&canvas, axis, election, rest)
-        } else {
+            if rest.rows > 1, election.detectedAt != nil || election.isOutline { drawPhases(&canvas, axis, election, rest) }
+        } else if elections.elections.last.map({ $0.cause == .firstLeader }) ?? true {
             canvas.spans(invitation, rest.column, rest.row, width: rest.columns)
         }
-        if isLarge { drawLegend(&canvas, Rect(column: rest.column, row: rest.endRow - 1, columns: rest.columns, rows: 1)) }
+        if isLarge, rest.rows > 3 { drawLegend(&canvas, Rect(column: rest.column, row: rest.endRow - 1, columns: rest.columns, rows: 1)) }
     }
 
     var invitation: [Span] {
         if mode == .readOnly { return [Span("Elections are drawn here when they happen.", .dim)] }
         let move = [Span("L", .key, .bold), Span(" moves leadership without a failure", .dim)]
-        return cluster.kind == .attached ? move : [Span("K", .key, .bold), Span(" kills the leader: every step until clients can write again is drawn here  ", .dim)] + move
+        return cluster.kind == .attached ? move : [Span("K", .key, .bold), Span(" kills the leader  ", .dim)] + move
     }
 
     static func text(of microseconds: Int64) -> String {
@@ -135,8 +125,11 @@ extension ElectionsScreen {
 
     /// From the loss of the leader on, or the time of day.
     private func drawLabels(_ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int, besides taken: Range<Int>?) {
-        let window = axis.end - axis.start, origin = centre.flatMap { axis.column(of: $0.lostAt) == nil ? nil : $0.lostAt }
-        func text(_ at: Int64) -> String { origin.map { Format.relative(at - $0) } ?? Self.axisText(at, window, zone: timeZoneOffsetSeconds) }
+        let centre = centre, window = axis.end - axis.start, origin = centre.flatMap { axis.column(of: $0.lostAt) == nil ? nil : $0.lostAt }
+        func text(_ at: Int64) -> String {
+            guard origin != nil, let centre else { return Self.axisText(at, window, zone: world.timeZoneOffsetSeconds) }
+            return Format.relative(elapsed(at, in: centre))
+        }
         let width = text(origin.map { $0 + window } ?? axis.start).cellWidth,
             distance = Self.distances.first { $0 / axis.microsecondsPerColumn >= Int64(width + 6) } ?? Self.distances.last!
         var labels: [(column: Int, text: [Span])] = [], at = origin ?? (axis.start / distance + 1) * distance
@@ -150,9 +143,9 @@ extension ElectionsScreen {
     /// The chosen step, with its time. The time is to the left of it where there is no room to its right.
     private func cursorPlace(_ axis: TimeAxis) -> (column: Int, label: Range<Int>, text: String)? {
         guard let index = state.step, let election = shown else { return nil }
-        let steps = elections.steps(of: election)
+        let steps = self.steps(of: election)
         guard steps.indices.contains(index), let column = axis.column(of: steps[index].at) else { return nil }
-        let time = Format.relative(steps[index].at - election.lostAt), width = time.cellWidth + 2
+        let time = Format.relative(elapsed(steps[index].at, in: election)), width = time.cellWidth + 2
         return column + width <= axis.endColumn ? (column, column..<column + width, "▾ " + time) : (column, column - width + 1..<column + 1, time + " ▾")
     }
 
@@ -160,6 +153,7 @@ extension ElectionsScreen {
 
     /// Votes where they were cast, faults where they began and ended.
     private func drawMarks(_ canvas: inout Canvas, _ axis: TimeAxis, _ plot: Rect) {
+        let elections = elections
         func place(_ node: MemberID, _ at: Int64) -> Position? {
             guard let column = axis.column(of: at), let lane = elections.lanes.firstIndex(where: { $0.member == node }) else { return nil }
             return Position(column: column, row: plot.row + lane)
@@ -184,6 +178,7 @@ extension ElectionsScreen {
     }
 
     private func drawHeartbeats(_ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int) {
+        let elections = elections
         for column in axis.column..<axis.endColumn {
             let from = axis.time(of: column)
             if from > elections.clock { break }
@@ -209,8 +204,6 @@ extension ElectionsScreen {
         case canary, workload, both
 
         var label: String { self == .workload ? "workload" : "canary" }
-        var subject: String { self == .both ? "The console's writes" : "The " + label }
-        var writes: String { self == .both ? "them" : "its writes" }
     }
 
     func writer(from: Int64, to: Int64) -> Writer {
@@ -239,8 +232,10 @@ extension ElectionsScreen {
         let writes = elections.writes(from: axis.start - ElectionHistory.waitMicroseconds, to: axis.end)
         let load = workload.samples(from: Moment(microseconds: axis.start), to: Moment(microseconds: axis.end))
         guard !writes.isEmpty || !load.isEmpty else {
-            let way = mode == .readOnly || isCanaryOn ? [] : [Span("  ", .dim), Span("C", .key, .bold), Span(" starts a canary, which measures it", .dim)]
-            canvas.spans([Span("writes are not timed", .faint)] + way, axis.column, row, width: axis.columns)
+            let way =
+                mode == .readOnly || isCanaryOn || state.layoutKind == .closeUp
+                ? [] : [Span("  ", .dim), Span("C", .key, .bold), Span(" starts small writes that time an outage", .dim)]
+            canvas.spans([Span(isCanaryOn ? "no writes in this time" : "off", .faint)] + way, axis.column, row, width: axis.columns)
             return
         }
         // From the first to the last write that is known.
@@ -252,9 +247,9 @@ extension ElectionsScreen {
         for election in elections.listed {
             guard let gap = gap(of: election), let columns = axis.columns(from: gap.from, to: gap.to) else { continue }
             for column in columns { canvas.glyph("╌", column, row, .ink(.warn)) }
-            let text = " \(Format.exact(gap.to - gap.from)) without an answer "
+            let text = " no writes for \(Format.exact(gap.to - gap.from)) "
             let margin = (columns.count - text.cellWidth) / 2
-            if margin >= 2 { labels.append((text, columns.lowerBound + margin)) }
+            if margin >= 2, !election.isSlowed { labels.append((text, columns.lowerBound + margin)) }
             if election.electedAt != nil, let end = axis.column(of: gap.to) { canvas.glyph("●", end, row, .ink(.ok)) }
         }
         for write in elections.writes[writes] where write.outcome == .failed {
@@ -269,7 +264,7 @@ extension ElectionsScreen {
     private func drawPhases(_ canvas: inout Canvas, _ axis: TimeAxis, _ election: Election, _ rect: Rect) {
         canvas.text("phases", rect.column, rect.row, .ink(.text))
         guard !election.isOutline else {
-            let tolerance = election.toleranceMilliseconds.map { " This cluster is polled: times are exact to ± \($0) ms." } ?? "", text = "Only nodes of this program report them."
+            let tolerance = election.toleranceMilliseconds.map { " This cluster is polled: times are exact to ± \($0) ms." } ?? "", text = "These members do not report them."
             canvas.text((text + tolerance).cellWidth <= axis.columns ? text + tolerance : text, axis.column, rect.row, width: axis.columns, .ink(.faint))
             return
         }
@@ -283,7 +278,7 @@ extension ElectionsScreen {
             guard let from, let to, let columns = axis.columns(from: from, to: to) else { continue }
             // A blank parts long phases.
             for column in columns.prefix(max(1, columns.count - 1)) { canvas.glyph("━", column, rect.row, .ink(Self.slot(of: phase))) }
-            labels.append((columns.lowerBound, phase.title, Format.exact(to - from)))
+            labels.append((columns.lowerBound, phase.title, Format.exact(elapsed(to, in: election) - elapsed(from, in: election))))
         }
         // Names of short phases are beside each other, in their order.
         func width(_ index: Int) -> Int {

@@ -12,21 +12,21 @@ enum ElectionsVerb: ScreenVerb {
 
 extension ElectionsScreen {
     static let entries: [CatalogueEntry] = [
-        ElectionsVerb.row(.earlier, "earlier-election", .elections, "(", ") election", "show the previous election on the timeline", rank: 11),
+        ElectionsVerb.row(.earlier, "earlier-election", .elections, "(", ") election", "show the previous election on the timeline", rank: 13),
         ElectionsVerb.row(.later, "later-election", .elections, ")", nil, "show the next election; after the last: now", rank: 12),
-        ElectionsVerb.row(.zoomIn, "zoom-in", .elections, "<", "> zoom", "less time on the timeline", rank: 14),
+        ElectionsVerb.row(.zoomIn, "zoom-in", .elections, "<", "> zoom", "less time on the timeline", rank: 19),
         ElectionsVerb.row(.zoomOut, "zoom-out", .elections, ">", nil, "more time on the timeline", rank: 14),
         ElectionsVerb.row(.hold, "hold-timeline", .elections, " ", "hold", "hold the timeline still, or follow what happens now", rank: 24),
         ElectionsVerb.row(.bookmark, "bookmark-election", .elections, "b", "bookmark", "mark this election, for comparing", rank: 26),
-        ElectionsVerb.row(.compare, "compare-elections", .elections, "c", "compare", "compare this election with the marked or previous one; again: with the median", rank: 13),
-        ElectionsVerb.row(.export, "export-elections", .elections, "o", "export", "write all elections to a JSON file", rank: 18),
-        ElectionsVerb.row(.record, "record", .elections, "r", "record", "record this session to a file for `quarterdeck replay`, or end the recording", rank: 19),
+        ElectionsVerb.row(.compare, "compare-elections", .elections, "c", "compare", "compare this election with the marked or previous one; again: with the median", rank: 20),
+        ElectionsVerb.row(.export, "export-elections", .elections, "o", "export", "write all elections to a JSON file", rank: 25),
+        ElectionsVerb.row(.record, "record", .elections, "r", "record", "record this session to a file for `quarterdeck replay`, or end the recording", rank: 25),
         ElectionsVerb.row(.killLeader, "kill-leader", .elections, "K", "kill leader", "kill the leader: nothing flushed, links dropped", rank: 10),
         ElectionsVerb.row(.restartDown, "restart-down", .elections, "R", "restart", "start the nodes that are down again", rank: 15),
         ElectionsVerb.row(.pauseLeader, "pause-leader", .elections, "P", "pause", "pause the leader, or let a paused node run on", rank: 21),
         ElectionsVerb.row(.cutOffLeader, "cut-off-leader", .elections, "X", "cut off", "cut off the leader, or reconnect a cut off node", rank: 22),
         ElectionsVerb.row(.moveLeader, "move-leader", .elections, "L", "move", "move leadership to the most up-to-date follower", rank: 17),
-        ElectionsVerb.row(.healAll, "heal-all", .elections, "H", "heal", "end every fault that is on", rank: 23),
+        ElectionsVerb.row(.healAll, "heal-all", .elections, "H", "heal", "end every fault, and return to normal speed", rank: 23),
         ElectionsVerb.row(.canary, "canary", .elections, "C", "canary", "switch the canary on or off: small writes that show what clients feel", rank: 16),
     ] + pictureEntries
 
@@ -36,7 +36,7 @@ extension ElectionsScreen {
             "open an entry of the selected node's log, or the selected election"),
         row(.play, "play-election", "p", "play", "play this election again in the picture, step by step", 12),
         row(.experiment, "experiment", "e", nil, "guide me to a split vote, a short log, a vanishing write", 30),
-        row(.slowMotion, "slow-motion", "S", "slow", "slow the nodes' time to a tenth, or return to normal speed", 20),
+        row(.slowMotion, "slow-motion", "S", "slow", "slow the nodes' time to a tenth, or return to normal speed", 11),
         row(.holdTime, "hold-time", "F", "hold time", "hold the nodes' time, or let it run again", 27),
         row(.stepTime, "step-time", "A", nil, "advance the nodes' time to the next message, and hold it", 28),
         row(.dropMessage, "drop-message", "D", nil, "drop the selected message on its way", 29),
@@ -55,7 +55,7 @@ extension ElectionsScreen {
 extension ElectionsScreen {
     // MARK: Who is meant
 
-    private var downMembers: [MemberState] {
+    var downMembers: [MemberState] {
         cluster.members.filter { if case .down = $0.health { true } else { false } }
     }
 
@@ -74,6 +74,8 @@ extension ElectionsScreen {
 
     func obstacle(to verb: ElectionsVerb) -> String? {
         switch verb {
+        case .zoomIn where !canFocus(.timeline), .zoomOut where !canFocus(.timeline), .compare where !canFocus(.timeline):
+            return "this window has room for the timeline only at normal speed"
         case .zoomIn: return state.zoom == 0 ? "this is as close as it gets" : nil
         case .zoomOut: return state.zoom == ElectionsState.zooms.count - 1 ? "this is as wide as it gets" : nil
         case .earlier, .later, .export: return elections.elections.isEmpty ? "no election was seen yet" : nil
@@ -98,7 +100,7 @@ extension ElectionsScreen {
             return heir == nil ? "no follower could take over" : nil
         case .healAll:
             if cluster.kind == .attached { return Self.ownNodesOnly }
-            return faults.isEmpty ? "no fault is on" : nil
+            return nodeObstacle(to: .healAll, nil)
         case .canary: return cluster.members.isEmpty ? "no node yet" : nil
         case .play, .experiment, .slowMotion, .holdTime, .stepTime, .dropMessage, .fireTimer, .killNode, .writeEntry:
             return obstacleInPicture(to: verb)
@@ -113,7 +115,7 @@ extension ElectionsScreen {
         case .left: if let entry = state.entry { openEntry(near: entry.index - 1) } else { pan(-1) }
         case .right: if let entry = state.entry { openEntry(near: entry.index + 1) } else { pan(1) }
         case .open where panel == .nodes: if state.entry == nil { openEntry() } else { state.entry = nil }
-        case .open where panel == .messages: break
+        case .open where panel == .messages || panel == .votes: break
         case .open:
             if panel == .elections { panel = .steps }
             show(shown)
@@ -152,23 +154,29 @@ extension ElectionsScreen {
         case .killLeader:
             guard let leader = cluster.leader else { return }
             strike("kill", .kill(leader.id), leader)
-            follow()
+            awaitElection()
         case .pauseLeader:
+            follow()
             if let paused = pausedMember { return release("resume", .pause(paused.id), paused) }
             guard let leader = cluster.leader else { return }
             strike("pause", .pause(leader.id), leader)
-            follow()
+            awaitElection()
         case .cutOffLeader:
+            follow()
             if let isolated = isolatedMember { return release("rejoin", .isolate(isolated.id), isolated) }
             guard let leader = cluster.leader else { return }
             strike("isolate", .isolate(leader.id), leader)
+            awaitElection()
+        case .restartDown:
+            for member in downMembers { restart(member) }
             follow()
-        case .restartDown: for member in downMembers { restart(member) }
         case .moveLeader:
             guard let heir else { return }
             handLeadership(to: heir)
-            if overlay == nil { follow() }
-        case .healAll: healAll()
+            if overlay == nil { awaitElection() }
+        case .healAll:
+            healAll(isGuided: state.experiment != nil)
+            follow()
         case .canary:
             if !isCanaryOn, cluster.kind == .attached { askToWrite("canary", "It writes one small key of its own many times a second,") { $0.switchCanary() } } else { switchCanary() }
         case .play, .experiment, .slowMotion, .holdTime, .stepTime, .dropMessage, .fireTimer, .killNode, .writeEntry:
@@ -176,16 +184,27 @@ extension ElectionsScreen {
         }
     }
 
+    /// After an act that ends the term of the leader. In the close-up, the next keys act on the nodes.
+    private mutating func awaitElection() {
+        follow()
+        if layoutKind == .story { panel = .steps }
+    }
+
     // MARK: Moving
 
     mutating func settle() {
-        defer { settlePicture() }
+        defer {
+            settlePicture()
+            settleEffects()
+        }
+        if state.step == nil { state.isReplaying = false }
         state.list.show(elections.listed.map(\.number))
         guard let shown else { return }
         state.list.select(shown.number)
-        let count = elections.steps(of: shown).count
-        // While an election is under way, its newest step is in sight.
-        state.steps.resize(to: count, selecting: state.step ?? (shown.electedAt == nil ? count - 1 : 0))
+        let count = self.steps(of: shown).count
+        // The newest step is in sight while an election is under way, and in the few rows of the close-up.
+        let showsNewest = shown.electedAt == nil || layoutKind == .closeUp && panel != .steps
+        state.steps.resize(to: count, selecting: state.step ?? (showsNewest ? count - 1 : 0))
     }
 
     mutating func moved(in panel: Panel) {
@@ -199,10 +218,8 @@ extension ElectionsScreen {
             state.step = nil
             show(elections.listed.first { $0.number == state.list.selected })
         } else if let election = shown, let step = state.step {
-            let steps = elections.steps(of: election)
+            let steps = self.steps(of: election)
             guard steps.indices.contains(step) else { return }
-            // The picture needs the timeline's place in a narrow window.
-            if self.panel == .timeline, picture.hasFrames, !isSmall, !isEnlarged { self.panel = .steps }
             // The timeline is held still while the person follows the steps.
             if state.selection == nil { state.selection = election.number }
             let width = Int64(timelineWidth) * state.perColumn, right = state.right ?? elections.clock
@@ -212,28 +229,38 @@ extension ElectionsScreen {
     }
 
     private mutating func selectElection(_ rows: Int) {
-        if panel == .nodes || panel == .messages { panel = .timeline }
+        if [.nodes, .messages, .votes].contains(panel) { panel = .steps }
         // The newest election is shown already, but its row has no mark in the other panels.
         if state.selection == nil, rows > 0, panel != .elections { return show(shown) }
         state.list.cursor.move(by: rows)
         moved(in: .elections)
     }
 
-    /// How long an election fills the timeline after it ended.
-    private static let passingMicroseconds: Int64 = 10_000_000
+    /// An election that has just ended fills the timeline for the first time, and for the second one while nothing else
+    /// happens to the nodes.
+    private static let passingMicroseconds: (least: Int64, most: Int64) = (10_000_000, 60_000_000)
 
-    /// Shows an election that has just ended over the whole width, and after some seconds the present again.
+    private func isPassing(_ election: Election) -> Bool {
+        let age = world.elections.clock - election.end
+        guard world.elections.pending == nil, election.number == world.elections.elections.last?.number else { return false }
+        let isQuiet = world.elections.marks.last.map { $0.at <= election.end } ?? true
+        return age < (isQuiet ? Self.passingMicroseconds.most : Self.passingMicroseconds.least)
+    }
+
+    /// Shows an election that has just ended over the whole width, and later the present again.
     mutating func advance() {
         if let number = state.passing {
             // Late facts belong to it, too.
-            guard let election = elections.election(number), elections.pending == nil, elections.clock - election.end < Self.passingMicroseconds else { return follow() }
-            show(election)
-        } else if state.right == nil, state.selection == nil, elections.pending == nil, let last = elections.elections.last, last.cause != .firstLeader, last.number != state.passed,
-            elections.clock - last.end < Self.passingMicroseconds
-        {
-            show(last)
-            (state.passing, state.passed) = (last.number, last.number)
+            if let election = elections.election(number), isPassing(election) { return show(election) }
+            follow()
         }
+        guard state.right == nil, state.selection == nil, let last = world.elections.elections.last,
+            last.cause != .firstLeader, last.number != state.passed, isPassing(last)
+        else { return }
+        show(last)
+        (state.passing, state.passed) = (last.number, last.number)
+        // A lesson says what to look at.
+        if layoutKind == .story, panel == .nodes, world.lesson?.isLesson != true { panel = .steps }
     }
 
     /// Puts an election into the timeline, as large as it fits.
@@ -257,6 +284,7 @@ extension ElectionsScreen {
         state.passing = nil
         state.step = nil
         state.playedTicks = nil
+        state.isReplaying = false
     }
 
     private mutating func pan(_ direction: Int64) {
@@ -280,7 +308,7 @@ extension ElectionsScreen {
         // About the cursor, else about the middle.
         var focus = right - width * before / 2
         if let step = state.step, let election = shown {
-            let steps = elections.steps(of: election)
+            let steps = self.steps(of: election)
             if steps.indices.contains(step), steps[step].at <= right, steps[step].at >= right - width * before { focus = steps[step].at }
         }
         state.right = focus + (right - focus) * state.perColumn / before
@@ -306,7 +334,10 @@ extension ElectionsScreen {
         if state.compared != nil { state.compared = nil; return true }
         if state.entry.take() != nil { return true }
         state.playedTicks = nil
-        if state.step != nil { state.step = nil; return true }
+        if state.step != nil {
+            state.step = nil
+            return true
+        }
         if state.right != nil || state.selection != nil || panel != .nodes {
             follow()
             panel = .nodes
@@ -316,30 +347,23 @@ extension ElectionsScreen {
         return false
     }
 
-    func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
-        let layout = layout
-        return [(.nodes, layout.nodes), (.messages, layout.messages), (.steps, layout.steps), (.elections, layout.list)]
-    }
-
     mutating func point(at position: Position, step: Int, in body: Rect) {
+        if step == 0, let tab = tab(at: position) { return panel = tab }
         state.passing = nil
-        let layout = layout
-        if layout.timeline.contains(position) {
-            panel = .timeline
+        if layout[.timeline].contains(position) {
             let plot = timelinePlot
+            panel = .timeline
             if step != 0 {
                 pan(Int64(step.signum()))
             } else if let election = shown, plot.contains(position) {
                 // The step that happened nearest to where was clicked.
                 let at = timelineStart + Int64(position.column - plot.column) * state.perColumn + state.perColumn / 2
-                let steps = elections.steps(of: election)
+                let steps = self.steps(of: election)
                 guard let nearest = steps.indices.min(by: { abs(steps[$0].at - at) < abs(steps[$1].at - at) }), abs(steps[nearest].at - at) < 6 * state.perColumn else { return }
                 if state.right == nil { state.right = elections.clock }
                 state.selection = election.number
                 state.step = nearest
             }
-        } else if layout.cost.contains(position) {
-            panel = .cost
         }
     }
 }

@@ -10,18 +10,23 @@ extension ElectionsScreen {
 
     // MARK: The moment
 
-    /// A replay rests on each step for so many ticks of `Model.animationMilliseconds`.
-    private static let restTicks = 18
+    /// The ticks of `Model.animationMilliseconds` that a replay spends on a step.
+    private static func restTicks(on step: Election.Step) -> Int { step.lastAt == nil ? 18 : 36 }
 
     /// The time that the picture shows. nil: the present.
     var moment: Int64? {
         guard let step = state.step, let election = shown else { return nil }
-        let steps = elections.steps(of: election)
+        let steps = self.steps(of: election)
         guard steps.indices.contains(step) else { return nil }
-        let start = Self.moment(of: step, in: steps)
-        guard let ticks = state.playedTicks, ticks > Self.restTicks, step + 1 < steps.count else { return start }
-        let gap = max(0, steps[step + 1].at - 1 - start)
-        return start + gap * Int64(min(ticks - Self.restTicks, ticksToCross(gap))) / Int64(ticksToCross(gap))
+        let (first, last) = (steps[step].at, Self.moment(of: step, in: steps))
+        guard let ticks = state.playedTicks else { return last }
+        // A request for votes travels, and then the responses do.
+        let rest = Self.restTicks(on: steps[step])
+        guard ticks > rest, step + 1 < steps.count else {
+            return first + (last - first) * Int64(min(ticks, rest)) / Int64(rest)
+        }
+        let gap = max(0, steps[step + 1].at - 1 - last)
+        return last + gap * Int64(min(ticks - rest, ticksToCross(gap))) / Int64(ticksToCross(gap))
     }
 
     /// A step of several nodes shows the last of them, unless the next step comes first.
@@ -37,10 +42,10 @@ extension ElectionsScreen {
 
     mutating func animate() {
         guard let ticks = state.playedTicks else { return }
-        let steps = shown.map { elections.steps(of: $0) } ?? []
+        let steps = shown.map { self.steps(of: $0) } ?? []
         guard let step = state.step, step + 1 < steps.count else { return state.playedTicks = nil }
         let gap = max(0, steps[step + 1].at - 1 - Self.moment(of: step, in: steps))
-        let isOver = ticks >= Self.restTicks + ticksToCross(gap)
+        let isOver = ticks >= Self.restTicks(on: steps[step]) + ticksToCross(gap)
         if isOver { state.step = step + 1 }
         state.playedTicks = isOver ? 0 : ticks + 1
     }
@@ -48,10 +53,11 @@ extension ElectionsScreen {
     /// Plays the election from the selected step, or from its start.
     mutating func switchPlay() {
         guard state.playedTicks == nil, let election = shown else { return state.playedTicks = nil }
-        if state.step.map({ $0 + 1 >= elections.steps(of: election).count }) ?? true { state.step = 0 }
+        if state.step.map({ $0 + 1 >= self.steps(of: election).count }) ?? true { state.step = 0 }
         moved(in: .steps)
         state.playedTicks = 0
-        panel = isSmall && elections.picture(at: election.lostAt).hasFrames ? .nodes : .steps
+        state.isReplaying = elections.picture(at: election.lostAt).hasFrames
+        panel = isSmall && state.isReplaying ? .nodes : .steps
     }
 
     mutating func settlePicture() {
@@ -62,12 +68,14 @@ extension ElectionsScreen {
         let recent = elections.elections.last.flatMap { $0.cause != .firstLeader && isNews($0.end) ? $0 : nil }
         let election = state.selection == nil ? elections.pending ?? recent : shown
         state.ballots = election.map { elections.ballots(of: $0, in: picture) } ?? []
-        state.traffic = moment != nil || timeMode != .normal || panel == .messages ? orderedTraffic : []
+        settleFocus()
+        state.traffic = state.layoutKind == .closeUp && (moment != nil || timeMode != .normal) ? orderedTraffic : []
         state.messages.show(state.traffic.enumerated().map { $1.flight ?? .max - UInt64($0) }, at: now)
         if panel != .messages { state.messages.cursor.select(0) }
         state.messages.cursor.isUnmarked = panel != .messages && (moment != nil || !isHeld)
         settleSpeed()
         settleExperiment()
+        announceGuide(state.experiment != nil)
     }
 
     /// In slow motion the timeline shows more time, so that a failover still fits.
@@ -97,7 +105,7 @@ extension ElectionsScreen {
 
     func obstacleInPicture(to verb: ElectionsVerb) -> String? {
         switch verb {
-        case .play: return shown.map { elections.steps(of: $0).isEmpty } ?? true ? "no election has steps yet" : nil
+        case .play: return shown.map { self.steps(of: $0).isEmpty } ?? true ? "no election has steps yet" : nil
         case .killNode: return nodeObstacle(to: .kill, selectedMember)
         default: if let obstacleToTime { return obstacleToTime }
         }
@@ -120,6 +128,8 @@ extension ElectionsScreen {
     }
 
     mutating func performInPicture(_ verb: ElectionsVerb) {
+        // Back at normal speed, the steps of the slowed election are the news.
+        let showsSteps = verb == .slowMotion && timeMode == .slow && state.experiment == nil && shown?.isSlowed == true
         switch verb {
         case .play: return switchPlay()
         case .experiment: return nextExperiment()
@@ -133,7 +143,11 @@ extension ElectionsScreen {
         default: break
         }
         follow()
-        if panel != .messages { panel = .nodes }
+        if showsSteps {
+            (panel, state.passed) = (.steps, nil)
+        } else if panel != .messages {
+            panel = .nodes
+        }
     }
 
     private mutating func change(_ command: TimeCommand) {

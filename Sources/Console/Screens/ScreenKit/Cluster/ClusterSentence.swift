@@ -6,7 +6,7 @@ extension ClusterReader {
     /// The worst problem of the cluster, or else the worst trouble of a client. The next one is below it.
     package var clusterSentence: Sentence {
         var sentence = membersSentence
-        let troubles = clientTroubles
+        let troubles = headlineTroubles
         guard let worst = troubles.first else { return sentence }
         guard sentence.tone == .good || sentence.tone == .neutral else {
             // The state of the members does not show that a program is without the cluster.
@@ -18,6 +18,14 @@ extension ClusterReader {
         let way = [Span("#", .key, .bold), Span(label, .dim)]
         let below = Sentence.Line(tone: .neutral, texts: sentence.line.texts)
         return Sentence(line: Self.line(of: worst), facts: [way], next: below)
+    }
+
+    /// Programs keep their own clocks, so slow motion makes their calls time out. Only Clients lists those troubles.
+    package var headlineTroubles: [ClientTrouble] {
+        let time = elections.time
+        return clientTroubles.filter { trouble in
+            trouble.onset.map { !time.wasSlowed(from: $0.lowerBound, to: $0.upperBound) } ?? true
+        }
     }
 
     package var clientSurroundings: ClientSurroundings { ClientSurroundings(verdict) }

@@ -63,8 +63,7 @@ extension ConsoleUser {
         case .healAll:
             if let reason = readOnlyReason { return reason }
             if cluster.kind == .attached { return Self.playgroundOnly }
-            let isCalm = faults.isEmpty && cluster.members.allSatisfy { $0.health == .up || $0.health == .starting }
-            return isCalm ? "nothing to heal: no fault is on" : nil
+            return needsHealing || elections.time.now.mode != .normal ? nil : "nothing to heal: no fault is on"
         default: return nil
         }
     }
@@ -96,7 +95,21 @@ extension ConsoleUser {
 
     package mutating func heal(_ fault: Fault) { send(.fault(FaultText.healed(fault, name(of:))) { .healFault($0, fault) }) }
 
-    package mutating func healAll() { send(.fault("heal all") { .healAllFaults($0) }) }
+    private var needsHealing: Bool {
+        !faults.isEmpty || cluster.members.contains { $0.health != .up && $0.health != .starting }
+    }
+
+    /// Ends every fault, and returns the nodes' time to normal speed. Lessons and guides heal in slow motion to show
+    /// how the nodes recover, so there it only releases a held time.
+    package mutating func healAll(isGuided: Bool = false) {
+        let mode = elections.time.now.mode
+        let staysSlow = (isGuided || world.lesson != nil) && needsHealing
+        if mode != .normal, mode != .slow || !staysSlow {
+            let act = staysSlow ? "slow motion" : "normal speed"
+            send(Errand(act, receipt: act) { .time($0, staysSlow ? .slow : .normal) })
+        }
+        if needsHealing || mode == .normal { send(.fault("heal all") { .healAllFaults($0) }) }
+    }
 
     mutating func switchWorkload() { send(SwitchWorkload(settings: workload.isOn ? nil : workload.settings)) }
 

@@ -74,7 +74,7 @@ extension Glossary {
             "The time until the first member noticed that the leader was gone, by its timer or by a broken connection. It is usually the longest part of an election.",
         "first commit | COMMIT | @elections": "The time from the election until the new leader committed its first entry. Only then can it acknowledge writes.",
         "no leader | NO LEADER": "No member leads a majority. Writes and linearizable reads wait for the next election; a figure beside it says how long that took.",
-        "no writes | NO WRITES | canary waited | workload waited":
+        "no writes | NO WRITES":
             "How long no write succeeded around an election, the same on every page. The canary and the workload measure it while they run, as clients feel it; without them it ends when the new leader commits its first entry.",
         "lost writes | LOST | @elections":
             "Writes that were acknowledged and are missing all the same, as far as the workload and the canary have checked. Anything but 0 breaks what Raft promises.",

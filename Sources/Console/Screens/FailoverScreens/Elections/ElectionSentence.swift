@@ -1,0 +1,139 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The two lines above the panels: who took over, how long writes stopped, and why.
+extension ElectionsScreen {
+    /// The usual time limit of a request.
+    private static let longWaitMicroseconds: Int64 = 5_000_000
+
+    /// An election that is under way in the picture comes first. The news of the logs replace the second line, except
+    /// in the story of an election.
+    var sentence: Sentence {
+        let isCloseUp = state.layoutKind == .closeUp
+        let news = (isCloseUp || state.selection == nil ? logNews : nil).map {
+            Sentence.Line(tone: .warning, texts: $0)
+        }
+        let isPast = moment != nil
+        if let election = isPast ? shown : world.elections.pending, isCloseUp || !isPast,
+            let line = headline(of: election)
+        {
+            return Sentence(line: line, next: news ?? storyLine(of: election))
+        }
+        var sentence = reportSentence
+        if let outage = programOutage(below: sentence.line) {
+            sentence.next = outage
+            return sentence
+        }
+        guard let news else { return sentence }
+        // A first line that needs both rows would hide the news.
+        if !sentence.line.texts.contains(where: { $0.cellWidth <= size.columns - 2 * Rect.marginColumns }) || isSmall {
+            return Sentence(line: news, next: sentence.line)
+        }
+        sentence.next = news
+        return sentence
+    }
+
+    /// Trouble that lasts is more important than an election that is over.
+    private var reportSentence: Sentence {
+        let members = membersSentence
+        guard members.tone != .bad, let election = state.selection == nil ? world.elections.pending : shown else {
+            var sentence = clusterSentence
+            sentence.next = sentence.next ?? lastElectionLine
+            return sentence
+        }
+        guard election.electedAt != nil else {
+            let length = Format.span(milliseconds: elapsed(world.elections.clock, in: election) / 1_000)
+            return Sentence(.bad, "No leader for \(length): writes wait.", next: storyLine(of: election))
+        }
+        if election.cause == .firstLeader {
+            let leads = "\(name(election.leader)) leads term \(election.term)"
+            return Sentence(.good, "\(leads), the first leader of this session.", "\(leads).")
+        }
+        return election.isSlowed ? slowedSentence(of: election) : takeoverSentence(of: election)
+    }
+
+    private var lastElectionLine: Sentence.Line? {
+        guard let last = world.elections.elections.last(where: { $0.cause != .firstLeader }) else { return nil }
+        let age = Format.age(milliseconds: (world.elections.clock - last.end) / 1_000)
+        let change = "Last election \(age) ago: \(takeover(in: last))"
+        let rest = last.isSlowed ? ", in slow motion." : ". " + outage(of: last)
+        return Sentence.Line(tone: .neutral, texts: [change + rest, change + "."])
+    }
+
+    /// It has a tick only if calls of every program were answered after the fault, and none was harmed.
+    private func takeoverSentence(of election: Election) -> Sentence {
+        let number = isLatest(election) ? "" : "Election \(election.number): "
+        let (change, outage) = (number + takeover(in: election) + ".", outage(of: election))
+        var texts = ["\(change) \(outage)", "\(name(election.leader)) took over. \(outage)", outage]
+        let programs = programSentence(of: election)
+        var tone: Sentence.Tone = programs?.tone ?? .good == .good ? .good : .neutral
+        if election.noWrites ?? 0 >= Self.longWaitMicroseconds { tone = .warning }
+        if let lost = election.check?.lost, lost > 0 {
+            let loss = "\(Format.plural(Int64(lost), "acknowledged write")) lost."
+            (tone, texts) = (.bad, ["\(texts[0]) \(loss)", "\(change) \(loss)", loss])
+        } else if election.check != nil {
+            texts.insert(texts[0] + " No write was lost.", at: 0)
+        }
+        return Sentence(line: Sentence.Line(tone: tone, texts: texts), next: storyLine(of: election, programs))
+    }
+
+    /// Programs wait in real time and time out, which says nothing about a real failover. So they are left out.
+    private func slowedSentence(of election: Election) -> Sentence {
+        let change = takeover(in: election)
+        let length = Format.exact(elapsed(election.electedAt ?? election.lostAt, in: election))
+        return Sentence(
+            .good, "\(change). No leader for \(length), by the nodes' clocks.", "\(change) in \(length).", change + ".",
+            next: storyLine(of: election))
+    }
+
+    private func isLatest(_ election: Election) -> Bool { election.number == world.elections.newest?.number }
+
+    private func takeover(in election: Election) -> String {
+        let leader = name(election.leader)
+        guard let previous = election.previous else { return "\(leader) took over" }
+        return previous == election.leader
+            ? "\(leader) was elected again" : "\(leader) took over from \(name(previous))"
+    }
+
+    private func outage(of election: Election) -> String {
+        let tolerance = election.toleranceMilliseconds.map { " ± \($0) ms" } ?? ""
+        guard let length = election.noWrites else {
+            return "No leader for \(Format.exact(election.noLeader ?? 0))\(tolerance)."
+        }
+        return "No writes for \(Format.exact(length))\(tolerance)."
+    }
+
+    /// The cause and the votes. A harmed program replaces the votes, and its remedy may replace the cause.
+    private func storyLine(of election: Election, _ programs: Sentence.Line? = nil) -> Sentence.Line {
+        let cause = reason(for: election) + "."
+        if let programs, programs.tone == .warning {
+            return Sentence.Line(tone: .warning, texts: programs.texts.flatMap { ["\(cause) \($0)", $0] })
+        }
+        guard election.electedAt != nil else { return Sentence.Line(tone: .neutral, texts: [cause]) }
+        let term = "\(cause) \(name(election.leader)) \(isLatest(election) ? "leads" : "won") term \(election.term)"
+        let whole = term + (election.votes > 0 ? ", with \(election.votes) of \(election.voters) votes." : ".")
+        let texts = (programs?.texts ?? []).map { "\(whole) \($0)" } + [whole, term + ".", cause]
+        return Sentence.Line(tone: .neutral, texts: texts)
+    }
+
+    private func reason(for election: Election) -> String {
+        let previous = name(election.previous)
+        switch election.cause {
+        case .fault(let words, "you"): return FaultText.byYou(words)
+        case .fault(let words, let by): return "\(by): \(words)"
+        case .transfer(_, true): return "You moved leadership away from \(previous)"
+        case .transfer: return "\(previous) handed leadership over"
+        case .stopped(let node, _): return "\(name(node)) was stopped"
+        case .died(let node): return "\(name(node)) went down"
+        case .connectionLost(let node): return "The connection to \(name(node)) broke"
+        case .majorityLost(let nodes):
+            let names = Format.list(nodes.map { name($0) }.sorted())
+            return "Too few voters ran: \(names) \(nodes.count == 1 ? "was" : "were") down"
+        case .steppedDown(let node, let reason): return "\(name(node)) stepped down: \(reason)"
+        case .timer(let node): return "\(name(node)) received nothing from \(previous)"
+        case .unknown where election.isOutline: return "Cause: \(election.causeText)"
+        case .firstLeader, .unknown: return "The reason is not known"
+        }
+    }
+}
