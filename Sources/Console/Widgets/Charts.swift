@@ -18,6 +18,17 @@ extension Canvas {
         }
     }
 
+    /// A vertical bar of eighth blocks, from the bottom of `rect`. One that is above the scale ends in an arrow.
+    package mutating func column(_ value: Int, of maximum: Int, _ rect: Rect, _ style: Style) {
+        guard maximum > 0, !rect.isEmpty else { return }
+        let eighths = max(1, Int((Double(min(value, maximum)) * Double(rect.rows * 8) / Double(maximum)).rounded()))
+        for level in 0..<(eighths + 7) / 8 {
+            let block = Unicode.Scalar(0x2580 + UInt32(min(8, eighths - level * 8)))!
+            let isCut = value > maximum && level == rect.rows - 1
+            for x in rect.column..<rect.endColumn { glyph(isCut ? "↑" : block, x, rect.endRow - 1 - level, style) }
+        }
+    }
+
     /// A horizontal bar, as a stroke in halves of a cell: strokes in neighbouring rows do not touch.
     package mutating func bar(_ value: Int, of maximum: Int, _ column: Int, _ row: Int, width: Int, _ style: Style) {
         guard width > 0, maximum > 0, value > 0 else { return }

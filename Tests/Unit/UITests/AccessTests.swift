@@ -283,16 +283,16 @@ import Testing
         #expect(session.model.screen == .access && session.model.panel == .test)
         let lines = session.grid.lines
         func row(_ user: String) -> String { lines.last { $0.contains("  \(user) ") || $0.contains("▸ \(user) ") } ?? "" }
-        #expect(row("web").contains("yes   yes   web-dev rw /app/web/*"), "\(row("web"))")
-        #expect(row("grafana").contains("yes   no    ro r /app/*"))
-        #expect(row("ci").contains("no    no    it has only builder rw /locks/build/*"))
-        #expect(row("root").contains("yes   yes   role root"))
+        #expect(row("web").contains("yes    yes    web-dev rw /app/web/*"), "\(row("web"))")
+        #expect(row("grafana").contains("yes    no     ro r /app/*"))
+        #expect(row("ci").contains("no     no     it has only builder rw /locks/build/*"))
+        #expect(row("root").contains("yes    yes    role root"))
         #expect(row("new").contains("it has no role"))
         session.press(KeyPress("t"), .control("u"))
         session.type("/app/")
         #expect(session.screen.contains("all keys below it"))
         let web = session.grid.lines.last { $0.contains("web ") && $0.contains("part") }
-        #expect(web?.contains("yes   part  ro r /app/* + web-dev rw /app/web/*") == true, "\(web ?? "")")
+        #expect(web?.contains("yes    part   ro r /app/* + web-dev rw /app/web/*") == true, "\(web ?? "")")
     }
 }
 

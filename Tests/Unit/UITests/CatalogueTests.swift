@@ -57,7 +57,9 @@ import Testing
             }
         }
         for place in Self.places {
-            var session = Session(Size(columns: 120, rows: 36))
+            let size = Size(columns: 120, rows: 36)
+            // Only a selected key has a history.
+            var session = place.panel == .history ? Scene.play(.keys, size) : Session(size)
             session.press(place.key)
             for _ in 0..<10 where session.model.panel != place.panel { session.press(.tab) }
             check(session, place.stack)

@@ -186,7 +186,7 @@ import Testing
     @Test func theActsPanelOpensTheFormOfEveryKind() {
         for (index, act) in FaultAct.allCases.enumerated() {
             var session = Self.open()
-            session.press(.tab)
+            session.press(KeyPress(.backTab))
             for _ in 0..<index { session.press(KeyPress("j")) }
             session.press(.enter)
             guard let form = (session.model.overlay as? Form)?.content as? FaultForm else { Issue.record("no form for \(act)"); continue }
@@ -250,9 +250,18 @@ import Testing
 
     // MARK: Scenarios
 
+    /// The tour's keys.
+    @Test(arguments: GoldenTests.sizes + [Size(columns: 48, rows: 14)])
+    func oneTabLeadsToTheScenarios(size: Size) {
+        var session = Self.open()
+        session.act(.resized(size))
+        session.type(session.model.isSmall ? "19\tRy" : "19\tR")
+        #expect({ if case .runScenario(_, "split-vote")? = session.commands.last { true } else { false } }())
+    }
+
     @Test func scenariosRunStopAndTellTheirStoryInEveryView() {
         var session = Self.open()
-        session.press(KeyPress(.tab), KeyPress(.tab), KeyPress(.tab))
+        session.press(.tab)
         session.press(.enter)
         #expect(session.screen.contains("Two candidates."))
         session.press(.escape)
@@ -266,7 +275,7 @@ import Testing
             session.press(KeyPress(view))
             #expect(session.screen.contains("▸ 2/5 Both stand at once · waits for a leader (0.4 s)"), "\(view)")
         }
-        session.press(KeyPress("9"), KeyPress(.tab), KeyPress(.tab), KeyPress(.tab), KeyPress("D"))
+        session.press(KeyPress("9"), KeyPress(.tab), KeyPress("D"))
         #expect({ if case .stopScenario? = session.commands.last { true } else { false } }())
         session.tell(.scenario(ScenarioProgress(name: "split-vote", title: "Split vote", step: 5, steps: 5, caption: "Done", state: .failed("expected a leader within 3 s, found none"))))
         #expect(session.screen.contains("✕ Split vote · expected a leader within 3 s, found none"))

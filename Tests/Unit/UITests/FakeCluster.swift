@@ -280,7 +280,7 @@ enum Sample {
             (.hashes, "the same hash at revision 48,213"), (.reads, "\(names) served a linearizable read"),
             (.progress, "\(members.count) keep up"),
             (.links, "both ends report each of \(members.count * (members.count - 1) / 2) links"),
-            (.peerCertificates, "the members do not use TLS"),
+            (.peerCertificates, "no TLS, so no certificate can block a restart"),
         ]
         let list = evidence.map { Check($0, .holds, members.map(\.id), $1, at: now) }
         return ClusterChecks(at: now.advanced(byMilliseconds: 86_400_000), list: list)

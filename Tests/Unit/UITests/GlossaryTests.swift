@@ -118,7 +118,7 @@ import Testing
         #expect(Self.says(session, "More than half of the voting members: 2 of 3, 3 of 5."))
         #expect(!GlossaryTests.words(Scene.play(.keys, Size(columns: 80, rows: 24))).contains("quorum"))
         let elections = GlossaryTests.words(Scene.play(.elections, Size(columns: 120, rows: 36)))
-        for word in ["canary", "no writes", "first commit"] { #expect(elections.contains(word), "\(word)") }
+        for word in ["canary", "no writes", "pre-vote"] { #expect(elections.contains(word), "\(word)") }
     }
 
     @Test func aSearchFindsWordsFromEverywhereAndEnterShowsThemInFull() {

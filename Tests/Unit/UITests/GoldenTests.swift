@@ -128,8 +128,8 @@ import Testing
                 for count in [0, 1, 5, 40] {
                     for focus in WatchScreen.panels {
                         let watch = WatchLayout(
-                            body: body, watches: count, families: 3 * (count / 2), pins: count % 4, focus: focus,
-                            isEnlarged: false)
+                            body: body, watches: count, families: 3 * (count / 2), pins: count % 4,
+                            title: "Changes", focus: focus, isEnlarged: false)
                         let panels = [watch.list, watch.busy, watch.stream, watch.change, watch.pins]
                         check(panels, body, "watch \(columns)x\(rows), \(count) watches, \(focus)")
                     }

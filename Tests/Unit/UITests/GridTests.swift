@@ -140,11 +140,22 @@ import Testing
         #expect(canvas.grid.runs(changedFrom: nil).map(\.columns).reduce(0, +) == 60)
     }
 
+    @Test func columnsDoNotTouchWhereThereIsRoom() {
+        let columns: [Column<Int>] = [
+            Column("KEYS", 4, .right, rank: 0) { _ in .text("25") },
+            Column("RENEWED", 8, rank: 0, isFlexible: true) { _ in .text("25 s ago") },
+            Column("LOST", 4, .right, rank: 0) { _ in .text("1") },
+        ]
+        var canvas = Canvas(size: Size(columns: 20, rows: 2))
+        canvas.list(Table(0..<1, columns), ListCursor(isPage: true), Rect(column: 0, row: 1, columns: 20, rows: 1))
+        #expect(canvas.grid.lines == ["KEYS  RENEWED   LOST", "  25  25 s ago     1"])
+    }
+
     @Test func tableShedsItsLeastImportantColumnsAndFillsTheRest() {
         let columns: [Column<Int>] = [Column("A", 5, rank: 0) { _ in .empty }, Column("B", 5, rank: 2) { _ in .empty }, Column("C", 5, rank: 1, isFlexible: true) { _ in .empty }]
         #expect(Column.fit(columns, room: 17).map(\.title) == ["A", "B", "C"])
         #expect(Column.fit(columns, room: 16).map(\.title) == ["A", "C"])
-        #expect(Column.fit(columns, room: 16).map(\.width) == [5, 10])
+        #expect(Column.fit(columns, room: 16).map(\.width) == [5, 9])
         #expect(Column.fit(columns, room: 3).map(\.title) == ["A"])
     }
 

@@ -158,10 +158,7 @@ import Testing
     /// - Parameter means: the milliseconds of each second. 0: no call has ended.
     private static func slowdowns(_ means: [(milliseconds: Int, seconds: Int)]) -> [Slowdown] {
         let all: [Int] = means.flatMap { Array(repeating: $0.milliseconds * 1_000, count: $0.seconds) }
-        let slots = all.enumerated().filter { $0.element > 0 }.map {
-            LatencySeries.Slot(second: Int64($0.offset), histogram: TimedCluster.histogram([$0.element]))
-        }
-        return Slowdown.all(in: slots)
+        return Slowdown.all(in: all.enumerated().filter { $0.element > 0 }.map { (Int64($0.offset), $0.element) })
     }
 
     @Test func aStallIsDatedFromItsStart() {

@@ -10,7 +10,7 @@ import Testing
 
 /// Made-up minutes of the Latency view: a program, a workload, a slow disk, slow links, a leader that dies.
 enum LatencyScene: String, CaseIterable {
-    case empty, live, cursor, fsync, attached, slow, violation, form, formProblem, ended
+    case empty, calm, live, figures, disk, heatMap, cursor, fsync, attached, slow, violation, form, formProblem, ended
 
     static func play(_ scene: LatencyScene, _ size: Size, glyphs: GlyphSet = .unicode) -> Session {
         var s = Session(size, kind: scene == .attached ? .attached : .playground, mode: .readWrite, glyphs: glyphs)
@@ -19,6 +19,17 @@ enum LatencyScene: String, CaseIterable {
         switch scene {
         case .empty: s.wait(1_000)
         case .live: live(&s)
+        case .calm: disks(&s, slowSeconds: 0)
+        case .disk: disks(&s, slowSeconds: 14)
+        case .figures:
+            live(&s)
+            s.press(KeyPress("+"))
+        case .heatMap:
+            for second in 0..<40 {
+                s.wait(1_000)
+                let puts = (0..<100).map { 1_000 + 20 * $0 + ($0 < 5 && second >= 25 ? 40_000 : 0) }
+                s.tell(.workload(Sample.workload(at: s.model.now, puts: puts, gets: [500])))
+            }
         case .cursor:
             live(&s)
             for _ in 0..<12 { s.press(.left) }
@@ -50,6 +61,19 @@ enum LatencyScene: String, CaseIterable {
         if scene == .attached { for index in cluster.members.indices { cluster.members[index].sampledAt = s.model.now } }
         s.tell(.cluster(cluster))
         return s
+    }
+
+    /// All disks are slow in the last seconds.
+    private static func disks(_ s: inout Session, slowSeconds: Int) {
+        var cluster = TimedCluster(.ours, s.model.cluster, seed: 1, at: s.model.now)
+        for second in 0..<40 {
+            if second == 40 - slowSeconds {
+                for member in cluster.members { cluster.delays[member]?.disk += 150_000 }
+            }
+            let events = cluster.play(second: s.model.now.second)
+            s.wait(1_000)
+            for event in events { s.tell(event) }
+        }
     }
 
     /// The links of the leader are slow in the last third.
@@ -108,6 +132,8 @@ extension Sample {
 @Suite struct LatencyViewTests {
     @Test(arguments: LatencyScene.allCases, GoldenTests.sizes)
     func screenIsAsRecorded(scene: LatencyScene, size: Size) {
+        // Their larger screens would repeat those of the other scenes.
+        if [.calm, .disk, .heatMap].contains(scene), size.columns > 80 { return }
         expectGolden(LatencyScene.play(scene, size).screen, "latency-\(scene.rawValue)-\(size.columns)x\(size.rows)")
     }
 
@@ -141,7 +167,7 @@ extension Sample {
                 let body = ScreenLayout(Size(columns: columns, rows: rows)).body
                 for (focus, isEnlarged) in LatencyScreen.panels.flatMap({ [($0, false), ($0, true)] }) {
                     let layout = LatencyLayout(body: body, focus: focus, isEnlarged: isEnlarged, hasWorkload: true)
-                    let panels = [layout.chart, layout.callers, layout.slow, layout.way, layout.members]
+                    let panels = [layout.chart, layout.callers, layout.slow, layout.members]
                     for (index, panel) in panels.enumerated() where !panel.isEmpty {
                         #expect(panel.rows >= 4 && panel.intersection(body) == panel, "\(columns)x\(rows) \(focus)")
                         for other in panels[(index + 1)...] { #expect(panel.intersection(other).isEmpty) }
@@ -153,14 +179,38 @@ extension Sample {
     }
 
     @Test(arguments: GoldenTests.sizes)
-    func theSentenceAndTheSuspectsStayInEveryPanel(size: Size) {
-        var session = LatencyScene.play(.live, size)
+    func theSentenceAndTheCauseStayInEveryPanel(size: Size) {
+        var session = LatencyScene.play(.disk, size)
         for _ in LatencyScreen.panels {
             let screen = session.screen
-            #expect(screen.contains("times slower since") && screen.contains("\n! network"), "\(screen)")
-            #expect(LatencySuspect.Kind.allCases.dropFirst().allSatisfy { screen.contains("\n  \($0) ") }, "\(screen)")
+            #expect(screen.contains("times slower since") && screen.contains("\n! disk "), "\(screen)")
+            #expect(!screen.contains("\n  network "), "only what has grown is drawn")
             session.press(.tab)
         }
+        session.press(KeyPress("+"))
+        let screen = session.screen
+        #expect(LatencySuspect.Kind.allCases.allSatisfy { screen.contains("\n\($0 == .disk ? "!" : " ") \($0) ") })
+        #expect(["p50", "p99", "max", "failed", "Timed by"].allSatisfy { screen.contains($0) }, "\(screen)")
+    }
+
+    @Test func aFastClusterLooksCalm() {
+        let session = LatencyScene.play(.calm, Size(columns: 80, rows: 24))
+        #expect(!session.screen.contains { "▅▆▇█!".contains($0) }, "\(session.screen)")
+        #expect(!session.grid.styleMap.contains("warn"))
+    }
+
+    @Test func reportsDoNotEachCostADiagnosis() {
+        var (session, cluster) = Self.healthy(seconds: 3)
+        var times: Set<Moment> = []
+        for event in cluster.play(second: session.model.now.second) {
+            for _ in 0..<9 {
+                session.wait(50)
+                session.tell(.workload(Sample.workload(at: session.model.now, puts: [900], gets: [])))
+                times.insert(session.model.latencyScreen.state.computedAt)
+            }
+            session.tell(event)
+        }
+        #expect(times.count == 2)
     }
 
     @Test(arguments: [81, 82, 83] as [UInt64])
@@ -188,7 +238,7 @@ extension Sample {
 
     @Test func aBaselineReplacesTheTimeBefore() {
         var session = LatencyScene.play(.live, Size(columns: 120, rows: 36))
-        session.press(KeyPress("b"))
+        session.press(KeyPress("+"), KeyPress("b"))
         #expect(session.screen.contains("baseline marked") && session.screen.contains("BASELINE"))
         #expect(!session.screen.contains("times slower"))
         session.press(KeyPress("c"))
@@ -203,7 +253,7 @@ extension Sample {
 
     @Test func enterShowsTheCallsOfOneProgram() {
         var session = LatencyScene.play(.live, Size(columns: 120, rows: 36))
-        session.press(KeyPress(.tab), KeyPress("j"), KeyPress(.enter))
+        session.press(KeyPress(.tab), KeyPress("j"), KeyPress("j"), KeyPress(.enter))
         #expect(session.screen.contains("Gets of orders-api have been"))
         session.press(.escape)
         #expect(!session.screen.contains("of orders-api"))
@@ -240,7 +290,7 @@ extension Sample {
     @Test func oldFiguresAreNotCurrent() {
         var session = LatencyScene.play(.live, Size(columns: 120, rows: 36))
         session.wait(20_000)
-        #expect(session.screen.contains("No puts were measured since") && !session.screen.contains("! network"))
+        #expect(session.screen.contains("No puts were measured since") && !session.screen.contains("added time"))
     }
 
     private static func healthy(seconds: Int = 12) -> (Session, TimedCluster) {
@@ -296,7 +346,7 @@ extension Sample {
             session.wait(1_000)
             for event in events { session.tell(event) }
         }
-        let row = session.screen.split(separator: "\n").first { $0.hasPrefix("  events") } ?? ""
+        let row = session.screen.split(separator: "\n").first { $0.contains("▽") } ?? ""
         #expect(row.ranges(of: "healed").count == 1, "\(row)")
     }
 

@@ -291,7 +291,7 @@ import Testing
         var session = ChaosTests.open()
         func scenario(_ name: String) -> ScenarioSummary { ScenarioSummary(name: name, title: name, description: "") }
         session.tell(.scenarios([scenario("b"), scenario("c"), scenario("d")]))
-        session.press(KeyPress(.tab), KeyPress(.tab), KeyPress(.tab), KeyPress("j"))
+        session.press(KeyPress(.tab), KeyPress("j"))
         session.tell(.scenarios([scenario("a"), scenario("b"), scenario("c"), scenario("d")]))
         session.press(KeyPress("R"))
         #expect({ if case .runScenario(_, "c")? = session.commands.last { true } else { false } }(), "\(session.commands.suffix(1))")

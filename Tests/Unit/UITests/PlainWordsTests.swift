@@ -59,9 +59,9 @@ import Testing
         var session = Session(Size(columns: 120, rows: 36))
         Sample.chaos(&session)
         session.press(KeyPress("9"))
-        #expect(session.screen.contains("Tab here, then R runs"))
-        session.press(KeyPress(.tab), KeyPress(.tab), KeyPress(.tab))
-        #expect(!session.screen.contains("Tab here"))
+        #expect(session.screen.contains("Tab, then R runs"))
+        session.press(.tab)
+        #expect(!session.screen.contains("Tab, then"))
         #expect(session.model.workload.isOn)
         session.press(KeyPress("R"))
         let sent = session.commands.suffix(2).map { command -> String in

@@ -98,7 +98,7 @@ import Testing
             base.tell(.faults([ActiveFault(id: 1, fault: .isolate(base.model.cluster.members[0].id), since: base.model.now)]))
             base.tell(.scenarios([ScenarioSummary(name: "s", title: "S", description: "d")]))
             base.press(KeyPress("9"))
-            // Links, the acts, the active ones, the scenarios.
+            // Links, the scenarios, the active faults, the events.
             for _ in 8..<place { base.press(.tab) }
         default: break
         }

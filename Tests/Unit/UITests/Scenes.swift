@@ -147,7 +147,7 @@ enum Scene: String, CaseIterable {
         case .chaosQuiet:
             s.tell(.cluster(s.model.cluster))
             s.tell(.faultSupport(FaultSupport(reasons: [.diskSlow: "needs our own nodes", .diskStuck: "needs our own nodes", .diskFull: "needs our own nodes", .diskBroken: "needs our own nodes", .clockJump: "needs our own nodes", .clockDrift: "needs our own nodes", .tornTail: "needs our own nodes"])))
-            s.press(KeyPress("9"), KeyPress(.tab))
+            s.press(KeyPress("9"), KeyPress(.backTab))
         case .chaos:
             Sample.chaos(&s)
             s.press(KeyPress("9"), KeyPress("G"), KeyPress("l"), KeyPress("l"), KeyPress("l"))
@@ -162,7 +162,7 @@ enum Scene: String, CaseIterable {
         case .scenario:
             Sample.chaos(&s)
             s.tell(.scenario(ScenarioProgress(name: "leader-in-minority", title: "Leader in the minority", step: 3, steps: 8, caption: "n3 leads, but hears only n4: nothing it takes can be committed", waitingFor: "waits until the others elect (1.2 s)")))
-            s.press(KeyPress("9"), KeyPress(.tab), KeyPress(.tab), KeyPress(.tab))
+            s.press(KeyPress("9"), KeyPress(.tab))
         case .log:
             Sample.logs(&s)
             s.press(KeyPress("0"))

@@ -34,7 +34,7 @@ import Testing
             #expect(ChaosTests.added(session).map(\.fault) == [.kill(session.model.cluster.leader!.id)])
         }
         var session = ChaosTests.open()
-        for _ in 0..<3 { session.press(KeyPress(.tab)) }
+        session.press(.tab)
         session.press(.enter)
         #expect(session.model.overlay is ScenarioPage)
         session.press(KeyPress("4"), KeyPress("R"))
@@ -369,7 +369,7 @@ import Testing
     @Test func mouseSelectsOpensAndScrolls() {
         var session = Session()
         session.tell(.cluster(session.model.cluster))
-        let tab = session.model.tabPlaces(ScreenLayout(session.model.size).tabs)[1].rect
+        let tab = session.model.tabBar!.tabs[1].rect
         session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: tab.column + 2, row: tab.row))))
         #expect(session.model.screen == .keys)
         session.wait()

@@ -121,7 +121,7 @@ struct CertificateChecks: Sendable {
         if members.contains(where: { $0.known.peerURLs == nil }) {
             checks.add(.peerCertificates, .unchecked, [], "the members are listed only after a login")
         } else if ports.isEmpty {
-            checks.add(.peerCertificates, .holds, [], "the members do not use TLS")
+            checks.add(.peerCertificates, .holds, [], "no TLS, so no certificate can block a restart")
         }
         for (topic, side) in [(Check.Topic.clientCertificates, "client"), (.peerCertificates, "peer")] {
             let own = ports.filter { $0.topic == topic }

@@ -73,9 +73,10 @@ struct CallPath {
         let isProbed = history.series[LatencyKey(.localCall, node: leader)] != nil
         let processes = metric(isProbed ? .localCall : .stage(.queue))
         let others = [disks, applies, reads, processes].map { $0.growth(of: leader) }
-        let network = network(disks: disks, processes: processes, besides: others.max() ?? 0)
+        let trips = trips
+        let network = network(trips, disks: disks, processes: processes, besides: others.max() ?? 0)
         var parts = [
-            network, disk(disks),
+            network, disk(disks, trips: trips.usual),
             store(.apply, applies, counts: !isRead), store(.read, reads, counts: scope.subject == .calls(.get)),
             process(processes, disks: disks, isProbed: isProbed),
         ]
@@ -187,8 +188,7 @@ struct CallPath {
     }
 
     /// - Parameter besides: the largest growth of the leader's other metrics.
-    private func network(disks: Metric, processes: Metric, besides: Int) -> Part {
-        let trips = trips
+    private func network(_ trips: Metric, disks: Metric, processes: Metric, besides: Int) -> Part {
         func wait(_ levels: Levels) -> Int { self.wait(disks: disks.grown, trips: levels) }
         let nearest = followers.sorted { trips.now[$0] ?? .max < trips.now[$1] ?? .max }.prefix(needed)
         let owners = owners(trips, fallback: followers.filter(nearest.contains), wait: wait)
@@ -217,8 +217,7 @@ struct CallPath {
         return (suspect, wait(trips.grown) - wait(trips.usual))
     }
 
-    private func disk(_ disks: Metric) -> Part {
-        let trips = trips.usual
+    private func disk(_ disks: Metric, trips: Levels) -> Part {
         func wait(_ levels: Levels) -> Int { self.wait(disks: levels, trips: trips) }
         // Our majority is complete with the disk in the middle.
         let ranked = ([leader] + followers).sorted { disks.now[$0] ?? .max < disks.now[$1] ?? .max }

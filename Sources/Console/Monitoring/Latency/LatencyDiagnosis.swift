@@ -28,7 +28,7 @@ package struct LatencyDiagnosis: Hashable, Sendable {
     /// The members that got the slower calls. Empty if they are not known.
     package let slowMembers: [String]
     /// In a fixed order.
-    package let suspects: [LatencySuspect]
+    package private(set) var suspects: [LatencySuspect] = []
 
     /// - Parameters:
     ///   - second: the present one, which is not complete.
@@ -38,11 +38,20 @@ package struct LatencyDiagnosis: Hashable, Sendable {
         _ history: LatencyHistory, _ scope: LatencyScope, cluster: ClusterState, at second: Int64,
         cursor: Range<Int64>? = nil, baseline: Range<Int64>? = nil
     ) {
+        self.init(measuring: history, scope, cluster: cluster, at: second, cursor: cursor, baseline: baseline)
+        self = explained(history, cluster)
+    }
+
+    /// Leaves out the suspects, which are most of the work.
+    private init(
+        measuring history: LatencyHistory, _ scope: LatencyScope, cluster: ClusterState, at second: Int64,
+        cursor: Range<Int64>?, baseline: Range<Int64>?
+    ) {
         self.scope = scope
         var now = cursor ?? second - Self.nowSeconds..<second
         keys = history.keys(scope, members: cluster.members.map(\.id), at: now.lowerBound)
         source = history.source(of: scope, at: now.lowerBound)
-        let all = Slowdown.all(in: history.slots(keys, min(second, now.lowerBound - Self.memorySeconds)..<second))
+        let all = Slowdown.all(in: history.means(keys, min(second, now.lowerBound - Self.memorySeconds)..<second))
         slowdown = all.last { $0.seconds.overlaps(now) && (cursor != nil || !$0.isOver) }
         earlier = all.last { $0.isOver && $0.seconds.upperBound <= now.upperBound }
         stall = cursor == nil ? CallStall(history, scope, keys: keys, cluster: cluster, at: second) : nil
@@ -69,8 +78,13 @@ package struct LatencyDiagnosis: Hashable, Sendable {
         let slowKeys = keys.filter { isCalled && Slowdown.isSlow(history.level([$0], now) ?? 0, usual: usual) }
         let nodes = Set(slowKeys.map(\.node))
         slowMembers = nodes.contains(0) ? [] : cluster.members.filter { nodes.contains($0.id) }.map(\.name)
+    }
+
+    private func explained(_ history: LatencyHistory, _ cluster: ClusterState) -> LatencyDiagnosis {
+        var result = self
         let path = CallPath(history, scope, keys: keys, source: source, cluster: cluster, before: before, now: now)
-        suspects = path.suspects(sharing: added)
+        result.suspects = path.suspects(sharing: isSlower ? added : 0)
+        return result
     }
 
     /// The suspects that have a share in the added time, the largest first.
@@ -87,7 +101,8 @@ package struct LatencyDiagnosis: Hashable, Sendable {
     ) -> LatencyDiagnosis {
         func diagnose(_ subject: LatencyScope.Subject) -> LatencyDiagnosis {
             let scope = LatencyScope(subject, program: program, node: node)
-            return LatencyDiagnosis(history, scope, cluster: cluster, at: second, cursor: cursor, baseline: baseline)
+            return LatencyDiagnosis(
+                measuring: history, scope, cluster: cluster, at: second, cursor: cursor, baseline: baseline)
         }
         let all = history.subjects(program: program, members: cluster.members.map(\.id), at: second).map(diagnose)
         let isAnyAnswered = all.contains { $0.meanNow != nil }
@@ -99,14 +114,17 @@ package struct LatencyDiagnosis: Hashable, Sendable {
         }
         let latest = hanging.compactMap { $0.stall?.seconds.lowerBound }.max() ?? 0
         let first = hanging.first { latest - ($0.stall?.seconds.lowerBound ?? 0) <= CallStall.leastSeconds }
-        if let first { return first }
-        let slower = all.filter(\.isSlower)
+        if let first { return first.explained(history, cluster) }
         // A part of the calls shows less than whole calls, and least without a cause.
         func rank(_ one: LatencyDiagnosis) -> (Int, Int, Double) {
             let isWhole = one.scope.subject != .ownReads && one.scope.subject != .calls(.other) && one.source != .store
             let rate = isWhole ? max(1, history.rate(one.keys, one.now) ?? 0) : 1
             return (isWhole ? 1 : 0, isWhole || !one.causes.isEmpty ? 1 : 0, Double(one.added) * Double(rate))
         }
+        // Whole calls are ranked without their causes. If the worst has one, no other needs to be explained.
+        let whole = all.filter { $0.isSlower && rank($0).0 == 1 }.max { rank($0) < rank($1) }
+        if let worst = whole?.explained(history, cluster), !worst.causes.isEmpty { return worst }
+        let slower = all.filter(\.isSlower).map { $0.explained(history, cluster) }
         if let worst = slower.max(by: { rank($0) < rank($1) }) {
             let alike = slower.filter { !$0.causes.isEmpty && $0.added * 3 >= worst.added * 2 }
                 .filter { $0.added <= worst.added * 2 }
@@ -115,8 +133,9 @@ package struct LatencyDiagnosis: Hashable, Sendable {
         let isStorePart = { (one: LatencyDiagnosis) in one.source == .store && one.scope.subject != .ownReads }
         let wholeFirst = all.filter { !isStorePart($0) } + all.filter(isStorePart)
         let current = wholeFirst.first { $0.meanNow != nil || $0.stall?.seconds.count ?? .max < Int(nowSeconds) }
-        if let first = current ?? all.first { return first }
-        return diagnose(cluster.kind == .attached && history.source != .ledger ? .members(.walFsync) : .calls(.put))
+        let hasCalls = cluster.kind != .attached || history.source == .ledger
+        return (current ?? all.first ?? diagnose(hasCalls ? .calls(.put) : .members(.walFsync)))
+            .explained(history, cluster)
     }
 }
 
@@ -129,7 +148,11 @@ extension LatencyHistory {
     }
 
     /// The median of the seconds' values, so that one slow second does not change it.
-    func level(_ keys: [LatencyKey], _ range: Range<Int64>, of value: (Slot) -> Int? = \.histogram.mean) -> Int? {
+    func level(_ keys: [LatencyKey], _ range: Range<Int64>) -> Int? {
+        means(keys, range).map(\.mean).median ?? level(keys, range, of: \.histogram.mean)
+    }
+
+    func level(_ keys: [LatencyKey], _ range: Range<Int64>, of value: (Slot) -> Int?) -> Int? {
         let own = slots(keys, range)
         // A page of metrics covers the seconds before it, too.
         let next = own.isEmpty ? slots(keys, range.upperBound..<range.upperBound + 5).prefix(1) : []

@@ -346,8 +346,10 @@ package struct LatencyHistory: Hashable, Sendable {
 
     /// One slot for each second that has values, oldest first.
     package func slots(_ keys: [LatencyKey], _ range: Range<Int64>) -> [Slot] {
+        let lists = keys.compactMap { series[$0]?.slots(range) }.filter { !$0.isEmpty }
+        guard lists.count > 1 else { return lists.first ?? [] }
         var sums: [Int64: Slot] = [:]
-        for slot in keys.flatMap({ series[$0]?.slots(range) ?? [] }) {
+        for slot in lists.joined() {
             if sums[slot.second]?.add(slot) == nil { sums[slot.second] = slot }
         }
         return sums.values.sorted { $0.second < $1.second }
@@ -383,9 +385,10 @@ package struct LatencyHistory: Hashable, Sendable {
     /// Records a second, over the time in which they were collected. nil: not known.
     package func rate(_ keys: [LatencyKey], _ range: Range<Int64>, of value: (Slot) -> Int = \.histogram.total) -> Int?
     {
-        let slots = slots(keys, range)
+        let lists = keys.compactMap { series[$0]?.slots(range) }
         let counted = countedSince(keys)
-        guard let first = slots.first, let last = slots.last else {
+        let first = lists.compactMap(\.first).min { ($0.second, $1.span) < ($1.second, $0.span) }
+        guard let first, let last = lists.compactMap(\.last).max(by: { $0.second < $1.second }) else {
             return counted.flatMap { $0 < range.upperBound ? 0 : nil }
         }
         var (start, end) = (first.second + 1 - first.span, last.second + 1)
@@ -395,6 +398,6 @@ package struct LatencyHistory: Hashable, Sendable {
             end = max(end, range.upperBound - CallStall.leastSeconds + 1)
         }
         let seconds = Int(end - start)
-        return (slots.reduce(0) { $0 + value($1) } + seconds / 2) / seconds
+        return (lists.reduce(0) { $1.reduce($0) { $0 + value($1) } } + seconds / 2) / seconds
     }
 }

@@ -50,7 +50,9 @@ package struct LatencyText {
         let whole = cause.map { " \($0.percent) % of the added time is \($0.phrase)." } ?? ""
         let word = cause?.kind.rawValue ?? "unexplained"
         let brief = "\(title): \(change), \(word)"
-        return ["\(claim): mean \(change).\(whole)", "\(claim): mean \(change).", "\(claim): \(change).", brief]
+        let short = "\(title) \(diagnosis.slowdown?.isOver == true ? "were" : "are") \(factor): \(change)."
+        let texts = ["\(claim): mean \(change).\(whole)", "\(claim): mean \(change).", "\(claim): \(change)."]
+        return texts + [short, brief]
     }
 
     private func texts(of stall: CallStall) -> [String] {

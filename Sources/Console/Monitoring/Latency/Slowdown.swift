@@ -20,7 +20,18 @@ package struct Slowdown: Hashable, Sendable {
     /// Twice as long, and by enough that a person would care.
     static func isSlow(_ microseconds: Int, usual: Int) -> Bool { microseconds >= max(2 * usual, usual + 2_000) }
 
-    private typealias Level = (second: Int64, mean: Int)
+    /// Whether it is slow against the median of these seconds. Counting is much cheaper than sorting them.
+    private static func isSlow(_ microseconds: Int, amongUsual levels: [Level]) -> Bool {
+        var (index, quicker) = (0, 0)
+        let needed = (levels.count + 1) / 2
+        while quicker < needed, levels.count - index >= needed - quicker {
+            if isSlow(microseconds, usual: levels[index].mean) { quicker += 1 }
+            index += 1
+        }
+        return quicker >= needed
+    }
+
+    typealias Level = (second: Int64, mean: Int)
 
     /// A slowdown that has not ended yet.
     private struct Open {
@@ -64,25 +75,22 @@ package struct Slowdown: Hashable, Sendable {
         min(level.second, max(limit, level.second - Int64(level.mean / 1_000_000)))
     }
 
-    /// - Parameter slots: oldest first.
-    static func all(in slots: [LatencySeries.Slot]) -> [Slowdown] {
+    /// - Parameter levels: oldest first.
+    static func all(in levels: [Level]) -> [Slowdown] {
         var found: [Slowdown] = []
         var normal: [Level] = []
         var open: Open?
-        for slot in slots {
-            guard let mean = slot.histogram.mean else { continue }
-            if normal.count >= baselineCounts.lowerBound, let usual = normal.map(\.mean).median,
-                isSlow(mean, usual: usual)
-            {
+        for level in levels {
+            if normal.count >= baselineCounts.lowerBound, isSlow(level.mean, amongUsual: normal) {
                 if open == nil {
                     let end = normal[normal.count - 1].second + 1
                     // The time to compare with has no earlier slowdown in it.
                     let clean = normal.filter { $0.second >= found.last?.seconds.upperBound ?? .min }
                     let earlier = clean.count < baselineCounts.lowerBound ? found.last?.before : nil
                     let before = earlier ?? (clean.first ?? normal[0]).second..<end
-                    open = Open(since: start(of: (slot.second, mean), notBefore: end), before: before)
+                    open = Open(since: start(of: level, notBefore: end), before: before)
                 }
-                if let ended = open?.add((slot.second, mean)) { found.append(ended) }
+                if let ended = open?.add(level) { found.append(ended) }
                 continue
             }
             open?.normalInARow += 1
@@ -92,7 +100,9 @@ package struct Slowdown: Hashable, Sendable {
                 if ended.slowSeconds >= leastSlow { found.append(slowdown) }
                 open = nil
             }
-            if open == nil { normal = normal.suffix(baselineCounts.upperBound - 1) + [(slot.second, mean)] }
+            guard open == nil else { continue }
+            if normal.count == baselineCounts.upperBound { normal.removeFirst() }
+            normal.append(level)
         }
         return found + (open.map { $0.slowSeconds >= leastSlow ? [$0.slowdown] : [] } ?? [])
     }

@@ -70,8 +70,12 @@ package protocol Screen: ConsoleUser, Sendable {
     var isAnimated: Bool { get }
     mutating func animate()
 
-    /// Where its panels are. Those that have no room are empty or missing.
+    /// Where its panels are. Those that have no room are empty or missing. The focus does not change these places.
     func places(_ body: Rect) -> [(panel: Panel, rect: Rect)]
+    /// The panels that share one place. nil: each has its own.
+    func panelTabs(_ body: Rect) -> PanelTabs?
+    /// False for a panel that is absent because it has nothing to show. Tab skips it.
+    func canFocus(_ panel: Panel) -> Bool
     /// The part of a panel that its list gets, with titles and filter. The screen draws the rest.
     func listPart(of panel: Panel, _ inside: Rect) -> Rect
     func draw(_ canvas: inout Canvas, _ body: Rect)
@@ -88,6 +92,8 @@ extension Screen {
     package static var runsUnseen: Bool { false }
     package var activeContexts: [Context] { Self.contexts.filter { $0.panels.isEmpty || $0.panels.contains(panel) } + [.everywhere] }
     package func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] { [(Self.panels[0], body)] }
+    package func panelTabs(_ body: Rect) -> PanelTabs? { nil }
+    package func canFocus(_ panel: Panel) -> Bool { true }
     package func listPart(of panel: Panel, _ inside: Rect) -> Rect { inside }
     package func awaited(by verb: Verb) -> String? { nil }
     package func subject(of verb: Verb) -> Key? { nil }
@@ -160,6 +166,11 @@ extension Screen {
     package static func keyboard(in model: Model) -> KeyboardUse { seen(in: model).keyboard }
     package static func activeContexts(in model: Model) -> [Context] { seen(in: model).activeContexts }
     package static func sentence(in model: Model) -> Sentence { seen(in: model).sentence }
+    /// The panels that Tab goes through.
+    package static func focusOrder(in model: Model) -> [Panel] {
+        let screen = seen(in: model)
+        return panels.filter { $0 == screen.panel || screen.canFocus($0) }
+    }
     package static func hints(in model: Model) -> (Verb) -> String? { seen(in: model).hint(of:) }
     package static func draw(_ model: Model, _ canvas: inout Canvas, _ body: Rect) { seen(in: model).draw(&canvas, body) }
 }

@@ -13,8 +13,6 @@ public enum ViewID: Int, CaseIterable, Hashable, Sendable {
         default: String(rawValue % 10)
         }
     }
-    /// Always among the tabs. Others are there while they are shown.
-    package var hasTab: Bool { rawValue <= 10 }
 
     package var title: String {
         switch self {
@@ -35,7 +33,7 @@ public enum ViewID: Int, CaseIterable, Hashable, Sendable {
         }
     }
 
-    /// Fits 80 columns with all ten.
+    /// For the tabs of a narrow window.
     package var shortTitle: String {
         switch self {
         case .overview: "Overview"

@@ -15,11 +15,10 @@ func drawing(of model: Model, audit: DrawingAudit? = nil) -> CellGrid {
         var layout = ScreenLayout(model.size)
         layout.header.columns += model.world.lessonColumns
         layout.hints.columns += model.world.lessonColumns
-        if !layout.tabs.isEmpty { layout.tabs.columns += model.world.lessonColumns }
         canvas.within(layout.window) { canvas in model.shownScreen.draw(model, &canvas, layout.body) }
         if let cursor = canvas.grid.cursor, !layout.window.contains(cursor) { canvas.grid.cursor = nil }
+        model.drawTabs(&canvas)
         model.drawHeader(&canvas, layout.header)
-        if !layout.tabs.isEmpty { model.drawTabs(&canvas, layout.tabs) }
         canvas.sentence(model.world.lag.sentence ?? model.shownScreen.sentence(in: model), layout.sentence)
         if layout.news.isEmpty { model.drawNews(&canvas, layout.window) } else { model.drawLastAction(&canvas, layout.news) }
         model.drawHints(&canvas, layout.hints)

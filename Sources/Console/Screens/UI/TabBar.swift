@@ -2,37 +2,72 @@ import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-// The row of tabs. The open view always has one.
-extension Model {
-    /// Every tab with its place, for the drawing and for the mouse. A place includes the cells of the brackets.
-    func tabPlaces(_ rect: Rect) -> [(view: ViewID, text: String, rect: Rect)] {
+/// The row of tabs. The open view always has one. If some views have none, the last tab opens the help, which lists
+/// them.
+struct TabBar {
+    struct Tab {
+        /// nil: the tab for the other views.
+        var view: ViewID?
+        var text: String
+        /// It includes the cells of the brackets.
+        var rect: Rect
+    }
+
+    /// The views that keep their tabs longest come first.
+    private static let priority: [ViewID] = [
+        .overview, .keys, .watch, .elections, .latency, .chaos, .clients, .members, .leases, .log, .access, .incidents,
+        .clusters, .registry,
+    ]
+    private static let moreText = "? more"
+
+    private(set) var tabs: [Tab] = []
+    /// The views without a tab, in the order of their keys.
+    private(set) var hidden: [ViewID] = []
+
+    /// - Parameter isUsable: false for a view that has nothing to show in this session.
+    init(_ rect: Rect, open: ViewID, isUsable: (ViewID) -> Bool) {
         let isWide = rect.columns >= 110
-        // The bracket of the first tab is in the margin.
-        let start = rect.column + (isWide ? 1 : 0)
-        func places(_ views: [ViewID], title: (ViewID) -> String?) -> [(view: ViewID, text: String, rect: Rect)] {
-            var x = start
-            return views.map { view in
-                let text = view.keyLabel + (title(view).map { " " + $0 } ?? "")
-                // Narrow windows have one blank between two tabs. The brackets of the open one take a cell more.
-                defer { x += text.cellWidth + (isWide || view == screen ? 2 : 1) }
-                return (view, text, Rect(column: x, row: rect.row, columns: text.cellWidth + 2, rows: 1))
+        // Narrow windows have one blank between two tabs. The brackets of the open one take a cell more.
+        func width(_ text: String, _ view: ViewID?) -> Int { text.cellWidth + (isWide || view == open ? 2 : 1) }
+        func text(_ view: ViewID) -> String { "\(view.keyLabel) \(isWide ? view.title : view.shortTitle)" }
+        var x = rect.column + (isWide ? 1 : 0)
+        var room = rect.endColumn - x
+        if ViewID.allCases.reduce(0, { $0 + width(text($1), $1) }) > room {
+            room -= Self.moreText.cellWidth + 1 + width(text(open), open)
+            let others = Self.priority.filter { $0 != open }
+            for view in others.filter(isUsable) + others.filter({ !isUsable($0) }) {
+                let needed = width(text(view), view)
+                if needed <= room { room -= needed } else { hidden.append(view) }
             }
+            hidden.sort { $0.rawValue < $1.rawValue }
         }
-        func fits(_ tabs: [(view: ViewID, text: String, rect: Rect)]) -> Bool {
-            tabs.last.map { $0.rect.endColumn - ($0.view == screen ? 0 : 1) <= rect.endColumn } ?? true
+        let shown: [ViewID?] = ViewID.allCases.filter { !hidden.contains($0) }
+        for view in shown + (hidden.isEmpty ? [] : [nil]) {
+            let label = view.map(text) ?? Self.moreText
+            let place = Rect(column: x, row: rect.row, columns: label.cellWidth + 2, rows: 1)
+            tabs.append(Tab(view: view, text: label, rect: place))
+            x += width(label, view)
         }
-        let views = ViewID.allCases.filter { $0.hasTab || $0 == screen }
-        // Clients gets a tab when there is a program to look at.
-        let hasPrograms = screen.hasTab && clients.programs.contains { !$0.report.isConsole }
-        for all in (hasPrograms ? [views + [.clients]] : []) + [views] {
-            if case let tabs = places(all, title: { $0.title }), fits(tabs) { return tabs }
+    }
+}
+
+extension Model {
+    /// nil: the window has no row of tabs.
+    var tabBar: TabBar? {
+        var rect = ScreenLayout(size).tabs
+        guard !rect.isEmpty else { return nil }
+        rect.columns += world.lessonColumns
+        return TabBar(rect, open: screen) {
+            obstacle(toSeeing: $0) == nil && ($0 != .chaos || cluster.kind != .attached)
         }
-        // The last tabs lose their titles first.
-        for titled in (0...views.count).reversed() {
-            let tabs = places(views) { $0 == screen || $0.rawValue <= titled ? $0.shortTitle : nil }
-            if fits(tabs) { return tabs }
+    }
+
+    mutating func clickTab(at position: Position) {
+        guard let tab = tabBar?.tabs.first(where: { $0.rect.contains(position) }), !contexts.contains(.editor) else {
+            return
         }
-        return places([screen]) { $0.title }
+        guard let view = tab.view else { return overlay = HelpPage(over: self) }
+        if let entry = Catalogue.entry(for: view) { perform(entry) }
     }
 
     /// The tab of the open view for the top line, in a window without a row of tabs. Its title yields to the leader.
@@ -42,16 +77,15 @@ extension Model {
         return texts.first { $0.cellWidth <= room } ?? "[\(screen.keyLabel)] "
     }
 
-    func drawTabs(_ canvas: inout Canvas, _ rect: Rect) {
-        for tab in tabPlaces(rect) {
+    func drawTabs(_ canvas: inout Canvas) {
+        for tab in tabBar?.tabs ?? [] {
+            let (column, row) = (tab.rect.column, tab.rect.row)
             if tab.view == screen {
-                canvas.text("[", tab.rect.column, rect.row, .ink(.accent))
-                canvas.text(tab.text, tab.rect.column + 1, rect.row, .ink(.text, .bold))
-                canvas.text("]", tab.rect.endColumn - 1, rect.row, .ink(.accent))
+                canvas.spans([Span("[", .accent), Span(tab.text, .text, .bold), Span("]", .accent)], column, row)
             } else {
-                let isOff = obstacle(toSeeing: tab.view) != nil
-                canvas.text(tab.view.keyLabel, tab.rect.column + 1, rect.row, .ink(isOff ? .faint : .key))
-                canvas.text(String(tab.text.dropFirst()), tab.rect.column + 2, rect.row, .ink(isOff ? .faint : .dim))
+                let isOff = tab.view.flatMap(obstacle(toSeeing:)) != nil
+                let key = Span(String(tab.text.prefix(1)), isOff ? .faint : .key)
+                canvas.spans([key, Span(String(tab.text.dropFirst()), isOff ? .faint : .dim)], column + 1, row)
             }
         }
     }

@@ -20,7 +20,7 @@ extension Model {
         case .normal:
             let end = now.microseconds
             guard elections.time.wasSlowed(from: end - Self.slowFiguresMicroseconds, to: end) else { return [] }
-            return ["recent figures include slow motion", "after slow motion", "was slow"]
+            return ["recent figures include slow motion", "after slow motion", "after slow-mo"]
         }
     }
 }

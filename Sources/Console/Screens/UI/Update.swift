@@ -211,7 +211,8 @@ extension Model {
     }
 
     private mutating func changePanel(_ step: Int) {
-        let all = shownScreen.panels
+        let all = shownScreen.focusOrder(in: self)
+        guard !all.isEmpty else { return }
         let index = all.firstIndex(of: panel) ?? 0
         panel = all[(index + step + all.count) % all.count]
     }
@@ -260,10 +261,7 @@ extension Model {
         default: return
         }
         console.inputCount += 1
-        if step == 0, layout.tabs.contains(event.position) {
-            if let tab = tabPlaces(layout.tabs).first(where: { $0.rect.contains(event.position) }), !contexts.contains(.editor), let entry = Catalogue.entry(for: tab.view) { perform(entry) }
-            return
-        }
+        if step == 0, layout.tabs.contains(event.position) { return clickTab(at: event.position) }
         if replay != nil, step == 0, layout.news.contains(event.position) { return seekOnBar(event.position, layout.news) }
         if layout.window.contains(event.position), !lessonPlace.contains(event.position) { shownScreen.point(at: event.position, step: step, in: &self) }
     }

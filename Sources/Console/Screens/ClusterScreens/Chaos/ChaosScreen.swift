@@ -9,7 +9,7 @@ struct ChaosScreen: Screen {
     var console: Console
 
     static let id = ViewID.chaos
-    static let panels: [Panel] = [.links, .newFault, .activeFaults, .scenarios, .load, .happened]
+    static let panels: [Panel] = [.links, .scenarios, .activeFaults, .happened, .load, .newFault]
     static let contexts: [Context] = [.chaosTargets, .scenarios, .chaos]
     static let initial = ChaosState()
 

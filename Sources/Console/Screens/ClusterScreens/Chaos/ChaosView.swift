@@ -2,74 +2,17 @@ import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The Chaos view's panels. An empty rectangle is a panel that has no place.
-struct ChaosLayout: Hashable {
-    var links = Rect.empty
-    var newFault = Rect.empty
-    var active = Rect.empty
-    var scenarios = Rect.empty
-    var load = Rect.empty
-    var happened = Rect.empty
-    /// Roles, writes and latencies over time, where the effect of a fault shows. Only on large screens.
-    var course = Rect.empty
-
-    var panels: [(panel: Panel, rect: Rect)] {
-        [(.links, links), (.newFault, newFault), (.activeFaults, active), (.scenarios, scenarios), (.load, load), (.happened, happened)].filter { !$0.1.isEmpty }
-    }
-
-    /// - Parameters:
-    ///   - faults: the number of active ones.
-    ///   - scenarios: the rows that their panel can fill.
-    ///   - hasLoad: a workload runs or has run.
-    ///   - focus: a small window has room for one pair of the lower panels, and shows the pair of this panel.
-    init(
-        body: Rect, members: Int, faults: Int = 4, scenarios count: Int = 4, hasLoad: Bool = true, focus: Panel,
-        enlarged: Panel? = nil
-    ) {
-        switch enlarged {
-        case .newFault: newFault = body
-        case .activeFaults: active = body
-        case .scenarios: scenarios = body
-        case .load: load = body
-        case .happened: happened = body
-        case .some: links = body
-        case nil:
-            var rest = body
-            let isWide = body.columns >= 110
-            // On the left the matrix and the state of the nodes, on the right all faults that can be added.
-            let wanted = max(max(1, members) + 8, FaultAct.allCases.count + (isWide ? 5 : 2))
-            var top = rest.takeTop(min(wanted + (body.rows > 40 ? 2 : 0), body.rows - 7))
-            links = top.takeLeft(isWide ? top.columns * 58 / 100 : max(top.columns - 26, top.columns * 64 / 100))
-            newFault = top
-            if SizeClass(body) == .large { course = rest.takeBottom(rest.rows / 2) }
-            var left = rest.takeLeft(links.columns), right = rest
-            if rest.rows >= 15, faults == 0, !hasLoad, focus != .load, focus != .activeFaults {
-                // The panels of faults and load appear when they have something to show.
-                (scenarios, happened) = (left, right)
-            } else if rest.rows >= 15 {
-                // Each list has the rows that it can fill, and the panel below it has the others.
-                active = left.takeTop(min(max(4, faults + 3), max(7, rest.rows * 44 / 100)))
-                scenarios = right.takeTop(min(max(4, count + 2), max(7, rest.rows * 44 / 100)))
-                (load, happened) = (left, right)
-            } else if focus == .load || focus == .happened {
-                (load, happened) = (left, right)
-            } else {
-                (active, scenarios) = (left, right)
-            }
-        }
-    }
-}
-
 extension ChaosScreen {
     func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
         cluster.kind == .attached ? [] : panels(in: body).panels
     }
 
+    func panelTabs(_ body: Rect) -> PanelTabs? { cluster.kind == .attached ? nil : panels(in: body).tabs }
+
     private func panels(in body: Rect) -> ChaosLayout {
         ChaosLayout(
             body: body, members: cluster.members.count, faults: faults.count,
-            scenarios: scenarios.count + (scenario == nil ? 0 : 4),
-                    hasLoad: workload.isOn || !workload.samples.isEmpty, focus: panel, enlarged: enlargedPanel)
+            scenarios: scenarios.count + (scenario == nil ? 0 : 4), focus: panel, enlarged: enlargedPanel)
     }
 
     /// The state of the cluster, and below it the faults that are on.
@@ -106,7 +49,7 @@ extension ChaosScreen {
         drawActiveFaults(&canvas, layout.active)
         drawScenarios(&canvas, layout.scenarios)
         drawLoad(&canvas, layout.load)
-        drawEvents(&canvas, layout.happened, .happened, title: "What happened")
+        drawEvents(&canvas, layout.happened, .happened)
         other(OverviewScreen.self).drawCourse(&canvas, layout.course)
     }
 
@@ -197,7 +140,7 @@ extension ChaosScreen {
         ]
         if isWide { columns.append(Column("", 8, rank: 2, isFlexible: true) { .text(reason($0) ?? $0.detail, reason($0) == nil ? .dim : .faint) }) }
         let inside = drawList(
-            &canvas, rect, .newFault, title: [Span(isWide ? "Add a fault" : "Break", .title, .bold)], right: [Span(isWide ? "target " : "", .dim), Span(chaosTargetText, .accent)],
+            &canvas, rect, .newFault, title: [Span("Add a fault", .title, .bold)], right: [Span(isWide ? "target " : "", .dim), Span(chaosTargetText, .accent)],
             Table(FaultAct.allCases, columns))
         let foot = inside.row + FaultAct.allCases.count + 1
         guard isWide, foot < inside.endRow else { return }
@@ -208,9 +151,9 @@ extension ChaosScreen {
     // MARK: Active
 
     private func drawActiveFaults(_ canvas: inout Canvas, _ rect: Rect) {
-        var keys: [Span] = []
-        for (key, text, width) in faults.isEmpty ? [] : [("H", " heal all · ", 40), ("U", rect.columns >= 60 ? " undo last · " : " undo", 40), ("D", " heal", 60)] where rect.columns >= width {
-            keys += [Span(key, .key, .bold), Span(text, .dim)]
+        let acts = faults.isEmpty ? [] : [("H", "heal all"), ("U", "undo last"), ("D", "heal")]
+        let keys = acts.prefix(rect.columns >= 60 && panelTabs(bodyRect) == nil ? 3 : 1).enumerated().flatMap {
+            [Span($0 > 0 ? " · " : "", .dim), Span($1.0, .key, .bold), Span(" " + $1.1, .dim)]
         }
         // The whole text of a fault is more important than its effect.
         let longest = faults.map { faultLine($0.fault).cellWidth }.max() ?? 0
@@ -218,12 +161,12 @@ extension ChaosScreen {
             Column("#", 3, .right, rank: 0) { .text(String($0.id), .dim) },
             Column("FAULT", min(30, max(16, longest)), rank: 1, isFlexible: true) { .text(faultLine($0.fault), $0.fault.isDown ? .down : .warn) },
             Column("SINCE", 6, .right, rank: 4) { .text(Format.age(milliseconds: now - $0.since), .dim) },
-            Column(" ENDS", 12, rank: 2) { .text(" " + endText($0), $0.ends == nil ? .dim : .text) },
+            Column("ENDS", 11, rank: 2) { .text(endText($0), $0.ends == nil ? .dim : .text) },
             Column("EFFECT", rect.columns >= 90 ? 22 : 14, rank: 3) { .text(effect(of: $0.fault)) },
         ]
         if faults.contains(where: { $0.by != "you" }) { columns.append(Column("BY", 12, rank: 6) { .text($0.by, .dim) }) }
         drawList(
-            &canvas, rect, .activeFaults, title: [Span("Active faults", .title, .bold), Span(faults.isEmpty ? "" : " · \(faults.count) on", .warn)], right: keys,
+            &canvas, rect, .activeFaults, title: [Span("Active faults", .title, .bold)], right: keys,
             Table(faults, columns, empty: [[Span("no fault is on", .faint)]]))
     }
 
@@ -236,8 +179,13 @@ extension ChaosScreen {
 
     private func drawScenarios(_ canvas: inout Canvas, _ rect: Rect) {
         let isRunning = runningScenario != nil
-        // R restarts a node until the keyboard is here.
-        let way: [Span] = panel == .scenarios ? [] : [Span("Tab", .key, .bold), Span(rect.columns >= 40 ? " here, then " : " ", .dim)]
+        // R restarts a node until the focus is here.
+        var keys = [Span(isRunning ? "D" : "R", .key, .bold), Span(isRunning ? " stops" : " runs", .dim)]
+        if panel == .links {
+            keys = [Span("Tab", .key, .bold), Span(", then ", .dim)] + keys.prefix(rect.columns >= 40 ? 2 : 1)
+        } else if panel != .scenarios {
+            keys = []
+        }
         let numbers = Dictionary(scenarios.enumerated().map { ($0.element.name, $0.offset + 1) }) { first, _ in first }
         var columns: [Column<ScenarioSummary>] = [
             Column("", 10, rank: 0, isFlexible: true) { item in
@@ -246,7 +194,7 @@ extension ChaosScreen {
         ]
         if rect.columns >= 40 { columns.insert(Column("", String(scenarios.count).count, .right, rank: 1) { .text(numbers[$0.name].map(String.init), .faint) }, at: 0) }
         let inside = drawList(
-            &canvas, rect, .scenarios, title: [Span("Scenarios", .title, .bold)], right: way + [Span(isRunning ? "D" : "R", .key, .bold), Span(isRunning ? " stops" : " runs", .dim)],
+            &canvas, rect, .scenarios, title: [Span("Scenarios", .title, .bold)], right: keys,
             Table(scenarios, columns, empty: [[Span("no scenario was found", .faint)]]))
         if let scenario, !inside.isEmpty { drawProgress(&canvas, scenario, Rect(column: inside.column, row: inside.row, columns: inside.columns, rows: inside.rows >= 8 ? 4 : min(2, inside.rows))) }
     }
@@ -273,7 +221,12 @@ extension ChaosScreen {
     private func drawLoad(_ canvas: inout Canvas, _ rect: Rect) {
         guard !rect.isEmpty else { return }
         let state: Span = isSwitchingWorkload ? Span("switching…", .warn) : workload.isOn ? Span("running", .ok) : Span("off", .dim)
-        let inside = canvas.panel(rect, isFocused: panel == .load, title: [Span("Load", .title, .bold)], right: [Span("W", .key, .bold), Span(workload.isOn ? " stops · " : " starts · ", .dim), Span("e", .key, .bold), Span(rect.columns >= 50 ? " settings · " : " set · ", .dim), state])
+        let keys = [
+            Span("W", .key, .bold), Span(workload.isOn ? " stops · " : " starts · ", .dim), Span("e", .key, .bold),
+            Span(" settings", .dim),
+        ]
+        let title = tabbed([Span("Load", .title, .bold)], of: .load)
+        let inside = canvas.panel(rect, isFocused: panel == .load, title: title, right: [state], keys: keys)
         guard !inside.isEmpty else { return }
         // Before the first workload there are only its settings.
         let last = workload.isOn ? workload.last : nil, hasRun = workload.isOn || !workload.samples.isEmpty

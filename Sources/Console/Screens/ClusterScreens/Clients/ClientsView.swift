@@ -75,6 +75,8 @@ extension ClientsScreen {
         return [(.programs, list), (.programFacts, facts), (.programCalls, rest)]
     }
 
+    func canFocus(_ panel: Panel) -> Bool { isOutside ? panel == .programFacts : selected != nil || panel == .programs }
+
     func draw(_ canvas: inout Canvas, _ body: Rect) {
         for place in places(body) {
             switch place.panel {
@@ -142,7 +144,7 @@ extension ClientsScreen {
             },
         ]
         if rows.contains(where: { !$0.report.locks.isEmpty }) {
-            columns.append(Column("LOCKS", 9, rank: 4, locks(of:)))
+            columns.append(Column("LOCKS", 8, rank: 4, locks(of:)))
         }
         if rows.contains(where: { !$0.report.users.isEmpty }) {
             columns.insert(
@@ -202,7 +204,7 @@ extension ClientsScreen {
     private func locks(of program: ClientProgram) -> TableCell {
         let locks = clients.locks(of: program, at: now.microseconds)
         let held = locks.count(where: \.isHeld)
-        return locks.isEmpty ? .empty : held > 0 ? .text(" \(held) held", .text) : .text(" \(locks.count) waits", .warn)
+        return locks.isEmpty ? .empty : held > 0 ? .text("\(held) held", .text) : .text("\(locks.count) waits", .warn)
     }
 
     // MARK: The selected program
@@ -239,16 +241,21 @@ extension ClientsScreen {
             right: [Span(isOutside ? "" : Format.fitted(origin, room), .dim)], table)
     }
 
+    /// A range of all keys begins at the key `\x00`.
+    private func keyText(of call: CallRecord) -> String {
+        call.isRange && call.key.bytes == [0] ? "all keys" : Format.text(call.key) + (call.isRange ? "…" : "")
+    }
+
     private func drawCalls(_ canvas: inout Canvas, _ rect: Rect) {
         let calls = calls
         let zone = timeZoneOffsetSeconds
-        let longest = calls.map { Format.text($0.key).cellWidth + 1 }.max() ?? 0
+        let longest = calls.map { keyText(of: $0).cellWidth }.max() ?? 0
         let operations = calls.map { ClientText.safe($0.operation).cellWidth }.max() ?? 0
         let columns: [Column<CallRecord>] = [
             Column("", 12, rank: 2) { .text(Format.stamp(Moment(microseconds: $0.at), zone: zone), .faint) },
             Column("", min(14, operations + 1), rank: 0) { .text(ClientText.safe($0.operation)) },
             Column("", longest.clamped(to: 8...(rect.columns >= 100 ? rect.columns / 4 : 14)), rank: 0) {
-                .tail(Format.text($0.key) + ($0.isRange ? "…" : ""), .ink(.text))
+                .tail(keyText(of: $0), .ink(.text))
             },
             Column("", min(10, cluster.members.map(\.name.cellWidth).max() ?? 2), rank: 5) {
                 .text(name(of: $0.member), .dim)

@@ -106,7 +106,7 @@ extension ClustersScreen {
             Column("OPENS", 10, rank: 7) { .text($0.mode.written, .dim) },
             column("SEEN", 6, .right, rank: 8) { replay == nil ? (Format.age(milliseconds: now - $0.at), now - $0.at > 15_000 ? .warn : .dim) : ("—", .faint) },
             Column("SINCE", 7, .right, rank: 4, of: \.troubleSince) { .text(replay == nil ? Format.age(milliseconds: now - $0) : nil, .dim) },
-            Column(" WORST PROBLEM", 34, rank: 2, isFlexible: true, of: \.health) { .text(" " + $0.text) },
+            Column("WORST PROBLEM", 33, rank: 2, isFlexible: true, of: \.health) { .text($0.text) },
         ]
     }
 

@@ -32,6 +32,8 @@ extension IncidentsScreen {
         return [(.incidents, list), (.report, rest)]
     }
 
+    func canFocus(_ panel: Panel) -> Bool { panel == .incidents || !rows.isEmpty }
+
     func draw(_ canvas: inout Canvas, _ body: Rect) {
         for place in places(body) { if place.panel == .report { drawReport(&canvas, place.rect) } else { drawIncidents(&canvas, place.rect) } }
     }

@@ -12,10 +12,16 @@ extension OverviewScreen {
         var text: (Int) -> String
         /// Whether an election shows in it.
         var isLatency = true
+        /// Its values are microseconds.
+        var isTime = true
     }
 
+    /// The width of a scale, such as `0–500k`, with a blank after it.
+    private static let scaleWidth = 7
+
     var curves: [Curve] {
-        let writes = Curve(title: "writes/s", value: { rates.highest(from: Moment(microseconds: $0), to: Moment(microseconds: $1)) }, text: { Format.count($0) }, isLatency: false)
+        let writes = Curve(
+            title: "writes/s", value: { rates.highest(from: Moment(microseconds: $0), to: Moment(microseconds: $1)) }, text: { Format.count($0) }, isLatency: false, isTime: false)
         let calls = timedKinds.prefix(2).compactMap { kind in
             curve("\(kind.rawValue) p99 ms", [latencyKeys(LatencyScope(.calls(kind)))], isLatency: true)
         }
@@ -75,7 +81,7 @@ extension OverviewScreen {
         guard !rect.isEmpty else { return }
         let seconds = courseSeconds, curves = curves, isWide = rect.columns >= 110
         let inside = canvas.panel(rect, title: [Span("Last \(Format.period(seconds: seconds))", .title, .bold)], right: courseFacts, keys: workloadKeys)
-        let names = elections.lanes.map(\.name.cellWidth).max() ?? 0, labelWidth = max(isWide ? 12 : 11, min(16, names) + 2), valueWidth = isWide ? 9 : 5
+        let names = elections.lanes.map(\.name.cellWidth).max() ?? 0, labelWidth = max((isWide ? 12 : 10) + Self.scaleWidth, min(16, names) + 2), valueWidth = isWide ? 9 : 5
         guard inside.rows > 2, inside.columns > labelWidth + valueWidth + 20 else { return }
         guard !elections.lanes.isEmpty else { return }
         let axis = TimeAxis(column: inside.column + labelWidth, columns: inside.columns - labelWidth - valueWidth, lastSeconds: seconds, until: now)
@@ -98,19 +104,34 @@ extension OverviewScreen {
 
         // Blank rows part high curves. The last ones get the rows that are left over.
         let room = inside.endRow - 1 - row, gap = room >= 3 * curves.count ? 1 : 0, height = max(0, room / curves.count - gap), more = room - (height + gap) * curves.count
+        let tops = tops(of: curves, axis)
         for (index, curve) in curves.enumerated() where height > 0 {
             let rows = height + (index >= curves.count - more ? 1 : 0)
-            drawCurve(&canvas, curve, axis, Rect(column: inside.column, row: row + gap, columns: inside.columns, rows: rows))
+            drawCurve(&canvas, curve, axis, top: tops[index], Rect(column: inside.column, row: row + gap, columns: inside.columns, rows: rows))
             row += gap + rows
         }
         drawCourseLabels(&canvas, axis, inside.endRow - 1, seconds)
     }
 
-    private func drawCurve(_ canvas: inout Canvas, _ curve: Curve, _ axis: TimeAxis, _ rect: Rect) {
-        let half = axis.microsecondsPerColumn / 2, values = (0..<axis.columns * 2).compactMap { curve.value(axis.start + Int64($0) * half, axis.start + Int64($0 + 1) * half) }
-        // One high value must not flatten the others.
-        let sorted = values.sorted(), top = max(1, min(sorted.last ?? 1, (sorted.isEmpty ? 1 : sorted[sorted.count / 2]) * 4)), outages = curve.isLatency ? outages : []
+    /// The upper end of each curve's scale. All times have the same one, so that they can be compared.
+    private func tops(of curves: [Curve], _ axis: TimeAxis) -> [Int] {
+        let own = curves.map { curve in
+            let times = (axis.column..<axis.endColumn).map(axis.time(of:))
+            let sorted = times.compactMap { curve.value($0, $0 + axis.microsecondsPerColumn) }.sorted()
+            // One high value must not flatten the others.
+            let high = sorted.last.map { min($0, max(1, sorted[sorted.count / 2]) * 4) } ?? 0
+            return ChartScale.top(for: max(high, curve.isTime ? ChartScale.calmMicroseconds : 10))
+        }
+        let time = zip(curves, own).filter(\.0.isTime).map(\.1).max() ?? 0
+        return zip(curves, own).map { $0.isTime ? time : $1 }
+    }
+
+    private func drawCurve(_ canvas: inout Canvas, _ curve: Curve, _ axis: TimeAxis, top: Int, _ rect: Rect) {
+        let outages = curve.isLatency ? outages : []
         canvas.text(curve.title, rect.column, rect.endRow - 1, .ink(.text))
+        let end = Format.short(curve.isTime ? top / 1_000 : top).replacing(".0", with: "")
+        canvas.textRight(rect.rows > 1 ? end : "0–" + end, endingAt: axis.column - 1, rect.row, .ink(.faint))
+        if rect.rows > 1 { canvas.textRight("0", endingAt: axis.column - 1, rect.endRow - 1, .ink(.faint)) }
         canvas.curve(
             axis, rect, maximum: top, until: now.microseconds, slot: { time in outages.contains { $0.contains(time) } ? .warn : .series1 }, value: curve.value)
         // The last second is known when it is over.
@@ -119,7 +140,6 @@ extension OverviewScreen {
         } else {
             canvas.textRight("—", endingAt: rect.endColumn, rect.endRow - 1, .ink(.faint))
         }
-        if rect.rows >= 4, let highest = sorted.last, highest > sorted[0] { canvas.textRight(curve.text(top), endingAt: rect.endColumn, rect.row, .ink(.faint)) }
     }
 
     /// Times without a leader, each with the whole seconds that the workload measured then.

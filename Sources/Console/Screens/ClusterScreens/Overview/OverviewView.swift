@@ -76,9 +76,11 @@ extension OverviewScreen {
         }
         func milliseconds(_ value: Int) -> String { Format.milliseconds(value) + " ms" }
         func count(_ value: UInt64) -> String { Format.count(value) }
+        // The user of a playground needs its endpoints to connect a program.
+        let addressRank = cluster.kind == .playground ? 1 : 7
         var columns: [Column<NodeRow>] = [
             Column("NODE", nameWidth, rank: 0, name(nameWidth)), Column("ROLE", 11, rank: 1, role),
-            Column("CLIENT ADDRESS", max(14, members.map(\.endpoint.cellWidth).max() ?? 0), rank: 7) { .text($0.member.endpoint, .dim) },
+            Column("CLIENT ADDRESS", max(14, members.map(\.endpoint.cellWidth).max() ?? 0), rank: addressRank) { .text($0.member.endpoint, .dim) },
             Column("BEHIND", 7, .right, rank: 2, figure(lag(of:), { $0 < 1_000_000 ? count($0) : Format.short(Int(clamping: $0)) }, isHigh: { $0 >= Thresholds.highLagEntries })),
             Column("ROUND TRIP", 10, .right, rank: 4, figure(trip, milliseconds, isHigh: { $0 >= Thresholds.highLatencyMicroseconds })),
             Column("LOG FSYNC", 9, .right, rank: 5) { row in

@@ -15,7 +15,7 @@ extension LatencyScreen {
     static let entries: [CatalogueEntry] = [
         LatencyVerb.row(
             .source, "latency-source", .latency, "m", "kind",
-            "heat map of each kind of call, wal fsync, backend commit, peer round trip", rank: 10),
+            "chart of each kind of call, wal fsync, backend commit, peer round trip", rank: 10),
         LatencyVerb.row(
             .narrowerWindow, "shorter-window", .latency, "<", "window", "a shorter time: 1m, 5m, 15m, 1h", rank: 13),
         LatencyVerb.row(.widerWindow, "longer-window", .latency, ">", nil, "a longer time: 1m, 5m, 15m, 1h"),
@@ -32,9 +32,14 @@ extension LatencyScreen {
             rank: 20),
         CatalogueEntry(
             .open, "open-slow-key", .latency, KeyPress(.enter), "open",
-            "show a program's calls, show a slow call's key in Keys, or enlarge the chart", rank: 30),
+            "show a program's calls, show a slow call's key in Keys, or all figures of the chart", rank: 30),
         .onNode(.workload, .latency, rank: 11),
     ]
+
+    func hint(of verb: Verb) -> String? {
+        // A small window refuses `+`.
+        verb == (isSmall ? .open : .enlarge) && panel == .heat && !isEnlarged ? "all figures" : nil
+    }
 
     mutating func perform(_ verb: Verb) {
         switch verb {
@@ -65,17 +70,11 @@ extension LatencyScreen {
         }
     }
 
-    /// The subjects that `m` goes through.
-    var subjects: [LatencyScope.Subject] {
-        let members = cluster.members.map(\.id)
-        let calls = latency.subjects(program: state.choices.program, members: members, at: now.second)
-        return (calls.isEmpty ? [.calls(.put)] : calls) + LatencySource.allCases.map { .members($0) }
-    }
-
     private mutating func perform(_ verb: LatencyVerb) {
         switch verb {
         case .source:
-            let all = subjects
+            let all = state.subjects
+            guard !all.isEmpty else { return }
             let place = state.diagnosis.flatMap { all.firstIndex(of: $0.scope.subject) } ?? -1
             state.choices.subject = all[(place + 1) % all.count]
             panel = .heat
@@ -136,66 +135,6 @@ extension LatencyScreen {
             return true
         }
         return exchange(&panel, with: .heat) != .heat
-    }
-
-    // MARK: Keeping up
-
-    /// The seconds under the cursor, or else the last ones.
-    var judgedSeconds: Range<Int64> {
-        state.cursor.map { $0.second..<$0.second + axis.step } ?? now.second - LatencyDiagnosis.nowSeconds..<now.second
-    }
-
-    mutating func settle() {
-        if let node = state.choices.node, !cluster.members.isEmpty, !cluster.members.contains(where: { $0.id == node })
-        {
-            state.choices.node = nil
-        }
-        if let cursor = state.cursor { state.cursor = axis.column(of: cursor.second).map(axis.start) }
-        let inputs = LatencyState.Inputs(
-            choices: state.choices, judged: judgedSeconds, second: now.second, version: latency.version,
-            filter: state.slow.cursor.filter.text)
-        if exchange(&state.inputs, with: inputs) != inputs { diagnose() }
-        // The slowest call is open until the person moves in the list.
-        if panel != .slow { state.slow.cursor.select(0) }
-        if panel != .callers { state.callers.cursor.select(0) }
-        // `/metrics` is read each second while it is looked at. A recording has it already.
-        if replay == nil, state.scrapingSince == nil {
-            state.scrapingSince = now
-            ask(.scrapeMetrics(true))
-        }
-    }
-
-    private mutating func diagnose() {
-        let (choices, cursor) = (state.choices, state.cursor.map { _ in judgedSeconds })
-        func judge(_ subject: LatencyScope.Subject?, _ cursor: Range<Int64>?, baseline: Range<Int64>?)
-            -> LatencyDiagnosis
-        {
-            guard let subject else {
-                return .foremost(
-                    latency, program: choices.program, node: choices.node, cluster: cluster, at: now.second,
-                    cursor: cursor, baseline: baseline)
-            }
-            let scope = LatencyScope(subject, program: choices.program, node: choices.node)
-            return LatencyDiagnosis(
-                latency, scope, cluster: cluster, at: now.second, cursor: cursor, baseline: baseline)
-        }
-        // The chart keeps its subject while the cursor moves.
-        let subject = choices.subject ?? (cursor == nil ? nil : state.diagnosis?.scope.subject)
-        let diagnosis = judge(subject, cursor, baseline: choices.baseline)
-        let ended = diagnosis.earlier.flatMap { $0.seconds.upperBound > axis.seconds.lowerBound ? $0.seconds : nil }
-        let earlier = ended.map { judge(diagnosis.scope.subject, $0, baseline: nil) }
-        let (callers, slow) = (callerRows, slowRows)
-        (state.diagnosis, state.earlier) = (diagnosis, earlier?.isSlower == true ? earlier : nil)
-        (state.callerRows, state.slowRows) = (callers, slow)
-        state.callers.show(callers.map(\.id))
-        state.slow.show(slow.map(\.id))
-    }
-
-    mutating func forget() { (state.inputs, state.cursor) = (nil, nil) }
-
-    mutating func leave() {
-        guard state.scrapingSince.take() != nil else { return }
-        ask(.scrapeMetrics(false))
     }
 
     // MARK: Export

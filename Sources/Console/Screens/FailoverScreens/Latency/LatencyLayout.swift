@@ -3,17 +3,16 @@ import QuarterdeckWidgets
 
 /// The panels of the Latency screen. An empty rectangle has no place. The figures never change the layout.
 struct LatencyLayout: Hashable {
-    /// The chart without its heat map: title, events, six suspects, source, and the blank row.
-    static let chartRows = 10
-
+    /// The chart of whole calls, and below it the parts.
     var chart = Rect.empty
     var callers = Rect.empty
+    /// The slowest calls, and beside them the way of the selected one.
     var slow = Rect.empty
-    /// The way of the selected call.
-    var way = Rect.empty
     var members = Rect.empty
     /// One row.
     var workload = Rect.empty
+    /// Except on large screens, the two lists share one place.
+    var tabs: PanelTabs?
 
     /// - Parameter isEnlarged: the focused panel fills the body.
     init(body: Rect, focus: Panel, isEnlarged: Bool, hasWorkload: Bool) {
@@ -21,27 +20,53 @@ struct LatencyLayout: Hashable {
         // Above the row for the last action, which is also the blank row of the lowest panels.
         if hasWorkload { workload = Rect(column: body.column, row: body.endRow - 2, columns: body.columns, rows: 1) }
         rest.rows -= hasWorkload ? 1 : 0
-        let size = SizeClass(body)
-        if isEnlarged || size == .small {
-            if focus == .heat {
-                chart = rest.takeTop(isEnlarged ? rest.rows : max(Self.chartRows + 4, rest.rows - 8))
-            } else if !isEnlarged {
-                // The heat map gives way to the list that has the keyboard. The suspects stay.
-                chart = rest.takeTop(max(Self.chartRows - 1, rest.rows - 12))
+        if isEnlarged {
+            switch focus {
+            case .callers: callers = rest
+            case .slow: slow = rest
+            default: chart = rest
             }
-            guard focus == .slow else {
-                callers = rest
-                return
-            }
-            if rest.columns >= 80 { way = rest.takeRight(rest.columns * 46 / 100) }
-            slow = rest
             return
         }
-        chart = rest.takeTop(min(Self.chartRows + 17, rest.rows * 55 / 100))
-        var right = rest.takeRight(rest.columns * 42 / 100)
-        callers = rest.takeTop(min(12, rest.rows / 2))
-        slow = rest
-        way = right.takeTop(size == .large ? 14 : right.rows)
-        members = right
+        chart = rest.takeTop(min(24, max(12, body.rows * 57 / 100)))
+        if SizeClass(body) == .large {
+            callers = rest.takeTop(rest.rows / 2)
+            members = callers.takeRight(body.columns * 42 / 100)
+            slow = rest
+        } else {
+            let tabs = PanelTabs([.init(.callers, "Programs"), .init(.slow, "Slowest calls")], in: rest, focus: focus)
+            (callers, slow, self.tabs) = (tabs.place(of: .callers), tabs.place(of: .slow), tabs)
+        }
+    }
+}
+
+/// The rows inside the chart's panel.
+struct ChartLayout: Hashable {
+    var plot = Rect.empty
+    /// The time axis, with its events.
+    var events = Rect.empty
+    var partsTitle = Rect.empty
+    var parts = Rect.empty
+    var source = Rect.empty
+
+    /// - Parameter suspects: their number, if all figures are shown. They come first where rows are few.
+    init(_ panel: Rect, suspects: Int?) {
+        var rest = panel.content
+        if let suspects {
+            let spare = rest.rows - suspects
+            source = spare >= 2 ? rest.takeBottom(1) : .empty
+            plot = spare >= 5 ? rest.takeTop(spare - 2) : .empty
+            events = spare >= 1 ? rest.takeTop(1) : .empty
+            parts = rest
+            return
+        }
+        let isRoomy = rest.rows >= 10
+        parts = rest.takeBottom(min(rest.rows >= 14 ? 4 : 3, (rest.rows - 1) / 2))
+        if isRoomy {
+            partsTitle = rest.takeBottom(1)
+            _ = rest.takeBottom(1)
+        }
+        events = rest.takeBottom(1)
+        plot = rest
     }
 }

@@ -3,7 +3,7 @@ import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// How long calls take and where their time goes: a heat map, the suspects on its time axis, and the slowest calls.
+/// How long calls take and where their time goes: a chart of whole calls, their parts, and the programs.
 struct LatencyScreen: Screen {
     var state: LatencyState
     let world: World
@@ -34,12 +34,20 @@ struct LatencyScreen: Screen {
         return [(.heat, layout.chart), (.callers, layout.callers), (.slow, layout.slow)]
     }
 
+    func panelTabs(_ body: Rect) -> PanelTabs? { layout(body).tabs }
+
+    /// The way of the selected call is beside the slowest calls.
+    func listPart(of panel: Panel, _ inside: Rect) -> Rect {
+        var rest = inside
+        if panel == .slow, inside.columns >= 76 { _ = rest.takeRight(inside.columns * 45 / 100) }
+        return rest
+    }
+
     func draw(_ canvas: inout Canvas, _ body: Rect) {
         let layout = layout(body)
         drawChart(&canvas, layout.chart)
         drawCallers(&canvas, layout.callers)
         drawSlow(&canvas, layout.slow)
-        drawWay(&canvas, layout.way)
         drawMembers(&canvas, layout.members)
         drawWorkload(&canvas, layout.workload.inset(columns: Rect.marginColumns, rows: 0))
     }
@@ -81,17 +89,23 @@ struct LatencyScreen: Screen {
             let traced = traces.isEmpty ? nil : Sentence.Line(tone: .warning, texts: traces)
             let problem = trouble.tone == .warning ? trouble.line : nil
             let next = [openCall(diagnosis), traced, clientFault, problem, slowDisk, lastSlowdown].compactMap(\.self)
-            return Sentence(line: Sentence.Line(tone: .neutral, texts: texts), facts: facts, next: next.first)
+            let isGood = isSlow == false && trouble.tone == .good && state.cursor == nil && failed == 0 && next.isEmpty
+            let line = Sentence.Line(tone: isGood ? .good : .neutral, texts: texts)
+            return Sentence(line: line, facts: facts, next: next.first)
         }
         let width = size.columns - 2 * Rect.marginColumns
         let reasons = text.explanation(namesFirstCause: texts[0].cellWidth <= width)
         let note = (openCall(diagnosis) ?? clientFault)?.texts.last
         let noted = note.map { note in reasons.map { $0.isEmpty ? note : "\($0) \(note)" } } ?? []
         let next = Sentence.Line(tone: .neutral, texts: noted + reasons)
-        // A change between two harmless levels is only a fact.
-        let isHarmful = (state.cursor == nil ? isSlow : nil) ?? (diagnosis.meanNow ?? 0 > Thresholds().callMicroseconds)
-        let line = Sentence.Line(tone: isHarmful ? .warning : .neutral, texts: texts)
+        let line = Sentence.Line(tone: isHarmful(diagnosis) ? .warning : .neutral, texts: texts)
         return Sentence(line: line, facts: facts, next: next)
+    }
+
+    /// Whether a slowdown is a problem. A change between two harmless levels is only a fact.
+    func isHarmful(_ diagnosis: LatencyDiagnosis) -> Bool {
+        let isSlow = state.cursor == nil ? cluster.metricAlerts?.contains(where: \.rule.isAboutSpeed) : nil
+        return diagnosis.isSlower && isSlow ?? (diagnosis.meanNow ?? 0 > Thresholds().callMicroseconds)
     }
 
     /// One program may hang while the calls of the others are answered.

@@ -23,9 +23,13 @@ struct LatencyState: Hashable, Sendable {
         var choices: Choices
         var judged: Range<Int64>
         var second: Int64
-        var version: Int
         var filter: String
+        var layout: LatencyLayout
+        var showsAllFigures: Bool
     }
+
+    /// The history grows with each report of each member. The figures follow it at this interval.
+    static let refreshMilliseconds: Int64 = 500
 
     var choices = Choices()
     /// The start of the column that is looked at. nil: now.
@@ -36,9 +40,18 @@ struct LatencyState: Hashable, Sendable {
     var scrapingSince: Moment?
 
     var inputs: Inputs?
+    /// When the figures below were computed, and from which version of the history.
+    var computedAt = Moment(milliseconds: 0)
+    var version = 0
     var diagnosis: LatencyDiagnosis?
     /// The diagnosis of the last slowdown on the chart, if that is over.
     var earlier: LatencyDiagnosis?
+    /// The subjects that `m` goes through.
+    var subjects: [LatencyScope.Subject] = []
+    /// The calls a second of the diagnosis. nil: not known, or it is not about calls.
+    var rate: Int?
+    var plot = LatencyPlot()
+    var figures = LatencyScreen.Figures()
     var callerRows: [LatencyScreen.Caller] = []
     var slowRows: [LatencyScreen.SlowRow] = []
 }

@@ -18,18 +18,19 @@ extension LatencyScreen {
         var sum: LatencySeries.Slot
     }
 
-    /// In the order of their names, so that the rows stand still.
-    var callerRows: [Caller] {
+    /// The calls of the chart come first. Otherwise the rows are in the order of their names, so that they stand still.
+    func callerRows(first subject: LatencyScope.Subject) -> [Caller] {
         let kinds = CallKind.allCases.map(LatencyScope.Subject.calls)
         let programs = latency.programs.keys.sorted().map(Optional.some) + (latency.source == .server ? [nil] : [])
         let all = programs.flatMap { program in kinds.map { Caller.ID(program: program, subject: $0) } }
         let seconds = judgedSeconds
-        return (all + [Caller.ID(subject: .ownReads)]).compactMap { id in
+        let rows: [Caller] = (all + [Caller.ID(subject: .ownReads)]).compactMap { id in
             let keys = latencyKeys(LatencyScope(id.subject, program: id.program, node: state.choices.node))
             return latency.sum(keys, seconds).map {
                 Caller(id: id, perSecond: rate(of: keys), sum: $0)
             }
         }
+        return rows.filter { $0.id.subject == subject } + rows.filter { $0.id.subject != subject }
     }
 
     /// Calls a second. Once they have stopped, those before do not count.
@@ -47,8 +48,9 @@ extension LatencyScreen {
         func name(_ id: Caller.ID) -> String {
             id.program ?? (id.subject == .ownReads ? "this console" : "all programs")
         }
-        let columns: [Column<Caller>] = [
-            Column("PROGRAM", 12, rank: 0, isFlexible: true) { row in
+        let longest = state.callerRows.map { name($0.id).cellWidth }.max() ?? 0
+        var columns: [Column<Caller>] = [
+            Column("PROGRAM", longest.clamped(to: 12...max(12, rect.columns / 4)), rank: 0) { row in
                 .fitted { [Span(Format.fittedMiddle(name(row.id), $0), row.id.program == nil ? .dim : .text)] }
             },
             Column("CALL", 5, rank: 0) {
@@ -57,12 +59,14 @@ extension LatencyScreen {
             Column("/S", 5, .right, rank: 3) { .text($0.perSecond.map { Format.short($0) }, .dim) },
             Column("p50", 9, .right, rank: 2) { .spans([Self.time($0.sum, 0.5)]) },
             Column("p99", 9, .right, rank: 0) { .spans([Self.time($0.sum, 0.99)]) },
-            Column("SLOWEST", 9, .right, rank: 4) { .spans([Self.time($0.sum.maximum)]) },
             Column("FAILED", 6, .right, rank: 1) { row in
                 // The other sources do not count failures.
                 .text(row.id.program == nil ? nil : Format.short(row.sum.failed), row.sum.failed > 0 ? .bad : .dim)
             },
         ]
+        if panelTabs(bodyRect) == nil {
+            columns.insert(Column("SLOWEST", 9, .right, rank: 4) { .spans([Self.time($0.sum.maximum)]) }, at: 5)
+        }
         var facts = [Span(judgedText, .dim)]
         if let crowded = latency.crowdedAt, crowded >= judgedSeconds.lowerBound {
             facts.insert(Span("only \(LatencyHistory.programLimit) programs · ", .warn), at: 0)

@@ -55,6 +55,8 @@ extension LatencyScreen {
     }
 
     func drawSlow(_ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty else { return }
+        let list = listPart(of: .slow, rect.content)
         let columns: [Column<SlowRow>] = [
             Column("TIME", 8, rank: 3, of: \.call) {
                 .text(Format.clock(Moment(microseconds: $0.at), zone: timeZoneOffsetSeconds), .faint)
@@ -64,7 +66,7 @@ extension LatencyScreen {
             Column("CALL", 16, rank: 0, isFlexible: true, of: \.call) { call in
                 .fitted { [Span(Format.fittedMiddle(title(of: call), $0), call.failure == nil ? .text : .bad)] }
             },
-            Column("WHY", rect.columns >= 100 ? 32 : 16, rank: 1, of: \.call) {
+            Column("WHY", list.columns >= 96 ? 32 : 16, rank: 1, of: \.call) {
                 .text(reason(of: $0), $0.failure == nil ? .dim : .bad)
             },
         ]
@@ -78,6 +80,10 @@ extension LatencyScreen {
             &canvas, rect, .slow, title: [Span("Slowest calls", .title, .bold)],
             right: state.slowRows.isEmpty ? [] : [Span(Format.count(state.slowRows.count), .dim)],
             keys: panel == .slow && rect.columns >= 60 && !state.slowRows.isEmpty ? keys : [], table)
+        guard list.columns < rect.content.columns, let call = selectedCall else { return }
+        let start = list.endColumn + 1
+        drawWay(
+            of: call, &canvas, Rect(column: start, row: list.row, columns: rect.endColumn - start, rows: list.rows + 1))
     }
 
     private var noSlowCalls: String {
@@ -88,14 +94,9 @@ extension LatencyScreen {
 
     // MARK: The way
 
-    func drawWay(_ canvas: inout Canvas, _ rect: Rect) {
-        guard !rect.isEmpty else { return }
-        guard let call = selectedCall else {
-            let inside = canvas.panel(rect, title: [Span("Way of a call", .title, .bold)])
-            return drawPlaceholder(&canvas, inside, "The steps of the selected call appear here.", .faint)
-        }
-        let name = Format.fittedMiddle(title(of: call), max(8, rect.columns - 20))
-        var rest = canvas.panel(rect, title: [Span(name, .title, .bold)], right: [Self.time(call.microseconds)])
+    private func drawWay(of call: SlowCall, _ canvas: inout Canvas, _ rect: Rect) {
+        let name = Format.fittedMiddle(title(of: call), max(8, rect.columns - 17))
+        var rest = canvas.panel(rect, title: [Span(name, .text)], right: [Self.time(call.microseconds)])
         guard let steps = steps(of: call) else {
             let unsampled =
                 cluster.isPushed

@@ -12,7 +12,7 @@ package struct KeysLayout: Hashable {
     /// - Parameters:
     ///   - hasFormer: an earlier version is known, and can be compared by its lines.
     ///   - enlarged: the panel that fills the body, if one does.
-    init(body: Rect, hasHistory: Bool = true, hasFormer: Bool = false, isHistoryFocused: Bool = false, enlarged: Panel? = nil) {
+    init(body: Rect, hasHistory: Bool = true, hasFormer: Bool = false, enlarged: Panel? = nil) {
         switch enlarged {
         case .value: value = body
         case .history: history = body
@@ -21,11 +21,7 @@ package struct KeysLayout: Hashable {
             let sizeClass = SizeClass(body)
             var rest = body
             tree = rest.takeLeft(min(80, max(26, body.columns * (sizeClass == .large ? 34 : 44) / 100)))
-            if hasHistory {
-                // In a small window it has the newest version only, until it has the keyboard.
-                let rows = sizeClass == .small ? isHistoryFocused ? body.rows / 2 : 3 : body.rows * 3 / 10
-                history = rest.takeBottom(min(14, rows))
-            }
+            if hasHistory { history = rest.takeBottom(min(14, body.rows * 3 / 10)) }
             if hasFormer, sizeClass == .large { former = rest.takeRight(rest.columns / 2) }
             value = rest
         }

@@ -6,9 +6,14 @@ import QuarterdeckWidgets
 
 extension KeysScreen {
     package func panels(in body: Rect) -> KeysLayout {
-        let hasHistory = state.selectedKey != nil && state.directory == nil || panel == .history
+        let hasHistory = canFocus(.history) || panel == .history
         let hasFormer = state.value.formerDocument != nil && state.directory == nil
-        return KeysLayout(body: body, hasHistory: hasHistory, hasFormer: hasFormer, isHistoryFocused: panel == .history, enlarged: enlargedPanel)
+        return KeysLayout(body: body, hasHistory: hasHistory, hasFormer: hasFormer, enlarged: enlargedPanel)
+    }
+
+    /// A directory has no history.
+    package func canFocus(_ panel: Panel) -> Bool {
+        panel != .history || state.selectedKey != nil && state.directory == nil
     }
 
     package func draw(_ canvas: inout Canvas, _ body: Rect) {

@@ -106,7 +106,12 @@ extension ClusterReader {
     }
 
     private func sentence(of problem: Problem, next: ArraySlice<Problem>) -> Sentence {
-        let more = next.count > 1 ? [[Span("\(next.count - 1) more in ", .dim), Span("6", .key, .bold)]] : []
+        /// The problems that have no line here. Members lists them.
+        func others(_ count: Int) -> [[Span]] {
+            guard count > 0 else { return [] }
+            let texts = [Format.plural(Int64(count), "more problem"), "\(count) more"]
+            return texts.map { [Span("\($0): press ", .dim), Span("6", .key, .bold)] }
+        }
         // A member's fatal line does not fit behind the problem, and is its cause.
         if case .down(let id) = problem.kind, let fatal = cluster.members.first(where: { $0.id == id })?.fatalLine {
             var brief = problem
@@ -114,10 +119,9 @@ extension ClusterReader {
             brief.cause = problem.cause.replacing(" " + quote, with: "")
             let end = Format.fittedTail(fatal.text, max(10, size.columns - 16))
             let below = Sentence.Line(tone: .neutral, texts: [quote, "Its log: \(end)"])
-            let rest = next.isEmpty ? [] : [[Span("\(next.count) more in ", .dim), Span("6", .key, .bold)]]
-            return Sentence(line: Self.line(of: brief), facts: rest, next: below)
+            return Sentence(line: Self.line(of: brief), facts: others(next.count), next: below)
         }
-        return Sentence(line: Self.line(of: problem), facts: more, next: next.first.map(Self.line))
+        return Sentence(line: Self.line(of: problem), facts: others(next.count - 1), next: next.first.map(Self.line))
     }
 
     /// With the fix, unless the Members screen leads to it. The first sentence of the cause says what is wrong, and the others what follows from it.

@@ -26,7 +26,8 @@ package struct LatencyBands {
     /// The upper bound of each row in microseconds. The last row also has all longer times.
     package let edges: [Int]
 
-    package init(_ histogram: LatencyHistogram, rows: Int) {
+    /// - Parameter least: the highest row reaches these microseconds, even if no record does.
+    package init(_ histogram: LatencyHistogram, rows: Int, reaching least: Int = 0) {
         let bounds = histogram.boundsMicroseconds
         // A row is a doubling, or one of a server's buckets.
         let all = stride(from: 0, to: bounds.count, by: histogram.isRough ? 1 : 4).map { bounds[$0] }
@@ -34,8 +35,11 @@ package struct LatencyBands {
             edges = []
             return
         }
-        func place(_ share: Double) -> Int { all.firstIndex { $0 >= histogram.quantile(share) ?? 0 } ?? all.count - 1 }
-        let (low, high) = (place(0.01), place(1))
+        func place(_ share: Double) -> Int {
+            let time = histogram.quantile(share) ?? 0
+            return all.firstIndex { $0 >= time } ?? all.count - 1
+        }
+        let (low, high) = (place(0.01), max(place(1), all.firstIndex { $0 >= least } ?? 0))
         let step = (high - low + rows) / rows
         let spare = (rows - 1) * step - (high - low)
         let top = max(min(all.count - 1, (rows - 1) * step), min(all.count - 1, high + max(0, spare + 1) / 2))

@@ -89,6 +89,10 @@ extension Screen {
     /// The wheel moves in the list below it. A click selects a row, and a click on the selected row opens it.
     /// Returns false if no list has a row there.
     mutating func pointAtList(_ position: Position, step: Int) -> Bool {
+        if step == 0, let tab = panelTabs(bodyRect)?.panel(at: position) {
+            panel = tab
+            return true
+        }
         guard let place = places(bodyRect).first(where: { $0.rect.contains(position) }) else { return false }
         let hadKeyboard = panel == place.panel
         if Self.panels.contains(place.panel) { panel = place.panel }
@@ -120,7 +124,7 @@ extension Screen {
     ) -> Rect {
         guard !rect.isEmpty, let list = Self.lists[panel] else { return .empty }
         let cursor = self[keyPath: list.cursor], isFocused = self.panel == panel, layout = layout(of: panel, list, rect)
-        canvas.panel(rect, isFocused: isFocused, title: title, right: right, keys: keys)
+        canvas.panel(rect, isFocused: isFocused, title: tabbed(title, of: panel), right: right, keys: keys)
         if !layout.filter.isEmpty { drawFilter(&canvas, cursor, layout.filter, hint) }
         if table.rows.isEmpty, !table.empty.isEmpty {
             drawLines(table.empty, &canvas, layout.list)
@@ -146,14 +150,14 @@ extension Screen {
     }
 
     /// The events of the cluster, newest on top.
-    package func drawEvents(_ canvas: inout Canvas, _ rect: Rect, _ panel: Panel, title: String = "Events", right: [Span] = []) {
+    package func drawEvents(_ canvas: inout Canvas, _ rect: Rect, _ panel: Panel, right: [Span] = []) {
         let newer = console.events.top
         let columns: [Column<ClusterEvent>] = [
             Column("", 13, rank: 1) { .text(Format.stamp($0.at, zone: timeZoneOffsetSeconds), .faint) },
             Column("", 10, rank: 0, isFlexible: true) { event in .fitted { EventText(event).spans(width: $0) } },
         ]
         drawList(
-            &canvas, rect, panel, title: [Span(title, .title, .bold)], right: right + [newer > 0 ? Span("▼ \(newer) newer", .warn) : Span(liveText, .dim)],
+            &canvas, rect, panel, title: [Span("Events", .title, .bold)], right: right + [newer > 0 ? Span("▼ \(newer) newer", .warn) : Span(liveText, .dim)],
             Table(events.reversed(), columns, empty: [[Span(hasClusterData ? "Nothing has happened yet." : "", .faint)]]))
     }
 }

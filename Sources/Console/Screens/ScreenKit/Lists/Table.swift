@@ -29,6 +29,8 @@ package struct Column<Row> {
     package var rank: Int
     /// Gets the room that the others leave. At most one in a table.
     var isFlexible: Bool
+    /// Blanks before it, in addition to the one between any two columns. `fit` sets it.
+    fileprivate var lead = 0
     /// Called for visible rows only.
     package var cell: (Row) -> TableCell
 
@@ -45,11 +47,12 @@ package struct Column<Row> {
 
     private static var mostAir: Int { 8 }
 
-    /// The columns that fit into `room` cells, with a blank between them.
+    /// The columns that fit into `room` cells, with a blank between them, or two where they would touch.
     package static func fit(_ columns: [Column], room: Int) -> [Column] {
         var kept = columns
-        func total() -> Int { kept.reduce(kept.count - 1) { $0 + $1.width } }
+        func total() -> Int { kept.reduce(kept.count - 1) { $0 + $1.lead + $1.width } }
         while total() > room, kept.count > 1, let last = kept.indices.max(by: { kept[$0].rank < kept[$1].rank }) { kept.remove(at: last) }
+        for index in touching(kept).prefix(max(0, room - total())) { kept[index].lead = 1 }
         if let index = kept.firstIndex(where: \.isFlexible) {
             kept[index].width += max(0, room - total())
         } else if kept.count > 1 {
@@ -59,6 +62,17 @@ package struct Column<Row> {
         }
         if kept.count == 1 { kept[0].width = min(kept[0].width, max(0, room)) }
         return kept
+    }
+
+    /// The titled columns whose text begins at their left edge, so that it reads as part of the column before. Those
+    /// after a number come first.
+    private static func touching(_ columns: [Column]) -> [Int] {
+        let all = columns.indices.dropFirst().filter { index in
+            let column = columns[index]
+            return !column.title.isEmpty && !columns[index - 1].title.isEmpty
+                && (column.side == .left || column.title.cellWidth >= column.width)
+        }
+        return all.filter { columns[$0 - 1].side == .right } + all.filter { columns[$0 - 1].side == .left }
     }
 }
 
@@ -120,6 +134,7 @@ extension Canvas {
     private mutating func titles<Row>(_ columns: [Column<Row>], _ column: Int, _ row: Int) {
         var x = column
         for column in columns {
+            x += column.lead
             let title = column.longTitle.flatMap { $0.cellWidth < column.width ? $0 : nil } ?? column.title
             if !title.isEmpty { text(column.side == .right ? title.leftPadded(column.width) : title, x, row, .ink(.faint)) }
             x += column.width + 1
@@ -129,6 +144,7 @@ extension Canvas {
     private mutating func cells<Row>(_ row: Row, _ columns: [Column<Row>], _ column: Int, _ y: Int, end: Int, remark: (column: Int, text: [Span])?) {
         var x = column
         for (index, column) in columns.enumerated() {
+            x += column.lead
             if let remark, index >= remark.column {
                 spans(remark.text, x, y, width: max(0, end - x))
                 return

@@ -199,12 +199,16 @@ extension Glossary {
             "A percentile: of 100 requests, 99 took no longer than p99, and half of them no longer than p50. Whoever sends many requests meets the slow ones all the time, which an average hides.",
         "round trip | RTT ms | RTT | rtt | peer rtt | status round trip":
             "How long a message to this member and its answer take, in ms: as the leader measures it, else as this console does. Writes wait for the answers of a majority, so slow links make slow writes.",
-        "heat map | heat":
+        "heat map | heat | denser":
             "Time runs to the right and slowness upwards; the brighter a cell, the more requests fell into it. Two bright bands mean that there are two kinds of requests, or two causes.",
         "baseline": "Figures that you keep with b, to compare later ones with them. Differences that are mere chance stay without colour.",
         "failed | FAILED | errors": "Requests that ended with an error, or were not answered in time. Whether such a write has taken place is not known until the key is read.",
         "retried | RETRIED": "Requests that succeeded only when they were sent again, often to another member. The client saw a delay and no error.",
-        "BEFORE | CURSOR | BASELINE | mean | @latency":
+        "mean | @latency":
+            "The average time of the calls, from their arrival until their answer. An arrow marks one above the scale.",
+        "unexplained | @latency":
+            "The share of the added time in which no measured part has grown. The way of a slow call may show it.",
+        "BEFORE | CURSOR | BASELINE | @latency":
             "The figure before the slowdown, or in the minute before. The column beside it has the last 10 s.",
         "network | @latency":
             "The round trip from the leader to the followers that a majority needs. Calls wait for it.",

@@ -108,11 +108,20 @@ extension Model {
 
     /// All actions of the screen, by section, narrowed by a text.
     func helpLines(filter: String) -> [HelpLine] {
-        guard !filter.isEmpty else { return keyLines { _ in true } + [HelpLine.blank] + section("GLYPHS", Model.glyphLines) }
+        guard !filter.isEmpty else {
+            return moreViews + keyLines { _ in true } + [HelpLine.blank] + section("GLYPHS", Model.glyphLines)
+        }
         let wanted = filter.lowercased()
         let found = keyLines { $0.lowercased().contains(wanted) }
         // A fuzzy match is better than none.
         return found.isEmpty && Glossary.search(filter).named.isEmpty ? keyLines { Fuzzy.score(filter, $0) != nil } : found
+    }
+
+    /// The views that the tab `? more` stands for.
+    private var moreViews: [HelpLine] {
+        guard let hidden = tabBar?.hidden, !hidden.isEmpty else { return [] }
+        let lines = hidden.map { HelpLine(key: $0.keyLabel, text: $0.title, heading: $0.keyLabel, paragraphs: [$0.title]) }
+        return section("MORE VIEWS", lines) + [.blank]
     }
 
     private func keyLines(_ isWanted: (String) -> Bool) -> [HelpLine] {

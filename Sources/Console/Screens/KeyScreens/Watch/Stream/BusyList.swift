@@ -9,10 +9,13 @@ struct BusyList: Sendable {
 
     var panel = ListPanel<Int>()
     private(set) var order = Order.rate
+    /// The rows without those of quiet families, which the list has only with the focus. It sets the panel's height.
+    private(set) var busyCount = 0
 
     /// - Parameter mayMove: false while the person moves in the list.
     mutating func show(_ families: [KeyFamily], mayMove: Bool, at now: Moment) {
         let byID = Dictionary(uniqueKeysWithValues: families.map { ($0.id, $0) })
+        busyCount = families.count { $0.isBusy(at: now) }
         let known = Set(panel.rows)
         let fresh = families.filter { !known.contains($0.id) }
         var rows = panel.rows.compactMap { byID[$0] } + sorted(fresh, at: now)

@@ -23,13 +23,13 @@ extension WatchScreen {
                 let percent = family.traffic.unchangedPercent(at: now)
                 return percent >= 50 ? .text("! \(percent) %", .warn) : .text("\(percent) %", .dim)
             },
-            Column(" FIELDS", 16, rank: 2, isFlexible: true) { family in
-                .fitted { [Span(" ")] + fields(of: family, in: session, room: $0 - 1) }
+            Column("FIELDS", 15, rank: 2, isFlexible: true) { family in
+                .fitted { fields(of: family, in: session, room: $0) }
             },
         ]
         if clients.hasLedger {
-            let writers = Column<KeyFamily>(" BY", room >= 150 ? 24 : 13, rank: 6) { family in
-                .text(" " + session.writers[family.id, default: []].sorted().joined(separator: ", "))
+            let writers = Column<KeyFamily>("BY", room >= 150 ? 23 : 12, rank: 6) { family in
+                .text(session.writers[family.id, default: []].sorted().joined(separator: ", "))
             }
             columns.insert(writers, at: 5)
         }

@@ -7,16 +7,20 @@ import QuarterdeckWidgets
 
 /// The list of a watch's changes.
 extension WatchScreen {
-    func drawStream(_ session: WatchSession, _ canvas: inout Canvas, _ rect: Rect) {
-        guard !rect.isEmpty else { return }
-        let (list, selection) = (session.list, session.selection)
+    func streamTitle(of session: WatchSession) -> [Span] {
+        let selection = session.selection
         let isRest = selection.folds && !session.busy.panel.rows.isEmpty
         let name =
             selection.family.flatMap { session.families[$0] }.map { Format.text($0.name) } ?? session.target.title
-        let title = [
+        return [
             Span(isRest ? "Other changes " : selection.filter.selects ? "Matches " : "Changes ", .title, .bold),
-            Span(Format.fittedTail(name, max(10, rect.columns / 3)), .text),
+            Span(Format.fittedTail(name, max(10, size.columns / 3)), .text),
         ]
+    }
+
+    func drawStream(_ session: WatchSession, _ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty else { return }
+        let (list, selection) = (session.list, session.selection)
         var facts: [String] = []
         if session.alarm != .off { facts.append(session.alarm == .bell ? "rings at a new row" : "holds at a new row") }
         if !session.unjudged.isEmpty || !session.awaitingWriter.isEmpty { facts.append("filtering…") }
@@ -31,7 +35,7 @@ extension WatchScreen {
         }
         let rows = (0..<list.count).lazy.map { list[$0] }
         drawList(
-            &canvas, rect, .stream, title: title,
+            &canvas, rect, .stream, title: streamTitle(of: session),
             right: facts.enumerated().map { Span(($0 > 0 ? " · " : "") + $1, .dim) },
             keys: keys,
             streamTable(rows, inSight: list.rowsInSight, of: session, rect.content.columns, showsWriters: true))

@@ -1,0 +1,64 @@
+import QuarterdeckModel
+import QuarterdeckMonitoring
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The time axis of the chart, with marks for faults, elections and compactions.
+extension LatencyScreen {
+    private struct Mark {
+        var at: Moment
+        var glyph: Unicode.Scalar
+        var slot: Slot
+        var label: String
+    }
+
+    /// Those that explain most come first, and among these the newest.
+    private func marks(since start: Moment) -> [Mark] {
+        var marks: [Mark] = []
+        for event in events.reversed() where event.at >= start {
+            switch event.kind {
+            case .elected(let leader, .some, _, _, let gap, _):
+                let wait = gap.map { " after \(Format.span(milliseconds: $0))" } ?? ""
+                marks.append(Mark(at: event.at, glyph: "↑", slot: .leader, label: "♛ \(leader)\(wait)"))
+            case .memberDown(let member, _, _, _):
+                marks.append(Mark(at: event.at, glyph: "✕", slot: .down, label: "\(member) down"))
+            default: break
+            }
+        }
+        let faults = latency.faults.reversed()
+        marks += faults.map { Mark(at: $0.fault.since, glyph: "▲", slot: .warn, label: faultLine($0.fault.fault)) }
+        marks += latency.compactions.reversed().map { Mark(at: $0, glyph: "◆", slot: .dim, label: "compaction") }
+        return marks + faults.compactMap(\.until).map { Mark(at: $0, glyph: "▽", slot: .ok, label: "healed") }
+    }
+
+    /// Every mark has its glyph. Labels and times go where there is room.
+    func drawEvents(_ canvas: inout Canvas, _ rect: Rect, _ axis: SecondsAxis) {
+        guard !rect.isEmpty else { return }
+        var isFree = (0..<axis.cells.upperBound + Self.labelWidth).map { $0 >= rect.column }
+        func put(_ text: String, at starts: [Int], _ style: Style) {
+            let places = starts.map { $0..<$0 + text.cellWidth }
+            let free = places.first {
+                $0.lowerBound >= 0 && $0.upperBound <= isFree.count && !isFree[$0].contains(false)
+            }
+            guard let free else { return }
+            canvas.text(text, free.lowerBound, rect.row, style)
+            for cell in free { isFree[cell] = false }
+        }
+        let placed = marks(since: axis.start(of: 0)).compactMap { mark in
+            axis.column(of: min(mark.at.second, now.second - 1)).map { (mark, axis.cell(of: $0)) }
+        }
+        for (mark, cell) in placed { put(String(mark.glyph), at: [cell], .ink(mark.slot, .bold)) }
+        let age = "-\(Format.age(milliseconds: Int64(axis.seconds.count) * 1_000)) "
+        put(age, at: [axis.cells.lowerBound, axis.cells.lowerBound - age.cellWidth], .ink(.faint))
+        for (index, (mark, cell)) in placed.enumerated() {
+            // Several faults may be healed at once.
+            if placed[..<index].contains(where: { $0.0.label == mark.label && abs($0.1 - cell) <= 1 }) { continue }
+            put(" \(mark.label) ", at: [cell + 1, cell - mark.label.cellWidth - 2], .ink(.dim))
+        }
+        if let cursor = state.cursor, let column = axis.column(of: cursor.second) {
+            let clock = Format.clock(cursor, zone: timeZoneOffsetSeconds)
+            put(" \(clock) ", at: [axis.cell(of: column) - 5, axis.cell(of: column) - 10], .ink(.faint))
+        }
+        put(" now", at: [axis.cells.upperBound - 4, axis.cells.upperBound], .ink(.faint))
+    }
+}

@@ -1,0 +1,105 @@
+import QuarterdeckModel
+import QuarterdeckMonitoring
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// Keeps the diagnosis and all that is derived from it up to date.
+extension LatencyScreen {
+    /// The seconds under the cursor, or else the last ones.
+    var judgedSeconds: Range<Int64> {
+        state.cursor.map { $0.second..<$0.second + axis.step } ?? now.second - LatencyDiagnosis.nowSeconds..<now.second
+    }
+
+    mutating func settle() {
+        if let node = state.choices.node, !cluster.members.isEmpty, !cluster.members.contains(where: { $0.id == node })
+        {
+            state.choices.node = nil
+        }
+        if let cursor = state.cursor { state.cursor = axis.column(of: cursor.second).map(axis.start) }
+        let inputs = LatencyState.Inputs(
+            choices: state.choices, judged: judgedSeconds, second: now.second, filter: state.slow.cursor.filter.text,
+            layout: layout(bodyRect), showsAllFigures: showsAllFigures)
+        if exchange(&state.inputs, with: inputs) != inputs || isRefreshDue { compute(inputs.layout) }
+        // The slowest call is open until the person moves in the list.
+        if panel != .slow { state.slow.cursor.select(0) }
+        if panel != .callers { state.callers.cursor.select(0) }
+        // `/metrics` is read each second while it is looked at. A recording has it already.
+        if replay == nil, state.scrapingSince == nil {
+            state.scrapingSince = now
+            ask(.scrapeMetrics(true))
+        }
+    }
+
+    /// Nothing waits for a clock that stands still.
+    private var isRefreshDue: Bool {
+        let age = now - state.computedAt
+        return state.version != latency.version
+            && (age >= LatencyState.refreshMilliseconds || age <= 0 || replay?.isPlaying == false)
+    }
+
+    /// Computes only what the layout shows.
+    private mutating func compute(_ layout: LatencyLayout) {
+        (state.computedAt, state.version) = (now, latency.version)
+        let axis = axis
+        let diagnosis = diagnose(axis)
+        let calls = latency.subjects(program: state.choices.program, members: cluster.members.map(\.id), at: now.second)
+        state.subjects = (calls.isEmpty ? [.calls(.put)] : calls) + LatencySource.allCases.map { .members($0) }
+        state.rate = rate(of: diagnosis)
+        if !layout.chart.isEmpty {
+            state.plot = LatencyPlot(
+                axis.columns(latency.slots(diagnosis.keys, axis.seconds)), diagnosis,
+                rows: chartLayout(layout.chart).plot.rows, hadManyCalls: state.plot.hasManyCalls,
+                wantsHeatMap: showsAllFigures)
+        }
+        if showsAllFigures { state.figures = figures(diagnosis, axis) }
+        if !layout.callers.isEmpty {
+            state.callerRows = callerRows(first: diagnosis.scope.subject)
+            state.callers.show(state.callerRows.map(\.id))
+        }
+        if !layout.slow.isEmpty {
+            state.slowRows = slowRows
+            state.slow.show(state.slowRows.map(\.id))
+        }
+    }
+
+    private mutating func diagnose(_ axis: SecondsAxis) -> LatencyDiagnosis {
+        let cursor = state.cursor.map { _ in judgedSeconds }
+        // The chart keeps its subject while the cursor moves.
+        let subject = state.choices.subject ?? (cursor == nil ? nil : state.diagnosis?.scope.subject)
+        let diagnosis = judge(subject, cursor, baseline: state.choices.baseline)
+        let ended = diagnosis.earlier.flatMap { $0.seconds.upperBound > axis.seconds.lowerBound ? $0.seconds : nil }
+        if state.earlier?.scope != diagnosis.scope || state.earlier?.now != ended {
+            let earlier = ended.map { judge(diagnosis.scope.subject, $0, baseline: nil) }
+            state.earlier = earlier?.isSlower == true ? earlier : nil
+        }
+        state.diagnosis = diagnosis
+        return diagnosis
+    }
+
+    private func judge(_ subject: LatencyScope.Subject?, _ cursor: Range<Int64>?, baseline: Range<Int64>?)
+        -> LatencyDiagnosis
+    {
+        let (program, node) = (state.choices.program, state.choices.node)
+        guard let subject else {
+            return .foremost(
+                latency, program: program, node: node, cluster: cluster, at: now.second, cursor: cursor,
+                baseline: baseline)
+        }
+        let scope = LatencyScope(subject, program: program, node: node)
+        return LatencyDiagnosis(latency, scope, cluster: cluster, at: now.second, cursor: cursor, baseline: baseline)
+    }
+
+    private func rate(of diagnosis: LatencyDiagnosis) -> Int? {
+        guard case .calls(let kind) = diagnosis.scope.subject else { return nil }
+        // Every member applies every write.
+        let counted = diagnosis.source == .store && kind != .get ? diagnosis.keys.map { [$0] } : [diagnosis.keys]
+        return counted.compactMap { rate(of: $0) }.max()
+    }
+
+    mutating func forget() { (state.inputs, state.cursor, state.earlier) = (nil, nil, nil) }
+
+    mutating func leave() {
+        guard state.scrapingSince.take() != nil else { return }
+        ask(.scrapeMetrics(false))
+    }
+}
