@@ -1,0 +1,102 @@
+import Foundation
+import QuarterdeckTestSupport
+import Testing
+
+@testable import QuarterdeckTestProgram
+
+/// The tour of docs/console.md, as `docs/tour` types it.
+@Suite struct FirstStepsTests {
+    @Test func theManualHasTheKeysOfTheScript() throws {
+        let script = try TourScript().steps.map { $0.filter(\.isInput).map(\.text) }
+        let manual = try TourScript.inputsOfManual()
+        #expect(manual.count == script.count)
+        for (index, (written, typed)) in zip(manual, script).enumerated() {
+            #expect(written == typed, "step \(index + 1) of docs/console.md differs from docs/tour")
+        }
+    }
+
+    @Test func onlyAFaultOrTheMachineExplainsAWarning() throws {
+        func screen(_ headline: String, term: Int = 1, footer: String = "◷ live") -> [String] {
+            ["♛ n1  term \(term)", "", headline, "", "", "! a row of a list", "", "? help  \(footer)"]
+        }
+        var warnings = TourWarnings()
+        try warnings.expect("n2 is down")
+        warnings.observe(screen("! n2 is down."), hasStalled: false)
+        warnings.observe(screen("✕ No quorum", term: 2), hasStalled: false)
+        warnings.expectNone()
+        warnings.observe(screen("! n2 is down.", term: 2, footer: "▲ keys have stopped"), hasStalled: false)
+        warnings.observe(screen("✕ No leader", term: 3), hasStalled: false)
+        #expect(Set(warnings.unexplained.keys) == ["✕ No quorum", "! nN is down.", "▲ keys have stopped"])
+    }
+
+    @Test func tourAt80By24OnThreeNodes() throws { try Tourist(columns: 80, rows: 24, nodes: 3).walk() }
+    @Test func tourAt80By24OnFiveNodes() throws { try Tourist(columns: 80, rows: 24, nodes: 5).walk() }
+    @Test func tourAt120By36OnThreeNodes() throws { try Tourist(columns: 120, rows: 36, nodes: 3).walk() }
+    @Test func tourAt120By36OnFiveNodes() throws { try Tourist(columns: 120, rows: 36, nodes: 5).walk() }
+}
+
+/// Plays the script on one playground, and looks at every frame.
+private final class Tourist {
+    /// Only a hang takes this long.
+    private static let timeoutSeconds = 120.0
+
+    private let console: PlaygroundConsole
+    private let stalls: StallDetector
+    private var warnings = TourWarnings()
+
+    init(columns: Int, rows: Int, nodes: Int) throws {
+        console = try PlaygroundConsole(nodes: nodes, columns: columns, rows: rows)
+        stalls = StallDetector(syncing: console.scratch.file("stalls"))
+    }
+
+    func walk() throws {
+        defer {
+            stalls.stop()
+            for (warning, screen) in warnings.unexplained { Issue.record("without a cause: \(warning)\n\(screen)") }
+            if let disturbance = warnings.disturbance { print("later warnings were not judged: \(disturbance)") }
+        }
+        for line in try TourScript().steps.joined() { try play(line) }
+        console.terminal.signal(SIGTERM)
+        _ = try console.terminal.waitForExit(seconds: Self.timeoutSeconds)
+    }
+
+    private func play(_ line: TourScript.Line) throws {
+        switch line.verb {
+        case .start: try #require(line.text == "./run", "the tour begins with a playground")
+        case .press: console.terminal.send(try TourScript.bytes(ofKey: line.text))
+        case .type: console.terminal.send(line.text)
+        case .run: try run(line.text)
+        case .shows:
+            let pattern = try NSRegularExpression(pattern: line.text, options: .anchorsMatchLines)
+            try wait(for: line) { pattern.isFound(in: $0.joined(separator: "\n")) }
+        case .warns: try warnings.expect(line.text)
+        case .calm:
+            try wait(for: line) { TourWarnings.warnings(in: $0).isEmpty || warnings.disturbance != nil }
+            warnings.expectNone()
+        }
+    }
+
+    private func wait(for line: TourScript.Line, until holds: ([String]) -> Bool) throws {
+        let what = "\"\(line.verb) \(line.text)\" (docs/tour:\(line.number))"
+        var seenBytes = -1
+        try console.terminal.wait(what, seconds: Self.timeoutSeconds) { screen in
+            guard seenBytes != console.terminal.bytesReceived else { return false }
+            seenBytes = console.terminal.bytesReceived
+            let lines = screen.lines
+            warnings.observe(lines, hasStalled: stalls.hasStalled)
+            return holds(lines)
+        }
+    }
+
+    /// Runs `./run …` in another terminal.
+    private func run(_ command: String) throws {
+        let words = command.split(separator: " ").map(String.init)
+        try #require(words.first == "./run")
+        let variables = [
+            "HOME": console.scratch.path, "ETCDCTL_ENDPOINTS": console.endpoints.joined(separator: ","),
+            "ETCDCTL_DIAL_TIMEOUT": "60s", "ETCDCTL_COMMAND_TIMEOUT": "60s",
+        ]
+        let other = try PseudoTerminal([Checkout.program] + words.dropFirst(), environment: variables)
+        try #require(try other.waitForExit(seconds: Self.timeoutSeconds) == 0, "\(other.screen.text)")
+    }
+}
