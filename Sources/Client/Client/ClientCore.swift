@@ -40,6 +40,8 @@ final class ClientCore: @unchecked Sendable {
     /// Whom tokens are for; nil: calls come from nobody.
     private(set) var login: (user: String, password: String)?
     private var loginCount = 0
+    /// `pool.lostConnections` at the last login.
+    private var lossesAtLogin = 0
     lazy var leases = LeaseKeeper(core: self)
 
     init(loop: any EventLoop, configuration: ClientConfiguration) throws(EtcdError) {
@@ -125,7 +127,7 @@ final class ClientCore: @unchecked Sendable {
     private func nextToken(after outcome: Result<MetadataField?, EtcdError>) -> Token? {
         switch outcome {
         case .success(let field):
-            loginBackoff = .zero
+            (loginBackoff, lossesAtLogin) = (.zero, pool.lostConnections)
             return .known(field)
         case .failure(let error):
             guard error.isService(.authFailed) else { return nil }
@@ -174,6 +176,18 @@ final class ClientCore: @unchecked Sendable {
     /// The server refused `used`: the next call fetches a new token, unless someone already did.
     func discardToken(_ used: MetadataField?) {
         if case .known(let field) = token, field == used { token = .missing }
+    }
+
+    /// A call with this token has timed out. etcd's simple tokens end with a log index, and a member waits for that index
+    /// before it looks at the token. After a restore or a wipe it therefore never refuses an old token. Both break the
+    /// connections, so a cluster that is merely slow gets no further logins.
+    func doubtToken(_ used: MetadataField?) {
+        guard login != nil, case .known(let field?) = token, field == used, lossesAtLogin != pool.lostConnections
+        else { return }
+        let before = exchange(&lossesAtLogin, with: pool.lostConnections)
+        renewToken { [self] outcome in
+            if case .failure = outcome { lossesAtLogin = before }
+        }
     }
 
     static let hasLeader = MetadataField("hasleader", "true")

@@ -119,6 +119,8 @@ final class EndpointPool {
     private var waiters: [Waiter] = []
     /// Where the next call goes first.
     private var preferred = 0
+    /// Counts the working connections that have broken, or that their server has ended.
+    private(set) var lostConnections = 0
     private(set) var isClosed = false
     /// At least once, with anybody.
     var hasConnected: Bool { slots.contains(where: \.hasConnected) }
@@ -354,13 +356,15 @@ final class EndpointPool {
     /// No new calls there; the running ones finish on the old connection.
     private func saidGoodbye(_ index: Int, _ connection: ClientConnection) {
         let slot = slots[index]
-        if case .ready(let current) = slot.link, current === connection { slot.link = .idle }
+        guard case .ready(let current) = slot.link, current === connection else { return }
+        slot.link = .idle
+        lostConnections += 1
     }
 
     private func closed(_ index: Int, _ connection: ClientConnection, _ reason: String) {
         let slot = slots[index]
         switch slot.link {
-        case .ready(let current) where current === connection: break
+        case .ready(let current) where current === connection: lostConnections += 1
         case .connecting(let current) where current === connection: break
         default: return
         }

@@ -31,6 +31,8 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
     /// Refusals that were not believed.
     private var remedies = 0
     private static let maxRemedies = 3
+    /// The server's time limit is rounded, so it may end this much before ours.
+    private static let timerSlack = TimeAmount.milliseconds(10)
     private var usedToken: MetadataField?
     private var lastFailure: EtcdError?
     private var waiter: EndpointPool.Waiter?
@@ -108,6 +110,7 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
         }
         // Before the call is taken back: servers count probes of connections without calls.
         if let running, !method.stays { core.pool.gaveNoAnswer(running.connection, within: NIODeadline.now() - running.since) }
+        if endpoint != nil { core.doubtToken(usedToken) }
         abandonAttempt()
         complete(.failure(EtcdError.deadlineExceeded(last: lastFailure?.description)))
     }
@@ -233,6 +236,8 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
             return failed(.transport(endpoint: connection.endpoint.text, reason: status.message, wasSent: false), mayRepeat: true)
         }
         let error = ServiceError(status)
+        // The server knows the time limit too, and may be the first to end the call.
+        if NIODeadline.now() + Self.timerSlack >= deadline { core.doubtToken(usedToken) }
         if status.isNoLeader {
             // Nothing was done, so a write may be repeated, too.
             core.pool.avoid(connection.endpoint, .unavailable)

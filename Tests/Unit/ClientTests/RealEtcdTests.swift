@@ -40,6 +40,34 @@ import Testing
         }
     }
 
+    /// A new etcd does not refuse the token of its predecessor. It waits for the log index in that token.
+    @Test(arguments: RealEtcd.Release.wanted) func aTokenOfAWipedClusterIsReplaced(_ release: RealEtcd.Release) async throws {
+        let ports = try TestPorts.free(2)
+        func start(writes: Int) async throws -> RealEtcd {
+            let etcd = try RealEtcd(release, clientPort: ports[0], peerPort: ports[1])
+            try await waitUntilServing(etcd.endpoint)
+            let admin = try EtcdClient(endpoints: [etcd.endpoint])
+            for _ in 0..<writes { try await admin.put("k", "v") }
+            try await admin.addUser("root", password: "secret")
+            try await admin.grantRole("root", to: "root")
+            try await admin.enableAuth()
+            await admin.close()
+            return etcd
+        }
+        let first = try await start(writes: 200)
+        var configuration = ClientConfiguration(endpoints: [try Endpoint(first.endpoint)])
+        (configuration.user, configuration.password) = ("root", "secret")
+        let client = try EtcdClient(configuration: configuration)
+        _ = try await client.get("k")
+        first.stop()
+        let second = try await start(writes: 0)
+        defer { second.stop() }
+        try await eventually("a read of the new cluster") {
+            await failure { _ = try await client.get("k", options: CallOptions(timeout: .milliseconds(300))) } == nil
+        }
+        await client.close()
+    }
+
     @Test(arguments: RealEtcd.Release.wanted) func watchesAndElectionsSurviveARestartOfTheServer(_ release: RealEtcd.Release) async throws {
         let ports = try TestPorts.free(2)
         let first = try RealEtcd(release, clientPort: ports[0], peerPort: ports[1])
