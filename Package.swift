@@ -414,7 +414,8 @@ let suites = [
         "SessionTests",
         [
             "Base", "Client", "Connections", "Frames", "Incidents", "Model", "Monitoring", "Playground", "Raft",
-            "ScreenKit", "Serve", "Server", "Session", "Simulation", "System", "TestServers", "UI", "Widgets", "Wire",
+            "ScreenKit", "Serve", "Server", "Session", "Simulation", "System", "TestServers", "Transfer", "UI",
+            "Widgets", "Wire",
         ]),
     tests("SimulationTests", ["Auth", "Base", "Log", "Raft", "Replica", "Simulation", "Store"]),
     tests("StoreTests", ["Base", "Store"]),

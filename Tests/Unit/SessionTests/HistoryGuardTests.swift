@@ -1,6 +1,8 @@
 import Base
 import Client
+import Foundation
 import QuarterdeckSystem
+import QuarterdeckTransfer
 import Testing
 import QuarterdeckWire
 
@@ -63,6 +65,31 @@ import QuarterdeckWire
             try await history.require(0)
             await #expect(throws: (any Error).self) { try await history.require(0) }
         }
+    }
+
+    /// A heartbeat has written the same value at the same revision in both histories.
+    @Test func aWitnessComparesMoreThanTheLastChange() async throws {
+        let server = ScriptedServer()
+        try await server.start()
+        let client = try EtcdClient(configuration: quick(server.endpoint))
+        func stored(_ key: String, _ value: String, at revision: Revision) -> KeyValue {
+            KeyValue(key: Array(key.utf8), value: Array(value.utf8), modRevision: revision, version: 2)
+        }
+        let events = [stored("k", "lost", at: 5), stored("beat", "alive", at: 6)].map { WatchEvent(kind: .put, kv: $0) }
+        var witness = try await HistoryWitness(of: .prefix(Key("")), at: 0, with: client)
+        witness.advance(by: events, to: 6)
+        try await server.perform { server in
+            server.unary[.range] = { connection, stream, _, request in
+                var (response, beat) = (PBRangeResponse(), PBKeyValue())
+                (beat.key, beat.value, beat.modRevision) = (Data("beat".utf8), Data("alive".utf8), 6)
+                if (try? PBRangeRequest(decoding: request))?.key == beat.key { response.kvs = [beat] }
+                response.header = header(9)
+                connection.respond(stream, response)
+            }
+        }
+        #expect(try await witness.contradiction(in: client) != nil)
+        await client.close()
+        try await server.stop()
     }
 
     @Test func revisionsThatWaitedForAPausedConsoleHaveNoTime() {

@@ -79,7 +79,7 @@ final class HistoryGuard: Sendable {
             // The term may be that of a candidate that never wins.
             state.known.raise(to: HistoryPosition(cluster: header.clusterID, revision: header.revision))
             guard let witness else { return }
-            let isNewer = witness.key?.modRevision ?? 0 >= state.witness?.key?.modRevision ?? 0
+            let isNewer = witness.newestChange >= state.witness?.newestChange ?? 0
             if isNewer || witness.range == state.witness?.range { state.witness = witness }
         }
     }

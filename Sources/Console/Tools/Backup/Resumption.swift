@@ -1,6 +1,7 @@
 import Client
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckTransfer
 
 /// Where a backup goes on: behind the last change on the target, if the cluster still has the history that led there.
 struct Resumption: Sendable {
@@ -23,7 +24,8 @@ struct Resumption: Sendable {
             log.warning("the cluster is at revision \(revision), and its backup at \(reach): it was restored. A new timeline begins: \(new.timeline)")
             return new
         }
-        if let change = last?.arrivals.last?.changes.last, try await isOther(change, link) {
+        for change in last.map(newestChanges) ?? [] {
+            guard try await isOther(change, link) else { continue }
             log.warning("the cluster has another change at revision \(change.revision) than its backup: it was restored. A new timeline begins: \(new.timeline)")
             return new
         }
@@ -118,6 +120,16 @@ struct Resumption: Sendable {
         let old = try await BlockingWork.run { stop in (try? BackupNote.read(full, from: target, stop))?.keyHash }
         guard let old, let new = try? await link.keyHash(at: old.revision) else { return false }
         return new.compactRevision == old.compactRevision && new.hash != old.hash
+    }
+
+    /// The last change of each of the last keys, the newest first.
+    private static func newestChanges(of delta: Delta) -> [Delta.Change] {
+        var seen: Set<[UInt8]> = []
+        var found: [Delta.Change] = []
+        for change in delta.arrivals.flatMap(\.changes).reversed() where found.count < HistoryWitness.keyLimit {
+            if seen.insert(change.key).inserted { found.append(change) }
+        }
+        return found
     }
 
     /// Whether the cluster had something else at a change's revision. What it has compacted cannot tell.

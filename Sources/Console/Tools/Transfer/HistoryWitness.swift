@@ -6,19 +6,24 @@ import Client
 /// A wiped or restored cluster keeps its ID, and may have passed the old revision before a watch reconnects. A server
 /// then resumes the watch without an error.
 package struct HistoryWitness: Sendable {
+    /// One key is not enough: a heartbeat may write the same value at the same revision in both histories.
+    package static let keyLimit = 8
+
     package let range: KeyRange
     package private(set) var revision: Revision
-    /// The last key that was put, or else the first of the range. nil: it was deleted, or the range was empty.
-    package private(set) var key: KeyValue?
+    /// The last keys that were put and still exist, the newest last. Before any put, the first key of the range.
+    private var keys: [KeyValue] = []
     /// nil: the range could not be read.
     private var keyCount: Int64?
+
+    package var newestChange: Revision { keys.last?.modRevision ?? 0 }
 
     /// - Parameter revision: the one before the first event of the watch.
     package init(of range: KeyRange, at revision: Revision, with client: EtcdClient) async throws {
         (self.range, self.revision) = (range, revision)
         do {
             let found = try await read(RangeQuery(range, limit: 1, isSerializable: true), client)
-            (key, keyCount) = (found?.kvs.first, found?.count)
+            (keys, keyCount) = (found?.kvs ?? [], found?.count)
         } catch let error as EtcdError where error.isService(.futureRev) {
             // The watch starts in the future, or the member lags. The first put gives a sample.
         }
@@ -27,11 +32,12 @@ package struct HistoryWitness: Sendable {
     /// - Parameter events: all events of the range after the last call, up to `revision`.
     package mutating func advance(by events: [WatchEvent], to revision: Revision) {
         for event in events {
+            keys.removeAll { $0.key == event.kv.key }
             if event.kind == .put {
-                key = event.kv
+                if keys.count == Self.keyLimit { keys.removeFirst() }
+                keys.append(event.kv)
                 if event.kv.version == 1 { keyCount? += 1 }
             } else {
-                if key?.key == event.kv.key { key = nil }
                 keyCount? -= 1
             }
         }
@@ -50,10 +56,11 @@ package struct HistoryWitness: Sendable {
     }
 
     private func compare(with client: EtcdClient, isSerializable: Bool) async throws -> ResponseHeader? {
-        if let key, let found = try await read(RangeQuery(.single(key.path), isSerializable: isSerializable), client),
-            found.kvs.first?.modRevision != key.modRevision || found.kvs.first?.value != key.value
-        {
-            return found.header
+        for key in keys.reversed() {
+            let query = RangeQuery(.single(key.path), isSerializable: isSerializable)
+            guard let found = try await read(query, client) else { break }
+            let stored = found.kvs.first
+            if stored?.modRevision != key.modRevision || stored?.value != key.value { return found.header }
         }
         let count = RangeQuery(range, isSerializable: isSerializable, countOnly: true)
         guard let keyCount, let found = try await read(count, client) else { return nil }
