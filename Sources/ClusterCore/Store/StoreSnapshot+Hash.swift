@@ -12,6 +12,14 @@ extension StoreSnapshot {
     /// etcd's HashKV: equal on every member that holds the same revisions, whatever it has physically compacted.
     /// `revision` 0: current. Reads everything up to `revision`. (§8.6)
     public func hashKV(revision wanted: Revision, reader: any BackendReader) throws(ServiceError) -> HashKVResult {
+        try hashKV(revision: wanted, reader: reader, keepsBump: false)
+    }
+
+    /// - Parameter keepsBump: etcd loads the empty record of `--bump-revision` as a key without a name, so no compaction
+    ///   removes it from the hash. Our members leave it out, and must go on agreeing with their earlier versions.
+    package func hashKV(
+        revision wanted: Revision, reader: any BackendReader, keepsBump: Bool
+    ) throws(ServiceError) -> HashKVResult {
         if wanted > .zero {
             guard wanted >= compactRevision else { throw .compacted }
             guard wanted <= revision else { throw .futureRev }
@@ -31,6 +39,10 @@ extension StoreSnapshot {
             }
             if let change = entry.pointee.visible(at: compacted) { left.append(change) }
             return true
+        }
+        if keepsBump, let bump = try lastBump(through: through, reader: reader) {
+            isAnythingAlive = true
+            if bump.main <= compacted { seen.append(bump) }
         }
         var kept = isAnythingAlive ? seen : left
         kept.sort(by: <)
@@ -53,6 +65,19 @@ extension StoreSnapshot {
             throw error.serviceError
         }
         return HashKVResult(hash: crc.value, compactRevision: compactRevision, revision: revision, hashRevision: Revision(through))
+    }
+
+    private func lastBump(through: Int64, reader: any BackendReader) throws(ServiceError) -> StoredChange? {
+        var last: StoredChange?
+        do throws(ReadFault) {
+            try scanChanges(from: 0, reader: reader) { change, _, value in
+                if value.isEmpty, change.main <= through { last = change }
+                return change.main <= through
+            }
+        } catch {
+            throw error.serviceError
+        }
+        return last
     }
 
     /// Visits the stored changes with main >= `from` in order, those of the overlay included, until `body` returns false.

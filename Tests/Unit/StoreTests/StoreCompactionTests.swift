@@ -116,6 +116,22 @@ import Testing
         #expect(try harness.storedKeys() == fresh.storedKeys())
     }
 
+    @Test func etcdHashesTheRecordOfARaisedRevisionAfterItsCompaction() throws {
+        let backend = MemoryBackend()
+        var batch = BackendBatch()
+        let value = KeyValue(key: bytes("k"), createRevision: Revision(2), modRevision: Revision(2), version: 1).encoded()
+        let (put, bump) = (changeKey(main: 2, sub: 0, tombstone: false), changeKey(main: 9, sub: 0, tombstone: false))
+        batch.put(.key, put, value)
+        batch.put(.key, bump, [])
+        batch.put(.meta, MetaKey.finishedCompactRevision, bump)
+        try backend.commit(batch)
+        let harness = try StoreHarness(backend)
+        for (keepsBump, hashed) in [(false, put + value), (true, put + value + bump)] {
+            let found = try harness.store.snapshot().hashKV(revision: .zero, reader: harness.reader, keepsBump: keepsBump)
+            #expect(found.hash == CRC32C.checksum(bytes("key") + hashed, seed: 0))
+        }
+    }
+
     @Test func loadAcceptsHistoryThatBeginsInTheMiddle() throws {
         let backend = MemoryBackend()
         var batch = BackendBatch()
