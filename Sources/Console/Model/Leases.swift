@@ -15,8 +15,9 @@ public enum LeaseCommand: Hashable, Sendable {
     case renew(RequestID, LeaseID)
     /// Renew the lease as long as the console runs, or stop that. Answers also: `.renewing`, whenever that list changes.
     case keepRenewing(RequestID, LeaseID, isOn: Bool)
-    /// The answer can be undone if the lease has at most `undoLimit` keys.
-    case revoke(RequestID, LeaseID, undoLimit: Int)
+    /// The answer can be undone if the lease has at most `undoLimit` keys. It fails with `LeaseKeys.grown` if the lease has
+    /// keys beyond `shown`.
+    case revoke(RequestID, LeaseID, undoLimit: Int, shown: LeaseKeys? = nil)
 }
 
 /// The new lease of a key.
@@ -69,6 +70,14 @@ public struct LeaseKeys: Hashable, Sendable {
         self.count = count
         self.first = first
         self.refusal = refusal
+    }
+
+    package static let grown = "the lease has got other keys since the question"
+
+    /// Beyond the listed keys, only the counts can be compared.
+    package func hasKeys(beyond shown: LeaseKeys) -> Bool {
+        guard refusal == nil, shown.refusal == nil else { return false }
+        return count > shown.count || shown.first.count == shown.count && !Set(first).isSubset(of: shown.first)
     }
 }
 
@@ -125,7 +134,7 @@ extension LeaseCommand {
             Change(request: id, title: isOn ? "keep renewing lease" : "stop renewing lease") { _ in
                 isOn ? "etcdctl lease keep-alive \(EtcdctlText.lease(lease))" : "# lease \(EtcdctlText.lease(lease)) expires unless another client renews it"
             }
-        case .revoke(let id, let lease, _): Change(request: id, title: "revoke lease") { _ in "etcdctl lease revoke \(EtcdctlText.lease(lease))" }
+        case .revoke(let id, let lease, _, _): Change(request: id, title: "revoke lease") { _ in "etcdctl lease revoke \(EtcdctlText.lease(lease))" }
         }
     }
 }

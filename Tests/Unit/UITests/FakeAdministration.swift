@@ -80,8 +80,11 @@ extension FakeCluster {
             if isOn { leases.renewing = (leases.renewing + [lease]).sorted() }
             if let index = leases.all.firstIndex(where: { $0.id == lease }) { leases.all[index].every = isOn ? leases.all[index].granted / 3 : nil }
             return [.leases(.renewing(leases.renewing)), done(id)]
-        case .revoke(let id, let lease, _):
+        case .revoke(let id, let lease, _, let shown):
             let removed = keys(of: lease)
+            if let shown, LeaseKeys(count: removed.count, first: removed.map(\.summary.key)).hasKeys(beyond: shown) {
+                return [.finished(CommandResult(request: id, outcome: .failed(LeaseKeys.grown), durationMicroseconds: 1))]
+            }
             for item in removed { delete(item.summary.key) }
             leases.all.removeAll { $0.id == lease }
             leases.ended.insert(lease)

@@ -208,6 +208,18 @@ import Testing
         #expect(session.screen.contains("type \(RevokeLease.proof(lease))"))
     }
 
+    @Test func aKeyThatComesDuringTheQuestionIsShownBeforeItIsDeleted() {
+        var session = Self.play(.few)
+        let lease = session.model.leases.selected!
+        session.press(KeyPress("D"))
+        session.meanwhile { $0.put("/late/1", "x", lease: lease) }
+        session.type(RevokeLease.proof(lease) + "\n")
+        #expect(session.cluster.entry(Key("/late/1")) != nil && session.screen.contains("Further ones are deleted"))
+        session.meanwhile { $0.put("/late/2", "x", lease: lease) }
+        session.type(RevokeLease.proof(lease) + "\n")
+        #expect(session.cluster.entry(Key("/late/1")) == nil && session.cluster.entry(Key("/late/2")) == nil)
+    }
+
     @Test func renewingGoesOnInViewAndIsMissedWhenLeaving() {
         var session = Self.play(.few)
         let lease = session.model.leases.selected!

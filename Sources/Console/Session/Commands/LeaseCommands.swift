@@ -4,6 +4,7 @@ import Client
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlayground
+import QuarterdeckSystem
 import QuarterdeckTransfer
 
 /// Leases: the list of all, the state of some, and changes by the person.
@@ -39,7 +40,8 @@ struct LeaseCommands: SessionPart {
                 return .succeeded("lease \(EtcdctlText.lease(lease)) has \(seconds) s again")
             }
         case .keepRenewing(let id, let lease, let isOn): commands.run(id) { try await keepRenewing(id, lease, isOn) }
-        case .revoke(let id, let lease, let undoLimit): change(id) { try await revokeLease(lease, undoLimit, &$0) }
+        case .revoke(let id, let lease, let undoLimit, let shown):
+            change(id) { try await revokeLease(lease, undoLimit, shown, &$0) }
         }
     }
 
@@ -215,8 +217,12 @@ struct LeaseCommands: SessionPart {
         return .succeeded("lease \(name) is renewed until this console ends")
     }
 
-    private func revokeLease(_ lease: LeaseID, _ undoLimit: Int, _ result: inout CommandResult) async throws {
+    private func revokeLease(
+        _ lease: LeaseID, _ undoLimit: Int, _ shown: LeaseKeys?, _ result: inout CommandResult
+    ) async throws {
         let keys = await reading(LeaseQuestion(id: lease, names: undoLimit)).keys
+        // etcd has no condition for a revocation, so a key can still slip in after this read.
+        if let shown, keys?.hasKeys(beyond: shown) == true { throw CommandFailure(description: LeaseKeys.grown) }
         let revision = try await revoke(result.request, lease)
         // The renewal would stop by itself, but report an expired lease.
         if renewals.leases.contains(lease) {

@@ -67,11 +67,21 @@ struct RevokeLease: Request, Question {
     var reading: LeaseReading?
     /// Why the values of its keys cannot be read.
     var obstacle: String?
+    /// The lease got keys during an earlier question. This one is final, or a busy lease could never be revoked.
+    var isRepeated = false
 
     static let undoLimit = 1_000
 
     let verb = "revoke"
-    func command(_ id: RequestID) -> Command { .cluster(.leases(.revoke(id, lease, undoLimit: Self.undoLimit))) }
+    func command(_ id: RequestID) -> Command {
+        .cluster(.leases(.revoke(id, lease, undoLimit: Self.undoLimit, shown: isRepeated ? nil : reading?.keys)))
+    }
+
+    func failed(_ message: String, in model: inout Model) {
+        model.say("\(verb) failed: \(message)", .bad)
+        guard message == LeaseKeys.grown, model.overlay == nil, model.screen == .leases else { return }
+        LeasesScreen.act(in: &model) { [lease] in $0.askRevoke(lease, isRepeated: true) }
+    }
 
     func done(_ answer: Answer, in model: inout Model) {
         let removed = answer.result.written?.undo ?? [], count = Int64(answer.result.written?.count ?? 0)
@@ -118,6 +128,9 @@ struct RevokeLease: Request, Question {
         } else {
             lines.append([Span("reading its keys…", .dim)])
         }
+        if isRepeated {
+            lines.append([Span("It got keys during the last question. Further ones are deleted too.", .warn)])
+        }
         return QuestionText("Revoke this lease?", note: [Span(note, .dim)], lines + [sameByHand])
     }
 
@@ -136,12 +149,13 @@ struct RevokeLease: Request, Question {
 }
 
 extension LeasesScreen {
-    mutating func askRevoke(_ lease: LeaseID) {
+    mutating func askRevoke(_ lease: LeaseID, isRepeated: Bool = false) {
         let request = newRequest()
         ask(.leases(.examine(request, lease)))
         let keys = state.facts[lease]?.keys
-        let isHarmless = keys?.count == 0 && keys?.refusal == nil && mode != .ask
-        overlay = Confirmation(RevokeLease(lease: lease, request: request, isProven: !isHarmless), proof: isHarmless ? nil : RevokeLease.proof(lease))
+        let isHarmless = keys?.count == 0 && keys?.refusal == nil && mode != .ask && !isRepeated
+        let question = RevokeLease(lease: lease, request: request, isProven: !isHarmless, isRepeated: isRepeated)
+        overlay = Confirmation(question, proof: isHarmless ? nil : RevokeLease.proof(lease))
     }
 }
 

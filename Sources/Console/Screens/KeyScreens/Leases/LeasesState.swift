@@ -40,8 +40,10 @@ package struct LeaseFacts: Hashable, Sendable {
             // Several renewals may lie between distant samples. And a new leader starts the time of all leases anew.
             let isClose = self.state.map { state.sampledAt - $0.sampledAt <= Self.maxGapMilliseconds } ?? false
             let before = renewedAt.flatMap { at in isClose && electedAt.map { at - $0 > 3_000 } != false ? at : nil }
+            let isSame = self.state?.grantedSeconds == state.grantedSeconds
+            if !isSame { intervalSeconds = nil }
             self.state = state
-            if let before, let after = renewedAt, after - before > 1_500 { intervalSeconds = min(intervalSeconds ?? .max, (after - before) / 1_000) }
+            if isSame, let before, let after = renewedAt, after - before > 1_500 { intervalSeconds = min(intervalSeconds ?? .max, (after - before) / 1_000) }
         }
         if let keys = reading.keys {
             self.keys = keys
@@ -141,6 +143,11 @@ package struct LeasesState: Hashable, Sendable {
 
     /// A lease that had ended may be granted again with its id.
     mutating func forgetEnded(in ids: [LeaseID]) {
+        // A lease that has left a complete list is not read again, and would stay in the sums.
+        if let list, list.failure == nil, list.count == ids.count {
+            let listed = Set(ids)
+            facts = facts.filter { listed.contains($0.key) || renewing.contains($0.key) }
+        }
         let ended = Set(facts.values.filter(\.isGone).compactMap { $0.state?.id })
         if ended.isEmpty { return }
         for id in ids where ended.contains(id) { facts[id] = nil }

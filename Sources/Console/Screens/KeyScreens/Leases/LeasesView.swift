@@ -148,7 +148,7 @@ extension LeasesScreen {
     /// The most important of what there is to say.
     private var remark: [Span]? {
         if let failure = state.list?.failure, !state.rows.isEmpty {
-            return [Span("▲ no new list for \(Format.age(milliseconds: state.listAt.map { now - $0 } ?? 0)): \(failure)", .warn)]
+            return [Span("▲ this list is old: \(failure)", .warn)]
         }
         guard let list = state.list, list.failure == nil else { return nil }
         switch list.source {
