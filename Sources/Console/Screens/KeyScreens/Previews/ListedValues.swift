@@ -67,7 +67,8 @@ struct ListedValues: Hashable, Sendable {
         guard let read, read.id == id else { return false }
         self.read = nil
         let retry = now.advanced(byMilliseconds: Self.retryMilliseconds)
-        for key in read.keys { entries[key] = Entry(preview: self[key], restsUntil: retry) }
+        // Only changed keys are read, so the old summary of one that could not be read is wrong.
+        for key in read.keys { entries[key] = Entry(preview: nil, restsUntil: retry) }
         let traffic = Int64(previews.reduce(0) { $0 + $1.value.sizeBytes } / Self.bytesPerMillisecond)
         let until = now.advanced(byMilliseconds: max(Self.restMilliseconds, traffic))
         for preview in previews { entries[preview.key.key] = Entry(preview: preview, restsUntil: until) }
