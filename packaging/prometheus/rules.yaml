@@ -50,7 +50,7 @@ groups:
           description: >-
             {{ with printf "quarterdeck_voters_working{job=%q,instance=%q}" $labels.job $labels.instance | query }}{{ . | first | value }} voting members work{{ end }}
             {{- with printf "quarterdeck_voters_needed{job=%q,instance=%q}" $labels.job $labels.instance | query }}, {{ . | first | value }} are needed. {{ end -}}
-            Look at its process, and at the network and firewall in front of it.
+            Look at its process and its disk, and at the network and firewall in front of it.
 
       # One missing member of three has an alert of its own.
       - alert: quarterdeckNoSpareMember

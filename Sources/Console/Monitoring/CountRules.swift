@@ -39,7 +39,12 @@ struct CountRules {
             let (refused, served) = (rate(of: metric), rate(of: other))
             if refused >= least, refused > served { return (noun, metric, refused, refused + served) }
         }
-        return nil
+        // The first page of a list succeeds, and so do the probes of monitors.
+        let lost = rate(of: .missingRevisions)
+        let reads = rate(of: .servedReads) + rate(of: .refusedReads)
+        let isOften = lost >= Thresholds.missingRevisions.perSecond
+        return isOften && 100 * lost >= Thresholds.missingRevisions.percent * reads
+            ? ("reads", .missingRevisions, lost, max(lost, reads)) : nil
     }
 
     var hasNewRefusals: Bool { mostlyRefused != nil }
@@ -51,11 +56,16 @@ struct CountRules {
             .map(\.at.second)
         guard Set(seconds).count >= 3 else { return [] }
         let share = "\(Format.count(refused)) of \(Format.count(all)) a second"
-        return [
-            Alert(
-                .refusedCalls, .warning, since: now, reason: "The members refuse most \(noun) of clients (\(share)).",
-                remedy: "Check the clients' logins and roles, and the size and rate of their requests.")
-        ]
+        var reason = "The members refuse \(2 * refused > all ? "most" : "many") \(noun) of clients (\(share))"
+        var remedy = "Check the size and rate of the clients' requests, and their logins and roles."
+        if noun == "writes", 2 * rate(of: .missingLeases) > refused {
+            reason += ": their lease does not exist"
+            remedy = "A client whose lease has ended must grant a new one. Restart it if it does not."
+        } else if noun == "reads", 2 * rate(of: .missingRevisions) > refused {
+            reason += ": their revision is compacted, or in the future"
+            remedy = "Keep more history at compactions, or let the clients read from the present revision."
+        }
+        return [Alert(.refusedCalls, .warning, since: now, reason: reason + ".", remedy: remedy)]
     }
 
     // MARK: Consensus

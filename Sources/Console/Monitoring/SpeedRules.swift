@@ -17,6 +17,8 @@ struct SpeedRules {
     private(set) var isSuspicious = false
     /// Such a metric has too few samples yet, or a slow one may just have recovered.
     private(set) var isUndecided = false
+    /// A metric was slow when it was last measured, which is too long ago to count.
+    private var hasOldSlowSamples = false
     private let history: ClusterHistory
     private let thresholds: Thresholds
     private let now: Moment
@@ -33,14 +35,18 @@ struct SpeedRules {
     /// One for each cause. Each begins with the time of whole calls, if those are slow.
     mutating func alerts() -> [Alert] {
         let calls = slowCalls()
-        let disks = members.compactMap { slowDisk(of: $0) }
+        let disks = naming(members.compactMap { slowDisk(of: $0) })
         // etcd's Status and its reads wait for a slow disk too.
         var causes = disks.isEmpty ? slowMembers() : disks
         if causes.isEmpty { causes = slowNetwork() }
-        // A failed check reports commits that do not end at all.
-        let isStuck = history.cluster.checks?.failures.contains { $0.topic == .commits } == true
+        if disks.isEmpty, calls != nil, heavyLoad?.bytes ?? 0 >= Thresholds.overloadBytesPerSecond { causes = [] }
+        // Between two scrapes of the exporter, the samples of a cause may grow old before those of the calls do.
+        if causes.isEmpty, calls != nil, hasOldSlowSamples { isUndecided = true }
+        // Other problems report commits that do not end at all.
+        var isStuck = history.cluster.checks?.failures.contains { $0.topic == .commits } == true
+        if case .none = history.cluster.leadership { isStuck = true }
         if causes.isEmpty, calls != nil, !isStuck { causes = [otherCause] }
-        let load = calls == nil ? nil : heavyLoad
+        let load = calls == nil ? nil : heavyLoad?.text
         return causes.map { cause in
             var alert = cause
             let text = calls.map { "\($0): \(cause.reason)" } ?? cause.reason
@@ -64,9 +70,11 @@ struct SpeedRules {
     private mutating func level(of slots: [Slot], above threshold: Int, _ value: (Slot) -> Int?) -> Int? {
         let (values, threshold) = (slots.compactMap(value), threshold * percent / 100)
         // A metric whose calls have ended must not stay slow.
-        guard let last = slots.last, let newest = values.last,
-            now.second - last.second <= 7 + Int64(newest / 1_000_000)
-        else { return nil }
+        guard let last = slots.last, let newest = values.last else { return nil }
+        guard now.second - last.second <= 7 + Int64(newest / 1_000_000) else {
+            if newest > threshold { hasOldSlowSamples = true }
+            return nil
+        }
         let isEnough = values.count >= Self.sampleCounts.lowerBound
         if newest > threshold { (isSuspicious, isUndecided) = (true, isUndecided || !isEnough) }
         guard values.count(where: { $0 > threshold }) >= Self.sampleCounts.lowerBound else { return nil }
@@ -118,6 +126,16 @@ struct SpeedRules {
     }
 
     // MARK: Causes
+
+    /// A headline has room for one alert, so each names the other slow disks.
+    private func naming(_ disks: [Alert]) -> [Alert] {
+        disks.map { disk in
+            var alert = disk
+            let others = disks.compactMap(\.subject).filter { $0 != disk.subject }
+            if !others.isEmpty { alert.reason += ", as on \(Format.list(others))" }
+            return alert
+        }
+    }
 
     private mutating func slowDisk(of member: MemberState) -> Alert? {
         let (name, stall) = (member.name, Thresholds.fsyncStallMicroseconds)
@@ -198,7 +216,7 @@ struct SpeedRules {
 
     private var otherCause: Alert {
         if let load = heavyLoad {
-            return alert(.slowCalls, of: nil, load, "Page large lists, and write less at once.")
+            return alert(.slowCalls, of: nil, load.text, "Page large lists, and write less at once.")
         }
         guard isOneProcess, history.faults.isEmpty else {
             let remedy = "Look at the members' processors, and at the parts of a call in Latency."
@@ -208,7 +226,7 @@ struct SpeedRules {
     }
 
     /// The heaviest client where the client statistics know it, or else the traffic of all.
-    private var heavyLoad: String? {
+    private var heavyLoad: (text: String, bytes: Int)? {
         let (latency, recent) = (history.latency, now.second - 10..<now.second)
         var loads: [(text: String, bytes: Int)] = []
         for program in latency.programs.keys.sorted() {
@@ -222,6 +240,6 @@ struct SpeedRules {
             loads = [("clients read", counts.rate(of: .sentBytes)), ("clients write", counts.rate(of: .receivedBytes))]
         }
         let heaviest = loads.filter { $0.bytes >= Thresholds.heavyBytesPerSecond }.max { $0.bytes < $1.bytes }
-        return heaviest.map { "\($0.text) \(Format.bytes($0.bytes)) a second" }
+        return heaviest.map { ("\($0.text) \(Format.bytes($0.bytes)) a second", $0.bytes) }
     }
 }

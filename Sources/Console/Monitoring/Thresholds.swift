@@ -36,8 +36,12 @@ package struct Thresholds: Hashable, Sendable {
 
     /// Traffic from this rate on is named beside slow calls.
     static let heavyBytesPerSecond = 2 << 20
+    /// Such traffic keeps the members so busy that their round trips and responses are slow too.
+    static let overloadBytesPerSecond = 20 << 20
     /// Fewer refusals may be those of a person, or of monitors without a permission to read.
     static let refusalsPerSecond = (writes: 1, reads: 10)
+    /// Reads of a revision that the store does not have. A client that meets a compaction causes only one.
+    static let missingRevisions = (perSecond: 3, percent: 20)
 
     // MARK: The state of the members
 

@@ -24,7 +24,7 @@ tests:
           - exp_labels: { job: quarterdeck, instance: "x:9379", cluster: main, problem: etcdMembersDown, severity: warning, subject: n3 }
             exp_annotations:
               summary: n3 is down or hangs
-              description: 2 voting members work, 2 are needed. Look at its process, and at the network and firewall in front of it.
+              description: 2 voting members work, 2 are needed. Look at its process and its disk, and at the network and firewall in front of it.
       - { alertname: quarterdeckNoSpareMember, eval_time: 55m, exp_alerts: [] }
       - { alertname: quarterdeckMembersUnseen, eval_time: 55m, exp_alerts: [] }
       - { alertname: quarterdeckExporterDown, eval_time: 55m, exp_alerts: [] }
@@ -98,7 +98,7 @@ tests:
         eval_time: 35m
         exp_alerts:
           - exp_labels: { job: etcd, instance: "b:2379", severity: warning }
-            exp_annotations: { summary: "b:2379 is down or hangs", description: "Look at its process, and at the network and firewall in front of it." }
+            exp_annotations: { summary: "b:2379 is down or hangs", description: "Look at its process and its disk, and at the network and firewall in front of it." }
       - { alertname: etcdInsufficientMembers, eval_time: 35m, exp_alerts: [] }
       - { alertname: quarterdeckNoSpareMember, eval_time: 35m, exp_alerts: [] }
       - alertname: etcdInsufficientMembers
@@ -160,7 +160,7 @@ tests:
         eval_time: 35m
         exp_alerts:
           - exp_labels: { job: etcd, instance: "x:9379", problem: etcdMembersDown, severity: warning, subject: n2 }
-            exp_annotations: { summary: n2 is down or hangs, description: "Look at its process, and at the network and firewall in front of it." }
+            exp_annotations: { summary: n2 is down or hangs, description: "Look at its process and its disk, and at the network and firewall in front of it." }
       - alertname: etcdHighNumberOfLeaderChanges
         eval_time: 35m
         exp_alerts:

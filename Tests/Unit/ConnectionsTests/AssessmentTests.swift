@@ -124,6 +124,34 @@ import Testing
         #expect(script.rules.isEmpty)
     }
 
+    @Test(arguments: [("NotFound", "Txn", 0, "their lease does not exist"), ("OutOfRange", "Range", 12, "compacted")])
+    func refusalsNameTheirCause(code: String, method: String, served: Int, cause: String) {
+        func page(_ count: Int) -> MetricsReading {
+            MetricsReading(
+                #"grpc_server_handled_total{grpc_code="\#(code)",grpc_method="\#(method)"} \#(count)"# + "\n")
+        }
+        var script = Script()
+        var activity = page(18).since(page(10), node: 1, at: script.now, spanMilliseconds: 1_000).activity
+        activity?[.servedReads] = served
+        script.run(3) { $0.activity = activity }
+        #expect(script.rules == [.refusedCalls] && script.reason.contains(cause), "\(script.reason)")
+    }
+
+    @Test func anOverloadExplainsSlowRoundTrips() {
+        var script = Script()
+        script.run(3, probes: [.ownWrite: 300, .confirmation: 250])
+        #expect(script.rules == [.slowPeers])
+        script.run(6, probes: [.ownWrite: 300, .confirmation: 250]) { $0.activity?[.sentBytes] = 200 << 20 }
+        #expect(script.rules == [.slowCalls] && script.reason.contains("clients read"), "\(script.reason)")
+    }
+
+    @Test func oldSamplesOfACauseKeepTheCheckOpen() {
+        var script = Script()
+        script.run(3, probes: [.ownWrite: 300, .confirmation: 250])
+        script.run(1, every: 10, probes: [.ownWrite: 300])
+        #expect(Assessment(script.history, script.thresholds, at: script.now).isOpen)
+    }
+
     @Test(arguments: [(false, 1, true), (true, 1, false), (false, 0, false)] as [(Bool, UInt64, Bool)])
     func leaderChangesNeedNewTermsThatTheUserHasNotCaused(byYou: Bool, terms: UInt64, isProblem: Bool) {
         var script = Script()

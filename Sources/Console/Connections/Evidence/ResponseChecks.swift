@@ -16,6 +16,9 @@ struct ResponseChecks: Sendable {
             let text: String
             if withStatus.contains(member.id), let reason = member.silence?.reason ?? member.endpointStatus?.refusal {
                 text = "\(member.name) has stopped answering this machine (\(reason))"
+            } else if member.isGiven, let silence = member.silence, silence.cause == .unknown {
+                // The user's programs probably wait at this address too.
+                text = "\(member.name) does not answer at its endpoint (\(silence.reason))"
             } else if withPage.contains(member.id), let reason = member.page?.failure {
                 text = "\(member.name)'s /metrics cannot be read any more (\(reason))"
             } else {

@@ -48,6 +48,12 @@ struct ActivityReading: Sendable {
         case "OK": calls[metrics.served, default: 0] += value
         case "PermissionDenied", "Unauthenticated", "InvalidArgument", "ResourceExhausted":
             calls[metrics.refused, default: 0] += value
+        case "NotFound":
+            calls[metrics.refused, default: 0] += value
+            calls[.missingLeases, default: 0] += value
+        case "OutOfRange":
+            calls[metrics.refused, default: 0] += value
+            calls[.missingRevisions, default: 0] += value
         default: break
         }
     }

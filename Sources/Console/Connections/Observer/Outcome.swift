@@ -29,6 +29,8 @@ package enum Outcome<Value: Sendable>: Sendable {
                 ? .notListening : error.isCertificateRefused ? .certificate : wasSent ? .unknown : .noConnection
             self = .noResponse(Silence(cause, error.isTimeout ? text : reason))
         case _ where error.isTimeout: self = .noResponse(Silence(.unknown, text))
+        // At its deadline, etcd resets the stream of a call that still waits.
+        case .service(let end) where end.code == .canceled: self = .noResponse(Silence(.unknown, text))
         case .service(let refusal): self = .refused(Refusal(refusal))
         default: self = .noResponse(Silence(.unknown, "\(error)"))
         }

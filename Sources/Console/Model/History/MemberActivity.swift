@@ -6,9 +6,11 @@ public struct MemberActivity: Hashable, Sendable {
         /// Traffic with clients.
         case sentBytes = "sent", receivedBytes = "received"
         case ranges, puts
-        /// Calls that succeeded, and calls that were refused for a login, a permission, a size or a rate.
+        /// Calls that succeeded, and calls that were refused for any reason but the cluster's own trouble.
         case servedWrites = "writes", refusedWrites, servedReads = "reads", refusedReads
         case servedLogins = "logins", refusedLogins
+        /// The refusals for a lease that does not exist, and for a revision that is compacted or in the future.
+        case missingLeases, missingRevisions
         case watchEvents = "events"
         case endedLeases = "leases"
         case defragmentationMilliseconds = "defrag", compactionMilliseconds = "compaction"

@@ -48,6 +48,9 @@ struct CheckProblems {
         }
     }
 
+    /// A slow disk, link or member that the metrics show. It is the likely cause of reads that time out.
+    private var slowness: Problem? { others.first { $0.kind.rule?.isAboutSpeed == true && $0.kind.rule != .slowCalls } }
+
     private func isBehind(_ id: MemberID) -> Bool {
         cluster.checks?.failures.contains { $0.topic == .progress && $0.members == [id] } == true
     }
@@ -94,13 +97,18 @@ struct CheckProblems {
         case .login:
             let remedy = "A login needs a commit and a password hash. Look at the members' links, disks and processors."
             return problem(.critical, "New clients cannot log in.", remedy: remedy)
-        case .reads: return problem(severity, remedy: "Look at the disk of \(names), and at the links to the leader.")
+        case .reads:
+            let remedy = "Look at the disk of \(names), and at the links to the leader."
+            return problem(severity, slowness?.cause, remedy: slowness?.remedy ?? remedy)
         case .commits:
             let remedy = "Look at the members' disks, and at the links between them: their MTU may drop large packets."
             return problem(severity, "Writes wait.", remedy: remedy)
         case .descriptors:
             let remedy = "Find the client that leaks connections, or raise the limit (LimitNOFILE)."
             return problem(.warning, "At the limit no client can connect, and the member may end.", remedy: remedy)
+        case .answers where check.members.contains { verdict[$0]?.isReached == false }:
+            let remedy = "A defragmentation or a hung disk blocks a member. Look at \(names), and at the way there."
+            return problem(.warning, remedy: remedy)
         case .answers:
             return problem(.warning, remedy: "Look at what has changed on \(names), and on the way there.")
         case .progress: return problem(.warning, remedy: "Look at its disk and its links.")

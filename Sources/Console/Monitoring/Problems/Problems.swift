@@ -178,7 +178,7 @@ private struct Inspection {
             let remedy =
                 member.hasEnded
                 ? "Start it again. If it does not start, its log says why."
-                : "Look at its process, and at the network and firewall in front of it."
+                : "Look at its process and its disk, and at the network and firewall in front of it."
             return Problem(
                 .down(member.id), .warning, subject: member.name, since: member.since, cause: cause + outlook,
                 remedy: remedy)
