@@ -121,7 +121,9 @@ struct AttachCommand: ParsableCommand {
         if alerts.isReport {
             do {
                 let (cluster, connection, signals, _, _) = try target()
-                return try AlertsReport(opened: try OpenedCluster(cluster, connection), signals: signals, flags: alerts).run()
+                // The logs of a cluster's file may need ssh, which a check from cron should not start unasked.
+                let opened = try OpenedCluster(cluster, connection, logs: try logs.over([]))
+                return try AlertsReport(opened: opened, signals: signals, flags: alerts).run()
             } catch let failure as CommandFailure {
                 // A monitor must not take this for a warning.
                 throw CommandFailure(description: failure.description, status: AlertsReport.unknownStatus)

@@ -32,6 +32,20 @@ extension Integration {
             }
         }
 
+        @Test func aDeadMembersFatalLineIsQuoted() async throws {
+            try await withServers(3) { cluster in
+                let (node, log) = (cluster.nodes[2], cluster.scratch.file("etcd.log"))
+                try await node.kill()
+                let line = #"{"level":"fatal","ts":"2026-01-01T00:00:00Z","msg":"no space left on device"}"#
+                try (line + "\n").write(toFile: log, atomically: true, encoding: .utf8)
+                let endpoints = cluster.endpoints.joined(separator: ",")
+                let arguments = [quarterdeck, "attach", endpoints, "--alerts", "--logs", "\(node.name)=\(log)"]
+                let process = try ChildProcess(arguments, environment: ["HOME": cluster.scratch.path], in: cluster.scratch)
+                _ = try await process.exit(seconds: 120)
+                #expect(process.output.contains("logged: \"no space left"), "\(process.output)\(process.errors)")
+            }
+        }
+
         @Test func theExitStatusSaysHowTheClusterIs() async throws {
             try await withServers(3) { cluster in
                 let well = try await report([cluster.endpoints.joined(separator: ",")], cluster.scratch)
