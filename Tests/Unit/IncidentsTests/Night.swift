@@ -54,6 +54,9 @@ struct Night {
         add(.events([ClusterEvent(id: lastEvent, at: now, kind: kind)]))
     }
 
+    /// Less than the time between two readings of the metrics.
+    mutating func advance(milliseconds: Int64) { now = now.advanced(byMilliseconds: milliseconds) }
+
     /// - Parameter change: changes the healthy metrics of a member that answers.
     mutating func pass(_ seconds: Int64, _ change: (inout MetricsSample) -> Void = { _ in }) {
         for _ in 0..<seconds / 5 {

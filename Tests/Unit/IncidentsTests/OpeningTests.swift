@@ -87,7 +87,11 @@ import Testing
             for index in 0..<3 { leaderless.members[index].hearsLeader = false }
             night.add(.cluster(leaderless))
             night.elect()
+            night.advance(milliseconds: 1_200)
+            night.cluster.members[0].startedAt = night.now
             night.add(.cluster(night.cluster))
+            // Without the restart, its counters would show that it ran all the time.
+            night.pass(5) { if $0.node == 1 { $0.activity?[.isRestarted] = 1 } }
         }
         #expect(night.history.rows.map { $0.title.prefix(16) } == ["n1 has been down"])
     }
