@@ -38,6 +38,16 @@ import Testing
         return session
     }
 
+    @Test func aLeaderThatStaysCutOffDoesNotHideItsSuccessor() {
+        var session = Self.failover(nodes: 3)
+        var cluster = session.model.cluster
+        cluster.members[0].health = .isolated(since: session.model.now)
+        session.tell(.cluster(cluster))
+        let lines = session.grid.lines
+        #expect(lines[2].contains("n3 took over from n1. No writes for"), "\(session.screen)")
+        #expect(lines[3].contains("cut off"), "\(session.screen)")
+    }
+
     @Test(arguments: [3, 5]) func theWholeStoryFitsTheSmallestFullWindow(nodes: Int) {
         var session = Self.failover(nodes: nodes)
         let screen = session.screen

@@ -160,7 +160,11 @@ struct CallPath {
             without[member] = metric.usual[member]
             return (wait(metric.grown) - wait(without)) * 4 >= added
         }
-        return needed.isEmpty ? grown : needed
+        guard let least = needed.map(metric.growth).min() else { return grown }
+        // If all have grown alike, the one that completes the majority does so by chance.
+        let isGeneral =
+            grown.count >= followers.count && grown.allSatisfy { (least / 2...least * 2) ~= metric.growth(of: $0) }
+        return isGeneral ? grown : needed
     }
 
     // MARK: The suspects

@@ -37,6 +37,14 @@ extension ElectionsScreen {
     /// Trouble that lasts is more important than an election that is over.
     private var reportSentence: Sentence {
         let members = membersSentence
+        // The old leader is still cut off. Without the takeover, that line would read like an outage of all nodes.
+        if members.tone == .bad, state.selection != nil, let election = shown, isLatest(election), !election.isSlowed,
+            let previous = election.previous, verdict[previous]?.state == .cutOff, verdict.leader == election.leader
+        {
+            var line = takeoverSentence(of: election).line
+            if line.tone == .good { line.tone = .neutral }
+            return Sentence(line: line, next: members.line)
+        }
         guard members.tone != .bad, let election = state.selection == nil ? world.elections.pending : shown else {
             var sentence = clusterSentence
             sentence.next = sentence.next ?? lastElectionLine

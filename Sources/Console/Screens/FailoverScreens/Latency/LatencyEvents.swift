@@ -26,7 +26,12 @@ extension LatencyScreen {
             }
         }
         let faults = latency.faults.reversed()
-        marks += faults.map { Mark(at: $0.fault.since, glyph: "▲", slot: .warn, label: faultLine($0.fault.fault)) }
+        marks += faults.map { span in
+            // One phrase can start a fault on each node, and the axis has room for one label.
+            let others = faults.count { abs($0.fault.since - span.fault.since) < 1_000 } - 1
+            let label = faultLine(span.fault.fault) + (others > 0 ? " and \(others) more" : "")
+            return Mark(at: span.fault.since, glyph: "▲", slot: .warn, label: label)
+        }
         marks += latency.compactions.reversed().map { Mark(at: $0, glyph: "◆", slot: .dim, label: "compaction") }
         return marks + faults.compactMap(\.until).map { Mark(at: $0, glyph: "▽", slot: .ok, label: "healed") }
     }

@@ -141,11 +141,11 @@ extension ConsoleUser {
 extension Errand {
     /// - Parameter remark: a warning that belongs to the receipt ("the quorum is lost").
     package static func node(_ what: String, remark: String? = nil, _ make: @escaping @Sendable (RequestID) -> ClusterCommand) -> Errand {
-        Errand(what, make) { ([$0.detail ?? "\(what): ok", $0.took, remark].compactMap(\.self).joined(separator: " · "), remark == nil ? .ok : .warn) }
+        Errand(what, make) { ([$0.detail ?? "\(what): ok", remark].compactMap(\.self).joined(separator: " · "), remark == nil ? .ok : .warn) }
     }
 
     package static func fault(_ what: String, remark: String? = nil, _ make: @escaping @Sendable (RequestID) -> ClusterCommand) -> Errand {
-        Errand(what, make) { ([$0.detail ?? what, $0.took, remark].compactMap(\.self).joined(separator: " · "), remark == nil ? .ok : .warn) }
+        Errand(what, make) { ([$0.detail ?? what, remark].compactMap(\.self).joined(separator: " · "), remark == nil ? .ok : .warn) }
     }
 
     package static func scenario(_ name: String, _ make: @escaping @Sendable (RequestID) -> ClusterCommand) -> Errand {
