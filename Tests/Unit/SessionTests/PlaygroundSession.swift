@@ -20,7 +20,8 @@ final class PlaygroundSession {
     private(set) var canary: [CanaryWrite] = []
     private(set) var logs: [LogLine] = []
     private(set) var results: [RequestID: CommandResult.Outcome] = [:]
-    private let mailbox = Mailbox()
+    private(set) var watchUpdates: [WatchUpdate] = []
+    let mailbox = Mailbox()
     private var lastRequest: UInt64 = 0
 
     /// Runs `body` when all nodes follow one leader and have the same log.
@@ -95,6 +96,7 @@ final class PlaygroundSession {
             case .samples(let fresh): samples += fresh
             case .canary(let writes): canary += writes
             case .logs(let lines): logs += lines
+            case .watch(_, let update): watchUpdates.append(update)
             case .finished(let result): results[result.request] = result.outcome
             default: break
             }

@@ -242,7 +242,7 @@ final class LastingWatch: SessionPart {
             let (stream, isSilent) = state.withLock { state in
                 (
                     state.stream,
-                    state.isAnswering && !state.isDelivering
+                    (state.isAnswering || state.interruptedAt != nil) && !state.isDelivering
                         && Clock.monotonicNanoseconds() - state.lastMessageAt > LastingWatch.silenceNanoseconds
                 )
             }
@@ -277,6 +277,8 @@ final class LastingWatch: SessionPart {
             guard state.stream != nil, let member = state.member, let since = state.interruptedAt.take() else {
                 return nil
             }
+            // Its member was in doubt, so further silence is checked too.
+            state.isAnswering = true
             return .resumed(after: state.next - 1, member: member, milliseconds: max(0, Clock.now() - since))
         }
         if let resumed { report(resumed) }
