@@ -5,7 +5,7 @@ import Testing
 @testable import QuarterdeckSession
 
 @Suite struct LastingWatchTests {
-    /// A watch starts after the present revision when the store has a new history. Servers ignore its progress requests.
+    /// In a new history, a watch starts after the present revision. Servers ignore its progress requests.
     @Test func aWatchWithoutProgressResumesOnTheSameStream() async throws {
         try await PlaygroundSession.run(nodes: 1) { session in
             session.runner.perform(.openWatch(WatchID(number: 1), target: .prefix(Key("/")), fromRevision: 2))
