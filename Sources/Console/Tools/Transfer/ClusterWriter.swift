@@ -80,8 +80,8 @@ package final class ClusterWriter {
     private var batch: [TransferRecord] = []
     private var batchBytes = 0
     private var batchKeys: Set<Key> = []
-    /// What one transaction may have. Lowered when a cluster takes less.
-    private var operations = 128
+    private var limit = TransactionLimit()
+    private var operations: Int { limit.operationCount }
     private var pace: Pace
     private let start = ContinuousClock.now
     private var granted: Set<LeaseID> = []
@@ -197,9 +197,9 @@ package final class ClusterWriter {
                 if rest > .zero { try await Task.sleep(for: rest) }
                 return
             } catch let error as EtcdError {
-                if ClusterWriter.isTooMuch(error) {
+                if TransactionLimit.isExceeded(error) {
                     guard records.count > 1 else { throw refusal(error, records[0]) }
-                    operations = max(1, min(operations, records.count) / 2)
+                    limit.lower(afterRefusalOf: records.count)
                     return try await halves(records)
                 }
                 try await wait(after: error, since: &since, records[0])
@@ -284,7 +284,7 @@ package final class ClusterWriter {
             let present = try await lookup.read(keys.map { Key($0) })
             hasAnswered = true
             return present
-        } catch let error as EtcdError where keys.count > 1 && KeyPages.isTooHeavy(error) {
+        } catch let error as EtcdError where keys.count > 1 && error.exceedsMessageLimit {
             // What is there may be much larger than what arrives.
             let half = keys.count / 2
             return try await read(Array(keys[..<half])) + read(Array(keys[half...]))
@@ -324,7 +324,12 @@ package final class ClusterWriter {
             var pages = KeyPages(client, [part], keysOnly: true)
             while let page = try await pages.next() {
                 let gone = page.filter { !keys.contains(Key($0.key)) }
-                for start in stride(from: 0, to: gone.count, by: operations) { try await remove(Array(gone[start..<min(gone.count, start + operations)])) }
+                var rest = gone[...]
+                while !rest.isEmpty {
+                    let part = rest.prefix(operations)
+                    rest = rest.dropFirst(part.count)
+                    try await remove(Array(part))
+                }
             }
         }
         if let end { swept = end }
@@ -335,8 +340,8 @@ package final class ClusterWriter {
         if !order.isRehearsal {
             let began = ContinuousClock.now
             let result: TransactionResult
-            do { result = try await delete(pairs) } catch let error as EtcdError where ClusterWriter.isTooMuch(error) && pairs.count > 1 {
-                operations = max(1, pairs.count / 2)
+            do { result = try await delete(pairs) } catch let error as EtcdError where TransactionLimit.isExceeded(error) && pairs.count > 1 {
+                limit.lower(afterRefusalOf: pairs.count)
                 try await remove(Array(pairs[..<(pairs.count / 2)]))
                 return try await remove(Array(pairs[(pairs.count / 2)...]))
             } catch let error as EtcdError { throw refusal(error, TransferRecord(pairs[0].key, [])) }
@@ -382,11 +387,9 @@ package final class ClusterWriter {
 
     // MARK: Refusals
 
-    private static func isTooMuch(_ error: EtcdError) -> Bool { error.isService(.tooManyOps) || error.isService(.requestTooLarge) || KeyPages.isTooHeavy(error) }
-
     private func refusal(_ error: EtcdError, _ record: TransferRecord) -> CommandFailure {
         let what =
-            ClusterWriter.isTooMuch(error)
+            TransactionLimit.isExceeded(error)
             ? "\(KeyNotation.drawn(record.key)) has \(Format.bytes(record.key.count + record.value.count)), "
                 + "more than the cluster takes (the --max-request-bytes of its members)"
             : "at \(KeyNotation.drawn(record.key)): \(error)"

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckModel
 import QuarterdeckPlatform
 
 /// Keys of a cluster in ascending order, page by page, all as they were at one revision.
@@ -42,7 +43,7 @@ package struct KeyPages {
             let page: RangeResult
             // A cluster that nobody has reached yet is not waited for so long.
             let options = CallOptions(timeout: cluster == 0 ? nil : max(KeyPages.timeout, client.configuration.requestTimeout))
-            do { page = try await client.range(query, options: options) } catch let error as EtcdError where limit > 1 && KeyPages.isTooHeavy(error) {
+            do { page = try await client.range(query, options: options) } catch let error as EtcdError where limit > 1 && error.exceedsMessageLimit {
                 limit = max(1, limit / 4)
                 continue
             }
@@ -66,9 +67,4 @@ package struct KeyPages {
 
     /// The revision was compacted: what is left is read as it is now.
     package mutating func turn() { revision = .zero }
-
-    /// The answer would be larger than the client takes.
-    static func isTooHeavy(_ error: EtcdError) -> Bool {
-        if case .service(let error) = error { error.code == .resourceExhausted && error.message.contains("larger than max") } else { false }
-    }
 }
