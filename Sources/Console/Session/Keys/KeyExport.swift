@@ -50,7 +50,7 @@ struct KeyExport: SessionPart {
         if format == .files {
             sink = try TreeSink(full, base: try await dump.folder(client))
         } else {
-            sink = TextSink(format, try DumpOutput(full, replaces: false))
+            sink = TextSink(format, try DumpOutput(full, replaces: false, offersFlag: false))
         }
         let report = try await dump.run(client, into: sink) { _ in }
         let mixed = report.turns.isEmpty ? "" : ", not all of one revision: the cluster was compacted during the export"

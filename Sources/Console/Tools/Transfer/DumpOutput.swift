@@ -31,7 +31,8 @@ package final class DumpOutput {
     }
 
     /// - Parameter replaces: a file of that name may be there.
-    package init(_ path: String, replaces: Bool) throws(CommandFailure) {
+    /// - Parameter offersFlag: the message for such a file names `--replace`.
+    package init(_ path: String, replaces: Bool, offersFlag: Bool = true) throws(CommandFailure) {
         let short = Paths.abbreviated(path)
         if let packer = DumpOutput.packer(of: path) {
             throw CommandFailure(description: "\(short): a dump is written as plain text. To compress it: quarterdeck dump … | \(packer) > \(short)")
@@ -48,7 +49,7 @@ package final class DumpOutput {
             return
         }
         // Before gigabytes have come.
-        if exists, !replaces { throw CommandFailure(description: "\(short) exists already: choose another name, or say --replace") }
+        if exists, !replaces { throw CommandFailure(description: "\(short) exists already: choose another name" + (offersFlag ? ", or say --replace" : "")) }
         // Keys and values may be secrets, so the file is private.
         do {
             let file = try AtomicFile(path, replaces: replaces)
