@@ -18,7 +18,11 @@ package enum JSON {
 
     /// All tokens of a document.
     package static func tokens(_ bytes: [UInt8]) throws(Problem) -> [Token] {
-        var scanner = Scanner(bytes: bytes)
+        try scan(bytes, keepsTokens: true)
+    }
+
+    private static func scan(_ bytes: [UInt8], keepsTokens: Bool) throws(Problem) -> [Token] {
+        var scanner = Scanner(bytes: bytes, keepsTokens: keepsTokens)
         try scanner.value(depth: 0, isKey: false)
         scanner.skipBlanks()
         if scanner.offset < bytes.count { throw Problem(offset: scanner.offset, message: "text after the end") }
@@ -28,7 +32,7 @@ package enum JSON {
     /// The first error, for the editor's status line.
     package static func check(_ bytes: [UInt8]) -> Problem? {
         do throws(Problem) {
-            _ = try tokens(bytes)
+            _ = try scan(bytes, keepsTokens: false)
             return nil
         } catch {
             return error
@@ -83,8 +87,13 @@ package enum JSON {
         let bytes: [UInt8]
         var offset = 0
         var tokens: [Token] = []
+        let keepsTokens: Bool
 
-        init(bytes: [UInt8]) { self.bytes = bytes }
+        init(bytes: [UInt8], keepsTokens: Bool) { (self.bytes, self.keepsTokens) = (bytes, keepsTokens) }
+
+        private mutating func add(_ kind: Kind, _ range: Range<Int>) {
+            if keepsTokens { tokens.append(Token(kind: kind, range: range)) }
+        }
 
         mutating func skipBlanks() {
             while offset < bytes.count, bytes[offset] == 0x20 || bytes[offset] == 0x0a || bytes[offset] == 0x09 || bytes[offset] == 0x0d { offset += 1 }
@@ -107,7 +116,7 @@ package enum JSON {
         }
 
         private mutating func punctuation() {
-            tokens.append(Token(kind: .punctuation, range: offset..<offset + 1))
+            add(.punctuation, offset..<offset + 1)
             offset += 1
         }
 
@@ -153,7 +162,7 @@ package enum JSON {
                 switch byte {
                 case UInt8(ascii: "\""):
                     offset += 1
-                    tokens.append(Token(kind: kind, range: start..<offset))
+                    add(kind, start..<offset)
                     return
                 case UInt8(ascii: "\\"):
                     guard offset + 1 < bytes.count, Array("\"\\/bfnrtu".utf8).contains(bytes[offset + 1]) else { throw Problem(offset: offset, message: "unknown escape") }
@@ -203,14 +212,14 @@ package enum JSON {
                 if offset < bytes.count, bytes[offset] == UInt8(ascii: "+") || bytes[offset] == UInt8(ascii: "-") { offset += 1 }
                 try digits()
             }
-            tokens.append(Token(kind: .number, range: start..<offset))
+            add(.number, start..<offset)
         }
 
         private mutating func literal(_ word: String) throws(Problem) {
             let start = offset
             guard bytes[offset...].starts(with: word.utf8) else { throw Problem(offset: offset, message: "not a value") }
             offset += word.utf8.count
-            tokens.append(Token(kind: .literal, range: start..<offset))
+            add(.literal, start..<offset)
         }
     }
 }

@@ -2,7 +2,7 @@ import QuarterdeckWidgets
 
 /// A text of lines with a cursor, undo and redo. Columns count characters (grapheme clusters).
 ///
-/// A key costs only what it changes. Only `init`, `text` and `replaceAll` read the whole text.
+/// A key costs only what it changes. Only `init` and `replaceAll` read all characters.
 package struct TextEditor: Hashable, Sendable {
     package struct Place: Hashable, Comparable, Sendable {
         package var line: Int
@@ -45,8 +45,13 @@ package struct TextEditor: Hashable, Sendable {
     private(set) var lineEnd: LineEnd
     /// Set by the owner with each text that replaces the whole. Undo restores it.
     private(set) var form = 0
-    /// In UTF-8, line ends included.
-    private(set) var byteCount: Int
+    /// The same text as `lines`, with its line ends. Each edit changes both, since encoding 1 MB of characters takes
+    /// longer than a frame.
+    private(set) var utf8: [UInt8]
+    var byteCount: Int { utf8.count }
+    /// The start of the last edit and its offset in `utf8`. Other offsets are counted from there.
+    private var anchor = Place(line: 0, column: 0)
+    private var anchorOffset = 0
     /// The text that the Tab key inserts.
     package var tab = "\t"
     package private(set) var cursor = Place(line: 0, column: 0)
@@ -63,7 +68,7 @@ package struct TextEditor: Hashable, Sendable {
     init(_ text: String) {
         lineEnd = LineEnd(of: text.utf8)
         lines = TextEditor.split(text, lineEnd)
-        byteCount = text.utf8.count
+        utf8 = Array(text.utf8)
     }
 
     /// A CR that is not part of the line end stays a character of its line, so that any text comes back byte for byte.
@@ -74,10 +79,33 @@ package struct TextEditor: Hashable, Sendable {
     }
 
     /// Of the cursor, in bytes of `text`.
-    var cursorOffset: Int {
-        lines[..<cursor.line].reduce(0) { $0 + TextEditor.bytes([$1]) + lineEnd.text.utf8.count } + TextEditor.bytes([Array(lines[cursor.line][..<cursor.column])])
+    var cursorOffset: Int { offset(of: cursor) }
+
+    /// Costs the distance from the last edit.
+    private func offset(of place: Place) -> Int {
+        let (low, high) = (min(place, anchor), max(place, anchor))
+        var distance = (high.line - low.line) * lineEnd.text.utf8.count
+        for index in low.line...high.line {
+            let start = index == low.line ? low.column : 0
+            let end = index == high.line ? high.column : lines[index].count
+            for character in lines[index][start..<end] { distance += character.utf8.count }
+        }
+        return anchorOffset + (place < anchor ? -distance : distance)
     }
-    package var text: String { lines.map { String($0) }.joined(separator: lineEnd.text) }
+
+    /// The place of the character that has a byte of `utf8`.
+    func place(ofOffset offset: Int) -> Place {
+        let head = utf8.prefix(offset)
+        let line = head.count { $0 == 0x0a }
+        var rest = head.count - (head.lastIndex(of: 0x0a).map { $0 + 1 } ?? 0)
+        let before = lines[line].prefix { character in
+            rest -= character.utf8.count
+            return rest >= 0
+        }
+        return Place(line: line, column: before.count)
+    }
+
+    package var text: String { String(decoding: utf8, as: UTF8.self) }
     /// Equal for equal texts. Text that was typed again has another number.
     package var state: Int { done.last?.state ?? firstState }
     package var isEmpty: Bool { lines.count == 1 && lines[0].isEmpty }
@@ -100,6 +128,13 @@ package struct TextEditor: Hashable, Sendable {
         let lineEnd = LineEnd(of: text.utf8)
         replace(Place(line: 0, column: 0)..<end, with: TextEditor.split(text, lineEnd), isTyping: false, lineEnd: lineEnd, form: form)
         place(at: Place(line: 0, column: 0))
+    }
+
+    /// Deletes a part of the cursor's line as one step of undo.
+    mutating func clear(columns: Range<Int>) {
+        let start = Place(line: cursor.line, column: columns.lowerBound)
+        replace(start..<Place(line: cursor.line, column: columns.upperBound), with: [[]], isTyping: false)
+        place(at: start)
     }
 
     /// Replaces whole lines as one step of undo, and puts the cursor at their beginning.
@@ -185,11 +220,13 @@ package struct TextEditor: Hashable, Sendable {
     }
 
     private mutating func swap(_ start: Place, removed: [[Character]], inserted: [[Character]], lineEnd end: LineEnd) {
-        byteCount += TextEditor.bytes(inserted) - TextEditor.bytes(removed) + (inserted.count - removed.count) * lineEnd.text.utf8.count
-        if end != lineEnd {
-            byteCount += (lines.count + inserted.count - removed.count - 1) * (end.text.utf8.count - lineEnd.text.utf8.count)
-            lineEnd = end
-        }
+        // The line end changes only together with the whole text.
+        anchorOffset = offset(of: start)
+        anchor = start
+        let removedCount = TextEditor.bytes(removed) + (removed.count - 1) * lineEnd.text.utf8.count
+        let added = Array(inserted.map { String($0) }.joined(separator: end.text).utf8)
+        utf8.replaceSubrange(anchorOffset..<anchorOffset + removedCount, with: added)
+        lineEnd = end
         let last = removed.count - 1
         if last == 0, inserted.count == 1 {
             lines[start.line].replaceSubrange(start.column..<start.column + removed[0].count, with: inserted[0])
