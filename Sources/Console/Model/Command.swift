@@ -28,8 +28,8 @@ public enum Command: Hashable, Sendable {
 /// A job that needs no cluster.
 public enum ConsoleCommand: Hashable, Sendable {
     /// Leave the screen, run $VISUAL/$EDITOR on a private temporary file with this content, and return. Answer: `.editorClosed`. `fileExtension` helps the
-    /// editor colour it (`json`, `txt`).
-    case openEditor(RequestID, content: [UInt8], fileExtension: String)
+    /// editor colour it (`json`, `txt`). The cursor begins in `line`, counted from 1.
+    case openEditor(RequestID, content: [UInt8], fileExtension: String, line: Int = 1)
     /// Put text on the clipboard (OSC 52). Answer: `.finished`.
     case copyToClipboard(RequestID, String)
     /// Write `content` to `path` (`~` expanded); never overwrites. Answer: `.finished`.
@@ -87,7 +87,7 @@ public struct CommandResult: Hashable, Sendable {
     public var durationMicroseconds: Int
     /// The answer to `WriteCommand.readText`.
     public var keyText: KeyText?
-    /// The answer to `WriteCommand.plan`.
+    /// The answer to `WriteCommand.plan`. After a failed write: the same in smaller transactions, which the server may accept.
     public var changeSet: ChangeSet?
     /// The keys that a write or a revocation has changed, whatever its outcome is.
     public var written: WrittenKeys?

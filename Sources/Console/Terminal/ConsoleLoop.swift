@@ -328,7 +328,7 @@ package final class ConsoleLoop {
         case .copyToClipboard(let id, let text): copyToClipboard(id, text)
         case .export(let id, let path, let content): FileExport.write(content, to: path, answering: id, mailbox)
         case .saveScreen(let id): saveScreen(id)
-        case .openEditor(let id, let content, let fileExtension): openEditor(id, content, fileExtension)
+        case .openEditor(let id, let content, let fileExtension, _): openEditor(id, content, fileExtension)
         }
     }
 

@@ -19,12 +19,19 @@ package struct TextField: Hashable, Sendable {
     package var text: String { String(characters) }
     package var isEmpty: Bool { characters.isEmpty }
 
-    package mutating func insert(_ text: String) {
+    /// - Parameter keepsLines: line ends stay. The owner must then draw `withVisibleLineEnds`.
+    package mutating func insert(_ text: String, keepsLines: Bool = false) {
         if isProposed { clear() }
         // One line only: a pasted line break becomes a blank, or the escape of its byte.
-        let piece = holdsKey ? Array(KeyNotation.entered(text)) : text.map { $0.isNewline ? " " : $0 }
+        let piece = holdsKey ? Array(KeyNotation.entered(text)) : text.map { $0.isNewline && !keepsLines ? " " : $0 }
         characters.insert(contentsOf: piece, at: cursor)
         cursor += piece.count
+    }
+
+    package var withVisibleLineEnds: TextField {
+        var shown = self
+        shown.characters = characters.map { $0.isNewline ? "↵" : $0 }
+        return shown
     }
 
     private mutating func clear() {

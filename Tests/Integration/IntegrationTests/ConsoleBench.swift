@@ -63,7 +63,7 @@ final class ConsoleBench {
             case .console(.copyToClipboard(let id, let text)):
                 copied.append(text)
                 act(.data(.finished(CommandResult(request: id, outcome: .done(revision: nil, detail: nil)))))
-            case .console(.openEditor(let request, let content, _)): editor = (request, content)
+            case .console(.openEditor(let request, let content, _, _)): editor = (request, content)
             case .console: break
             }
         }

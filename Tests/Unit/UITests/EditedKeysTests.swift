@@ -48,7 +48,7 @@ import Testing
     @Test func theTextSurvives() throws {
         var session = try edited([Self.eu: "13"])
         session.press(KeyPress("e"))
-        guard case .openEditor(let editor, Array("edited".utf8), "yaml")? = session.consoleCommands.last else {
+        guard case .openEditor(let editor, Array("edited".utf8), "yaml", _)? = session.consoleCommands.last else {
             throw Unexpected(session.consoleCommands)
         }
         session.cluster.imported = nil

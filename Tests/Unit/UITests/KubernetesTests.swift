@@ -128,7 +128,7 @@ import Testing
     @Test func theEditorOfTheUserGetsYAML() throws {
         var session = try Self.session()
         session.press(KeyPress("v"))
-        guard case .openEditor(let id, let content, "yaml")? = session.consoleCommands.last else { Issue.record("\(String(describing: session.consoleCommands.last))"); return }
+        guard case .openEditor(let id, let content, "yaml", _)? = session.consoleCommands.last else { Issue.record("\(String(describing: session.consoleCommands.last))"); return }
         let text = String(decoding: content, as: UTF8.self)
         session.tell(.editorClosed(id, content: Array(text.replacing("replicas: 3", with: "replicas: 4").utf8), message: nil))
         #expect(session.screen.contains("this goes past the Kubernetes API server"))

@@ -325,12 +325,12 @@ import Testing
     @Test func externalEditorComesBackGuardedAndKeepsMissingLineEnd() {
         var session = Self.at("/app/web/cfg/motd")
         session.press(KeyPress("v"))
-        guard case .openEditor(let id, let content, let kind)? = session.consoleCommands.last else { Issue.record("no editor"); return }
+        guard case .openEditor(let id, let content, let kind, _)? = session.consoleCommands.last else { Issue.record("no editor"); return }
         #expect(String(decoding: content, as: UTF8.self) == "Welcome aboard.\nMind the step." && kind == "txt")
         session.tell(.editorClosed(id, content: content + [0x0a], message: nil))
         #expect(session.screen.contains("unchanged but for the end of the last line"))
         session.press(KeyPress("v"))
-        guard case .openEditor(let again, _, _)? = session.consoleCommands.last else { Issue.record("no editor"); return }
+        guard case .openEditor(let again, _, _, _)? = session.consoleCommands.last else { Issue.record("no editor"); return }
         session.tell(.editorClosed(again, content: Array("Hello\n".utf8), message: nil))
         #expect(Self.value(session, "/app/web/cfg/motd") == "Hello")
     }

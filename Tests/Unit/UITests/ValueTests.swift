@@ -233,15 +233,14 @@ import Testing
         #expect(result("", "\n") == "")
     }
 
-    @Test func whatComesBackFromTheEditorGoesAsItIs() throws {
-        // One-line JSON that was laid out there stays laid out.
+    @Test func theExternalEditorGetsTheLaidOutTextAndTheValueKeepsItsBlanks() throws {
         var session = SessionTests.at("/app/web/cfg/limits")
         session.press(KeyPress("e"), .control("o"))
-        guard case .openEditor(let id, let content, "json")? = session.consoleCommands.last else { Issue.record("no editor"); return }
-        #expect(content == Self.bytes(#"{"rps":250}"#))
-        session.tell(.editorClosed(id, content: Self.bytes("{\n\t\"rps\": 250\n}\n"), message: nil))
+        guard case .openEditor(let id, let content, "json", _)? = session.consoleCommands.last else { Issue.record("no editor"); return }
+        #expect(content == Self.bytes("{\n  \"rps\": 250\n}"))
+        session.tell(.editorClosed(id, content: Self.bytes("{\n\t\"rps\": 251\n}\n"), message: nil))
         session.press(.control("s"))
-        #expect(SessionTests.value(session, "/app/web/cfg/limits") == "{\n\t\"rps\": 250\n}")
+        #expect(SessionTests.value(session, "/app/web/cfg/limits") == #"{"rps":251}"#)
     }
 
     @Test func undoBringsTheBlanksBackWithTheText() throws {

@@ -1,7 +1,7 @@
 import Base
 
 /// A member of JSON documents, by the decoded names on the way to it. Setting it changes no other byte.
-struct JSONField {
+package struct JSONField {
     private enum Place {
         case value(Range<Int>)
         /// The object that ends the path has no such member. A new one goes to this offset.
@@ -9,6 +9,14 @@ struct JSONField {
     }
 
     let path: [String]
+
+    package init(path: [String]) { self.path = path }
+
+    /// Where the field's value begins. nil: the text does not have the field.
+    package func offset(in document: [UInt8]) -> Int? {
+        guard case .value(let range)? = try? place(in: KeyValue(key: [], value: document)) else { return nil }
+        return range.lowerBound
+    }
 
     private var name: String { path.joined(separator: ".") }
 

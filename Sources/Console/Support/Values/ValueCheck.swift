@@ -28,10 +28,24 @@ package enum ValueCheck {
         return isYAML(old) ? yamlMistake(in: new).map { "It was YAML and is no longer valid: \($0)." } : nil
     }
 
-    /// The first mistake of a text that should be JSON: the old value was, or a new key's value begins like it.
-    package static func json(_ new: [UInt8], replacing old: [UInt8]?) -> (message: String, line: Int)? {
-        let isExpected = old.map { beginsLikeJSON($0) && JSON.check($0) == nil } ?? beginsLikeJSON(new)
-        guard isExpected, let problem = JSON.check(new) else { return nil }
+    /// Whether a text should be JSON: the old value was, or a new key's value begins like it.
+    package static func expectsJSON(_ new: [UInt8], replacing old: [UInt8]?) -> Bool {
+        old.map { beginsLikeJSON($0) && JSON.check($0) == nil } ?? (beginsLikeJSON(new) && !beginsWithSection(new))
+    }
+
+    /// The first line is the header of a section in TOML or ini, such as `[server]` or `[[hosts]]`.
+    package static func beginsWithSection(_ value: [UInt8]) -> Bool {
+        let line = value.drop { $0 <= 0x20 }.prefix(200).prefix { $0 != 0x0a && $0 != 0x0d }
+        let name = line.drop { $0 == UInt8(ascii: "[") }.prefix { $0 != UInt8(ascii: "]") }
+        guard name.startIndex > line.startIndex, name.endIndex < line.endIndex, let first = name.first else {
+            return false
+        }
+        let isLiteral = ["true", "false", "null"].contains { name.starts(with: $0.utf8) }
+        return (Character(Unicode.Scalar(first)).isLetter || first == UInt8(ascii: "_")) && !isLiteral
+    }
+
+    private static func json(_ new: [UInt8], replacing old: [UInt8]?) -> (message: String, line: Int)? {
+        guard expectsJSON(new, replacing: old), let problem = JSON.check(new) else { return nil }
         return (problem.message, new.prefix(problem.offset).count { $0 == 0x0a } + 1)
     }
 

@@ -46,11 +46,14 @@ package struct EditorState: Hashable, Sendable {
     private(set) var format: Format
     package var text: TextEditor
     package var scroll = 0
+    var search: EditorSearch?
+    /// The text of the last search.
+    var searched = ""
     var savingRequest: RequestID?
     /// The text was sent, and it is not known whether it was written.
     var mayBeWritten = false
     /// YAML allows no tab characters in its indentation.
-    private let isYAML: Bool
+    let isYAML: Bool
     /// The blanks of one-line JSON, which is edited with a line for each member. By the `form` of the text, so that undo restores them, too.
     private var spacings: [JSONSpacing?] = [nil]
     package private(set) var verdict: Verdict?
@@ -70,7 +73,7 @@ package struct EditorState: Hashable, Sendable {
     /// Larger values open in $EDITOR, since this one costs time for each byte. etcd takes 1.5 MiB by default.
     static let inlineLimit = 2 * 1_024 * 1_024
     /// Larger texts show no size, because their blanks would have to be restored first.
-    private static let countedLimit = 256 * 1_024
+    private static let countedLimit = 32 * 1_024
     /// Texts up to this size are checked after every key.
     static let judgeAtOnceLimit = 4 * 1_024
     private static let judgeRestMilliseconds: Int64 = 150
@@ -126,8 +129,8 @@ package struct EditorState: Hashable, Sendable {
             replace(String(decoding: value, as: UTF8.self), nil)
             return true
         }
-        // $EDITOR got the text with its markers, without the blanks of the value.
-        if undecided != nil, let shown = String(validating: value, as: UTF8.self) {
+        // $EDITOR got the text without the blanks of the value. A result of one line is taken as it is.
+        if undecided != nil || spacing != nil && value.dropLast().contains(0x0a), let shown = String(validating: value, as: UTF8.self) {
             replace(shown, spacing)
             return true
         }
@@ -155,12 +158,14 @@ package struct EditorState: Hashable, Sendable {
         guard undecided == nil else { return nil }
         if case .object(let object) = format { return try? object.encoded(text.text) }
         guard format == .text else { return HexText.parse(text.text) }
-        let bytes = Array(text.text.utf8)
-        return spacing?.restored(bytes) ?? bytes
+        return spacing?.restored(text.utf8) ?? text.utf8
     }
 
     /// Something was typed and not undone. `bytes` may still be those of the old text.
     var isModified: Bool { text.state != cleanState }
+
+    /// The text would change the value. Text that was typed and removed again does not count.
+    var hasEdit: Bool { isModified && bytes != base?.value ?? [] }
 
     package mutating func heard(_ changes: [KeyChange]) {
         for change in changes where change.summary.key == key && change.summary.modRevision > base?.modRevision ?? 0 {
@@ -194,11 +199,12 @@ package struct EditorState: Hashable, Sendable {
             verdict = Verdict(state: text.state, kind: size == nil ? .incompleteHex : .hex, size: size ?? 0)
             return
         }
-        let shown = Array(text.text.utf8)
-        let isJSON = ValueDocument.looksLikeJSON(shown)
-        let kind: Verdict.Kind =
-            ValueCheck.json(shown, replacing: base?.value).map { .brokenJSON($0.message, line: $0.line) }
-            ?? (isJSON ? .json : .text)
+        let shown = text.utf8
+        var kind: Verdict.Kind = ValueDocument.looksLikeJSON(shown) ? .json : .text
+        if let problem = JSON.check(shown) {
+            let isExpected = spacing != nil || ValueCheck.expectsJSON(shown, replacing: base?.value)
+            kind = isExpected ? .brokenJSON(problem.message, line: text.place(ofOffset: problem.offset).line + 1) : .text
+        }
         verdict = Verdict(state: text.state, kind: kind, size: spacing == nil ? shown.count : shown.count > EditorState.countedLimit ? nil : spacing?.restored(shown).count)
     }
 }

@@ -13,7 +13,7 @@ extension KeysScreen {
     /// The numbered lines, the status line below them, and the cursor. Costs only the text in sight: lines are drawn from their
     /// beginning, the cursor's line from as far left of the cursor as there is room.
     func drawText(_ canvas: inout Canvas, _ editor: EditorState, _ inside: Rect) {
-        let gutter = max(2, String(editor.text.lines.count).utf8.count) + 2
+        let gutter = Self.gutter(of: editor)
         let width = inside.columns - gutter
         let cursor = editor.text.cursor
         for row in 0..<inside.rows - 1 {
@@ -27,7 +27,7 @@ extension KeysScreen {
             let line = editor.text.lines[index]
             let isHere = index == cursor.line
             let isMarker = editor.markers?.isMarker(line) ?? false
-            var column = isHere ? Self.firstColumn(line, cursor: cursor.column, width: width) : 0
+            var column = Self.firstColumn(ofLine: index, editor, width: width)
             let start = inside.column + gutter
             var x = start
             if column > 0 { canvas.text("…", x - 1, y, .ink(.faint)) }
@@ -41,17 +41,52 @@ extension KeysScreen {
                     break
                 }
                 let slot = look == .plain ? Self.editorSlot(line[column]) : look == .tab ? .faint : .change
-                canvas.text(text, x, y, isMarker ? .ink(.warn, .bold) : .ink(slot))
+                let isFound = editor.search?.found?.contains(TextEditor.Place(line: index, column: column)) ?? false
+                canvas.text(text, x, y, isMarker ? .ink(.warn, .bold) : isFound ? .ink(.match, [.bold, .underline]) : .ink(slot))
                 x += cells
                 column += 1
             }
         }
+        if let search = editor.search { return drawSearch(&canvas, search, inside) }
         canvas.spans(editorStatus(editor), inside.column, inside.endRow - 1, width: inside.columns - 18)
         canvas.textRight("line \(cursor.line + 1), column \(cursor.column + 1)", endingAt: inside.endColumn, inside.endRow - 1, .ink(.faint))
     }
 
-    /// The first column in sight of a line that is too long: as far left as leaves a cell for the cursor.
-    private static func firstColumn(_ line: [Character], cursor: Int, width: Int) -> Int {
+    private func drawSearch(_ canvas: inout Canvas, _ search: EditorSearch, _ inside: Rect) {
+        let count = search.matches.count, row = inside.endRow - 1
+        var facts = search.field.isEmpty ? [] : [Span("no match", .warn)]
+        if count > 0 { facts = [Span("\(Format.count(search.index + 1)) of \(Format.count(count))", .dim)] }
+        if count > 0, inside.columns >= 60 {
+            facts += [Span("  ↓ ↑", .key, .bold), Span(" next, previous  ", .dim), Span("↵", .key, .bold), Span(" edit here", .dim)]
+        }
+        canvas.spans(facts, inside.endColumn - facts.cellWidth, row)
+        canvas.text("/", inside.column, row, .ink(.key, .bold))
+        if overlay == nil { canvas.field(search.field, inside.column + 1, row, width: inside.columns - facts.cellWidth - 2) }
+    }
+
+    /// The place in the text that a cell shows. nil: the cell is outside of the text's rows.
+    func editorPlace(at position: Position, in body: Rect) -> TextEditor.Place? {
+        let inside = body.content
+        guard let editor = state.editor, (inside.row..<inside.endRow - 1).contains(position.row) else { return nil }
+        let index = min(editor.scroll + position.row - inside.row, editor.text.lines.count - 1)
+        let gutter = Self.gutter(of: editor)
+        let first = Self.firstColumn(ofLine: index, editor, width: inside.columns - gutter)
+        var cells = position.column - inside.column - gutter
+        let before = editor.text.lines[index][first...].prefix { character in
+            cells -= ValueText.look(character).text.cellWidth
+            return cells >= 0
+        }
+        return TextEditor.Place(line: index, column: before.endIndex)
+    }
+
+    private static func gutter(of editor: EditorState) -> Int { max(2, String(editor.text.lines.count).utf8.count) + 2 }
+
+    /// The first column in sight. In the cursor's line, it is as far left as leaves a cell for the cursor, or for the
+    /// start of a match.
+    private static func firstColumn(ofLine index: Int, _ editor: EditorState, width: Int) -> Int {
+        guard index == editor.text.cursor.line else { return 0 }
+        let line = editor.text.lines[index]
+        let cursor = min(line.count, editor.text.cursor.column + (editor.search?.found == nil ? 0 : width / 4))
         var column = cursor
         var cells = 1
         if cursor < line.count { cells = ValueText.look(line[cursor]).text.cellWidth }

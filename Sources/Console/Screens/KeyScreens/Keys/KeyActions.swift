@@ -170,7 +170,11 @@ private struct SharedValue: FormContent {
     let origin: KeyWrite.Origin
     var listed = ListedRevisions()
     let action = "shows the changes"
-    var value = FormField.text("value", ifEmpty: "empty")
+    var value: FormField = {
+        var field = FormField.text("value", ifEmpty: "empty")
+        field.keepsLines = true
+        return field
+    }()
     var fields: [FieldPath] { [\.value] }
 
     func notes(_ model: Model) -> [[Span]] {

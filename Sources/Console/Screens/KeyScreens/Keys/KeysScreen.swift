@@ -39,7 +39,7 @@ package struct KeysScreen: Screen {
         KeysVerb.row(.externalEdit, "edit-in-editor", .keys, "v", "$EDITOR", "edit the value in $EDITOR", rank: 30),
         KeysVerb.row(.history, "history", .keys, "t", "history", "earlier versions of this key", rank: 26),
         KeysVerb.row(.watch, "watch-key", .keys, "w", "watch", "watch this key or directory", rank: 21),
-        KeysVerb.row(.valueMode, "value-mode", .keys, "m", "mode", "show the value as json, text or hex", rank: 40),
+        KeysVerb.row(.valueMode, "value-mode", .keys, "m", "mode", "show the value as json, text, hex or decoded base64", rank: 40),
         ReadingVerb.uncoverRow(in: .keys),
         ReadingVerb.sizeRow,
         KeysVerb.row(.flatList, "flat-list", .keys, "s", "tree/flat", "tree or flat list", rank: 41),
@@ -77,14 +77,21 @@ package struct KeysScreen: Screen {
         KeysVerb.row(.lease, "lease-of-key", .keys, "L", nil, "give the key a lease, or take it from it", rank: 45),
         KeysVerb.row(.undo, "undo", .keys, "U", "undo", "take the last change made here back", rank: 18),
         EditorVerb.row(.save, "editor-save", .editor, .control("s"), "save", "write the value", rank: 1),
-        EditorVerb.row(.external, "editor-external", .editor, .control("o"), "$EDITOR", "continue in $EDITOR", rank: 2),
-        EditorVerb.row(.undo, "editor-undo", .editor, .control("u"), "undo", "take the last change back", rank: 3),
-        EditorVerb.row(.redo, "editor-redo", .editor, .control("r"), "redo", "the change again", rank: 4),
-        EditorVerb.row(.format, "editor-format", .editor, KeyPress(.function(2)), "format", "lay the JSON out", rank: 5),
-        EditorVerb.row(.copyPath, "editor-path", .editor, KeyPress(.function(3)), "path", "copy the JSON path under the cursor", rank: 7),
+        EditorVerb.row(.external, "editor-external", .editor, .control("o"), "$EDITOR", "continue in $EDITOR", rank: 6),
+        EditorVerb.row(.clearValue, "editor-clear", .editor, .control("x"), "clear", "clear the value in this line, or a plain text", rank: 3),
+        EditorVerb.row(.clearAll, "editor-clear-all", .editor, KeyPress(.function(8)), "empty", "clear the whole text", rank: 7),
+        CatalogueEntry(
+            // Most terminals send ^/ as ^_.
+            verb: .own(OwnVerb(EditorVerb.find)), name: "editor-find", context: .editor,
+            keys: [.control("/"), .control("_"), KeyPress(.function(4))], hint: "find", help: "search the text", rank: 4,
+            changes: false, section: .look),
+        EditorVerb.row(.undo, "editor-undo", .editor, .control("u"), "undo", "take the last change back", rank: 5),
+        EditorVerb.row(.redo, "editor-redo", .editor, .control("r"), "redo", "the change again", rank: 8),
+        EditorVerb.row(.format, "editor-format", .editor, KeyPress(.function(2)), "format", "lay the JSON out", rank: 9),
+        EditorVerb.row(.copyPath, "editor-path", .editor, KeyPress(.function(3)), "path", "copy the JSON path under the cursor", rank: 10),
         EditorVerb.row(.keepMine, "editor-keep-mine", .editor, .control("y"), nil, "in a conflict: keep your lines"),
         EditorVerb.row(.keepTheirs, "editor-keep-theirs", .editor, .control("t"), nil, "in a conflict: keep theirs"),
-        EditorVerb.row(.cancel, "editor-cancel", .editor, KeyPress(.escape), "cancel", "leave the editor", rank: 6),
+        EditorVerb.row(.cancel, "editor-cancel", .editor, KeyPress(.escape), "cancel", "leave the editor", rank: 2),
     ]
 
     package var activeContexts: [Context] { state.editor == nil ? Self.contexts.filter { $0.panels.isEmpty || $0.panels.contains(panel) } + [.everywhere] : [.editor] }
@@ -97,6 +104,7 @@ package struct KeysScreen: Screen {
 
     package func hint(of verb: Verb) -> String? {
         if verb == .open, panel == .value, state.directory != nil { return "go there" }
+        if verb == .own(OwnVerb(KeysVerb.valueMode)), state.directory == nil, state.value.offersBase64 { return "decode base64" }
         if verb == .own(OwnVerb(KeysVerb.setValue)), state.focusedTable != nil { return "set column" }
         if verb == .own(OwnVerb(KeysVerb.markAll)), state.search?.results.isEmpty == false { return "mark all" }
         return verb == .own(OwnVerb(KeysVerb.undo)) ? undoHint : nil
@@ -298,7 +306,7 @@ enum KeysVerb: ScreenVerb {
 
 enum EditorVerb: ScreenVerb {
     case save, external, undo, redo, format, copyPath, cancel
-    case keepMine, keepTheirs
+    case find, clearValue, clearAll, keepMine, keepTheirs
 }
 
 extension Panel {

@@ -41,11 +41,8 @@ extension EditorState {
         return ""
     }
 
-    /// The text for `$EDITOR`. nil: `fault` has the reason.
-    var externalContent: [UInt8]? {
-        if case .object = format { return Array(text.text.utf8) }
-        return undecided == nil ? bytes : Array(text.text.utf8)
-    }
+    /// The text for `$EDITOR`, as this editor shows it. Hex becomes bytes. nil: `fault` has the reason.
+    var externalContent: [UInt8]? { format == .hex ? bytes : text.utf8 }
 
     func judged(_ object: StoredObject) -> Verdict {
         do throws(WritingFault) {

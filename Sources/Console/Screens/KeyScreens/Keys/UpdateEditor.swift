@@ -1,5 +1,4 @@
 import Base
-import QuarterdeckKubernetes
 import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
@@ -18,11 +17,17 @@ extension KeysScreen {
         guard let editor = state.editor else { return }
         let rows = editorRows
         let line = editor.text.cursor.line
+        if editor.search != nil, !(editor.scroll..<editor.scroll + rows).contains(line) {
+            // A match is shown with the lines around it.
+            state.editor!.scroll = max(0, line - rows / 2)
+            return
+        }
         if line < editor.scroll { state.editor!.scroll = line }
         if line >= editor.scroll + rows { state.editor!.scroll = line - rows + 1 }
     }
 
     mutating func handleEditor(_ key: KeyPress) {
+        if state.editor?.search != nil, handleSearch(key) { return }
         if let entry = Self.entries.entry(for: key, in: [.editor]), case .own(let own) = entry.verb, let verb = own.verb as? EditorVerb {
             if let reason = (entry.changes ? readOnlyReason : nil) ?? obstacle(to: entry.verb) { return say(reason, .warn) }
             return perform(verb)
@@ -38,11 +43,30 @@ extension KeysScreen {
         _ = state.editor!.handle(key, pageRows: rows)
     }
 
+    /// Returns false for a key of the editor, which also ends the search.
+    private mutating func handleSearch(_ key: KeyPress) -> Bool {
+        let command = Self.entries.entry(for: key, in: [.editor])?.verb
+        if key.code == .down || command == .own(OwnVerb(EditorVerb.find)) {
+            state.editor?.changeSearch { $0.move(by: 1, in: $1) }
+        } else if key.code == .up {
+            state.editor?.changeSearch { $0.move(by: -1, in: $1) }
+        } else if key.code == .enter || key.code == .escape {
+            state.editor?.search = nil
+        } else if command != nil && key != .control("u") || key.passesFilters {
+            state.editor?.search = nil
+            return false
+        } else {
+            state.editor?.changeSearch { $0.type(key, in: $1) }
+        }
+        return true
+    }
+
     mutating func pasteIntoEditor(_ text: String) {
+        if state.editor?.search != nil { return state.editor!.changeSearch { $0.paste(text, in: $1) } }
         guard let size = state.editor?.text.byteCount, size + text.utf8.count <= EditorState.sizeLimit else {
             return say("\(Format.bytes(text.utf8.count)) more is too much for this editor: not pasted, ^O opens $EDITOR", .warn)
         }
-        state.editor!.text.paste(text)
+        if state.editor!.paste(text) { say("pasted as one JSON string, with \\n for each line end", .dim) }
     }
 
     private mutating func perform(_ verb: EditorVerb) {
@@ -50,6 +74,11 @@ extension KeysScreen {
         switch verb {
         case .undo: state.editor?.text.undo()
         case .redo: state.editor?.text.redo()
+        case .find: state.editor?.beginSearch()
+        case .clearValue:
+            let start = state.editor?.clearValue() == true ? "^U brings the value back ·" : "this line has no value:"
+            say(start + (state.editor?.text.isEmpty == true ? " type the new one" : " F8 clears all"), .dim)
+        case .clearAll: state.editor?.text.replaceAll("")
         case .keepMine, .keepTheirs:
             guard state.editor?.conflicts.isEmpty == false else { return say("this text has no conflict", .dim) }
             state.editor?.decide(for: verb == .keepMine ? .mine : .theirs)
@@ -62,7 +91,7 @@ extension KeysScreen {
         guard let editor = state.editor else { return }
         switch verb {
         case .save: save()
-        case .external: if let content = editor.externalContent { openExternal(key: editor.key, base: editor.base, content: content) } else { say(editor.fault, .warn) }
+        case .external: openExternal(editor)
         case .format:
             let text = editor.text.text
             do throws(JSON.Problem) {
@@ -75,14 +104,12 @@ extension KeysScreen {
                 say("not JSON: \(error.message), line \(text.utf8.prefix(error.offset).count { $0 == 0x0a } + 1)", .warn)
             }
         case .copyPath:
-            let text = Array(editor.text.text.utf8)
+            let text = editor.text.utf8
             guard ValueDocument.looksLikeJSON(text), let path = JSONPath.of(offset: editor.text.cursorOffset, in: text) else { return say("only JSON has paths", .warn) }
             send(.copy(path))
         case .cancel:
-            // Text that was typed and removed again is not worth a question.
-            let hasEdit = editor.isModified && editor.bytes != editor.base?.value ?? []
-            if hasEdit { overlay = Confirmation(DiscardEdit()) } else { state.editor = nil }
-        case .undo, .redo, .keepMine, .keepTheirs: break
+            if editor.hasEdit { overlay = Confirmation(DiscardEdit()) } else { state.editor = nil }
+        case .undo, .redo, .find, .clearValue, .clearAll, .keepMine, .keepTheirs: break
         }
     }
 
@@ -95,10 +122,12 @@ extension KeysScreen {
         if editor.change == nil { write(edit) } else { ask(toWrite: edit) }
     }
 
-    mutating func openExternal(key: Key, base: KeyValue?, content: [UInt8]) {
+    mutating func openExternal(_ editor: EditorState) {
+        guard let content = editor.externalContent else { return say(editor.fault, .warn) }
         let request = newRequest()
-        state.external = ExternalEdit(request: request, key: key, base: base, content: content)
-        ask(.openEditor(request, content: content, fileExtension: base.flatMap { StoredObject.editable($0.value) } != nil ? "yaml" : ValueDocument.isJSON(content) ? "json" : "txt"))
+        let kind = editor.fileExtension
+        state.external = ExternalEdit(request: request, key: editor.key, base: editor.base, content: content, fileExtension: kind)
+        ask(.openEditor(request, content: content, fileExtension: kind, line: editor.format == .hex ? 1 : editor.text.cursor.line + 1))
     }
 
     mutating func receiveEditor(_ request: RequestID, _ content: [UInt8]?, _ message: String?) {
@@ -113,12 +142,7 @@ extension KeysScreen {
         if mode == .readOnly { return say("read-only: the edit was not written", .warn) }
         if state.editor?.key == edit.key, state.editor!.load(content) { return }
         // The edit stays in the inline editor until it is written, so that a conflict does not lose it.
-        if let base = edit.base, StoredObject.editable(base.value) != nil {
-            state.editor = EditorState(key: edit.key, base: base)
-            _ = state.editor!.load(content)
-        } else {
-            state.editor = EditorState(key: edit.key, base: edit.base, value: content)
-        }
+        state.editor = EditorState(key: edit.key, base: edit.base, externalContent: content)
         save()
     }
 
@@ -129,9 +153,31 @@ extension KeysScreen {
     }
 }
 
+extension EditorState {
+    /// An editor with a text that was changed outside of it.
+    init(key: Key, base: KeyValue?, externalContent: [UInt8]) {
+        self.init(key: key, base: base)
+        if !load(externalContent) { self = EditorState(key: key, base: base, value: externalContent) }
+    }
+
+    fileprivate mutating func beginSearch() {
+        search = EditorSearch(proposal: searched, in: text)
+        changeSearch { _, _ in }
+    }
+
+    /// The cursor follows the match.
+    fileprivate mutating func changeSearch(_ change: (inout EditorSearch, TextEditor) -> Void) {
+        guard var changed = search else { return }
+        change(&changed, text)
+        if let found = changed.found { text.place(at: found.lowerBound) }
+        (search, searched) = (changed, changed.field.text)
+    }
+}
+
 struct ExternalEdit: Hashable, Sendable {
     var request: RequestID
     var key: Key
     var base: KeyValue?
     var content: [UInt8]
+    var fileExtension: String
 }

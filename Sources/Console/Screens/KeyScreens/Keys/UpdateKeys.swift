@@ -289,11 +289,11 @@ extension KeysScreen {
                 return say("over \(EditorState.inlineLimit >> 20) MiB: too large to edit here; v opens it in $EDITOR", .warn)
             }
             if let reason = objectObstacle { return say(reason, .warn) }
-            openEditor(EditorState(key: current.path, base: current))
+            openEditor(editorAtSelection(of: current))
         case .externalEdit:
             guard let current = state.value.current else { return }
             if let reason = objectObstacle { return say(reason, .warn) }
-            openExternal(key: current.path, base: current, content: StoredObject.editable(current.value).map { Array($0.yaml.text.utf8) } ?? current.value)
+            openExternal(editorAtSelection(of: current))
         case .add:
             overlay = Form(NewKey(in: state.currentDirectory, separator: state.separator))
         case .rename, .duplicate:
@@ -470,7 +470,10 @@ extension KeysScreen {
     }
 
     package mutating func point(at position: Position, step: Int, in body: Rect) {
-        guard step != 0, let cursor = state.editor?.text.cursor else { return }
-        state.editor!.text.place(at: TextEditor.Place(line: cursor.line + step, column: cursor.column))
+        guard let cursor = state.editor?.text.cursor else { return }
+        let place = step == 0 ? editorPlace(at: position, in: body) : TextEditor.Place(line: cursor.line + step, column: cursor.column)
+        guard let place else { return }
+        state.editor!.search = nil
+        state.editor!.text.place(at: place)
     }
 }

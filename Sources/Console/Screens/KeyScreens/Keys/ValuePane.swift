@@ -6,7 +6,7 @@ import QuarterdeckValues
 
 /// The ways to show a value, by their names on the screen.
 package enum ValueMode: String, Hashable, Sendable {
-    case decoded = "decoder", yaml, json, protobuf, text, hex
+    case decoded = "decoder", yaml, json, protobuf, text, hex, base64 = "base64, decoded"
 }
 
 package struct ValuePane: Hashable, Sendable {
@@ -33,6 +33,10 @@ package struct ValuePane: Hashable, Sendable {
     /// Made once per value, mode and width, so that drawing costs only what is visible.
     private(set) var document = ValueDocument.empty
     private var value = ShownValue([])
+    /// The content of a value that is base64.
+    private var base64: ShownValue?
+    /// `m` decodes the value next.
+    var offersBase64: Bool { base64 != nil && chosenMode == nil }
     /// The value as a Kubernetes object. nil: it is something else.
     package var object: StoredObject? { value.object }
     var isCompressed: Bool { value.readable.isCompressed }
@@ -67,13 +71,15 @@ package struct ValuePane: Hashable, Sendable {
 
     private mutating func show() {
         value = ShownValue(shownBytes ?? [])
+        base64 = ShownValue(base64: value.readable.content)
         let modes = modes
         mode = chosenMode.flatMap { modes.contains($0) ? $0 : nil } ?? modes[0]
         layOut()
     }
 
     private var text: ShownValue.Text {
-        mode == .decoded ? ShownValue.Text(bytes: decodedText ?? [], mode: mode) : value.text(in: mode)
+        if mode == .base64, let base64 { return base64.text(in: base64.modes[0]) }
+        return mode == .decoded ? ShownValue.Text(bytes: decodedText ?? [], mode: mode) : value.text(in: mode)
     }
 
     private mutating func layOut() {
@@ -90,7 +96,7 @@ package struct ValuePane: Hashable, Sendable {
 
     private mutating func compare() {
         (formerDocument, newLines, oldLines) = (nil, [], [])
-        guard columns > 0, let former, mode != .decoded, mode != .hex,
+        guard columns > 0, let former, mode != .decoded, mode != .hex, mode != .base64,
             max(former.value.count, shownBytes?.count ?? 0) <= ValueChange.limitBytes,
             !isCompressed || value.readable.content.count <= ValueChange.limitBytes
         else { return }
@@ -118,6 +124,10 @@ package struct ValuePane: Hashable, Sendable {
 
     /// The number of the line that has the cursor. nil: lines are not counted.
     var selectedLine: Int? { document.line(ofRow: page.selection) }
+
+    var isOnMatch: Bool {
+        document.matches.indices.contains(match) && document.row(ofOffset: document.matches[match].lowerBound) == page.selection
+    }
 
     private mutating func select(_ row: Int) {
         page.resize(to: document.rows.count)
@@ -157,7 +167,11 @@ package struct ValuePane: Hashable, Sendable {
         version == nil && decoded?.modRevision == current?.modRevision ? decoded?.text : nil
     }
 
-    private var modes: [ValueMode] { (decodedText == nil ? [] : [.decoded]) + value.modes }
+    private var modes: [ValueMode] {
+        var modes = (decodedText == nil ? [] : [ValueMode.decoded]) + value.modes
+        if base64 != nil { modes.insert(.base64, at: 1) }
+        return modes
+    }
 
     var shownBytes: [UInt8]? { version?.value ?? current?.value }
 }

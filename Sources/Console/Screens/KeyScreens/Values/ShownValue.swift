@@ -42,6 +42,26 @@ struct ShownValue: Hashable, Sendable {
         object = value.count <= limitBytes ? StoredObject(value) : nil
     }
 
+    /// The content of base64, also without padding or in the alphabet for URLs. nil: the text is probably not base64.
+    init?(base64 text: [UInt8]) {
+        var letters: [UInt8] = []
+        for byte in text where byte != 0x0a && byte != 0x0d {
+            guard byte > 0x20, byte < UInt8(ascii: "{") else { return nil }
+            letters.append(
+                byte == UInt8(ascii: "-") ? UInt8(ascii: "+") : byte == UInt8(ascii: "_") ? UInt8(ascii: "/") : byte)
+        }
+        let padding = [UInt8](repeating: UInt8(ascii: "="), count: (4 - letters.count % 4) % 4)
+        guard letters.count >= 4, let bytes = Base64.pasted(String(decoding: letters + padding, as: UTF8.self)) else {
+            return nil
+        }
+        // Words, names and hashes are valid base64, too. Their content is not text, and they do not mix cases.
+        let mixesCases =
+            letters.contains { (0x41...0x5a).contains($0) } && letters.contains { (0x61...0x7a).contains($0) }
+        let isLong = letters.count >= 24 && padding.isEmpty && mixesCases
+        guard Format.isText(bytes) || letters.last == UInt8(ascii: "=") || isLong else { return nil }
+        self.init(bytes)
+    }
+
     /// The mode that fits best is first.
     var modes: [ValueMode] {
         let content = readable.content

@@ -49,7 +49,7 @@ struct ValueDocument: Hashable, Sendable {
         case .hex where !shown.isEmpty: hex = HexRows(shown, columns: columns)
         case .json: text = ColouredText(json: shown) ?? ColouredText(text: shown)
         case .yaml, .protobuf: text = ColouredText(yaml: shown)
-        case .text, .decoded, .hex: text = ColouredText(text: shown)
+        case .text, .decoded, .base64, .hex: text = ColouredText(text: shown)
         }
         layOut()
     }
@@ -136,7 +136,7 @@ struct ValueDocument: Hashable, Sendable {
     }
 
     /// The row that shows a byte, or the folded line that hides it.
-    private func row(ofOffset offset: Int) -> Int {
+    func row(ofOffset offset: Int) -> Int {
         hex?.row(ofOffset: offset) ?? max(0, places.partitioningIndex { $0.range.lowerBound > offset } - 1)
     }
 

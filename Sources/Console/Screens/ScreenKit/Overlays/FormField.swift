@@ -36,6 +36,8 @@ package struct FormField: Sendable {
     package var isProposed = false
     /// The directory that the field begins with. A path that begins with `/` replaces it.
     package var directory: String?
+    /// A paste of several lines keeps its line ends.
+    package var keepsLines = false
 }
 
 extension FormField {
@@ -153,6 +155,10 @@ extension FormField {
         // A copied line often comes with its line end.
         let lines = text.split(whereSeparator: \.isNewline), endsLine = text.last?.isNewline == true
         if isSecret, lines.count > 1 { return "a password is one line: nothing was pasted" }
+        if keepsLines, lines.count > 1 {
+            typed.insert(text, keepsLines: true)
+            return nil
+        }
         if text.first == "/" { replaceDirectory() }
         if isTyped { typed.insert(isSecret ? String(lines.first ?? "") : endsLine && !typed.holdsKey ? String(text.dropLast()) : text) }
         return nil
@@ -167,7 +173,7 @@ extension FormField {
 
     /// What may be drawn.
     package var shown: TextField {
-        guard isSecret else { return typed }
+        guard isSecret else { return keepsLines ? typed.withVisibleLineEnds : typed }
         var dots = TextField(String(repeating: "•", count: typed.characters.count))
         dots.moveCursor(toByte: typed.cursor * "•".utf8.count)
         return dots
