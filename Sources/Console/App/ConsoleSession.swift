@@ -66,6 +66,7 @@ struct ConsoleSession {
         let end = loop.run()
         terminal.close()
         defer { StandardError.release() }
+        ConsoleExit(loop: loop, signals: signals).secureWork(after: end)
         let host = loop.keepsData ? (loop.runner as? ClusterSession)?.host : nil
         host?.directory?.isWanted = true
         try finish(end, loop.runner, loop.ending)

@@ -117,6 +117,7 @@ enum Manual {
         ("~/.config/quarterdeck/scenarios/NAME.yaml", "Your scenarios."),
         ("~/.config/quarterdeck/lessons/NAME.yaml", "Your lessons."),
         ("~/.local/state/quarterdeck/lessons.json", "How far you have come in each lesson."),
+        ("~/.local/state/quarterdeck/unfinished", "Edits and interrupted writes of a console that a signal has ended."),
         ("~/.config/quarterdeck/decoders.yaml", "Commands that make text of values: a line of prefix: command for each."),
         ("/etc/default/quarterdeck", "Settings of the service quarterdeck, where a package installed it."),
     ]

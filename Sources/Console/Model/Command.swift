@@ -30,6 +30,8 @@ public enum ConsoleCommand: Hashable, Sendable {
     /// Leave the screen, run $VISUAL/$EDITOR on a private temporary file with this content, and return. Answer: `.editorClosed`. `fileExtension` helps the
     /// editor colour it (`json`, `txt`). The cursor begins in `line`, counted from 1.
     case openEditor(RequestID, content: [UInt8], fileExtension: String, line: Int = 1)
+    /// Remove the files of an `UnfinishedWork`, so that it is not offered again.
+    case forgetUnfinished(folder: String)
     /// Put text on the clipboard (OSC 52). Answer: `.finished`.
     case copyToClipboard(RequestID, String)
     /// Write `content` to `path` (`~` expanded); never overwrites. Answer: `.finished`.

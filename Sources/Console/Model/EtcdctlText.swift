@@ -46,7 +46,7 @@ public enum EtcdctlText {
     package static func write(_ set: ChangeSet, revision: Revision?) -> String {
         if let directory = set.directory, directory.isDeleted {
             return call("del", ["--prefix"], [directory.prefix.bytes])
-                + comment(["if no key changed after revision \(directory.revision)"])
+                + comment([set.isForced ? nil : "if no key changed after revision \(directory.revision)"])
         }
         // A rename deletes only after its put has worked.
         let edits = set.edits.first?.partner == nil ? set.edits.prefix(keyLimit) : set.edits.prefix(2)
@@ -60,7 +60,8 @@ public enum EtcdctlText {
         let grant = set.grant.map { [#"id=$(etcdctl lease grant \#($0.seconds) | cut -d " " -f 2)"#] } ?? []
         let one = first.seen.map { "if mod_revision is \($0.modRevision)" } ?? "if it does not exist"
         let more = set.keyCount - edits.keyCount
-        let facts = [set.edits.count == 1 ? one : "if none changed", more > 0 ? "and \(more) more" : nil]
+        let condition = set.isForced ? nil : set.edits.count == 1 ? one : "if none changed"
+        let facts = [condition, more > 0 ? "and \(more) more" : nil]
         return (grant + lines.compactMap(\.self)).joined(separator: " && ") + comment(facts)
 
         func line(_ edit: KeyEdit, _ revision: Revision?) -> String? {

@@ -166,6 +166,8 @@ package protocol CommandRunner: AnyObject, Sendable {
     /// Called after the first frame: connect, and start nodes.
     func start()
     func perform(_ command: ClusterCommand)
+    /// Called before `stop`. Returns when the writes that the user has confirmed have ended.
+    func finishWrites() async
     /// Ends everything that was started. Must be quick (200 ms) and must not throw.
     func stop() async
     /// Removes temporary data just before the process ends.
@@ -182,6 +184,7 @@ package protocol CommandRunner: AnyObject, Sendable {
 }
 
 extension CommandRunner {
+    package func finishWrites() async {}
     package var recordingFolder: RecordingFolder? { nil }
     package func takeSuccessor() -> OpenedCluster? { nil }
     package func now() -> Moment { Clock.now() }

@@ -198,6 +198,7 @@ package final class EndingSessions: Sendable {
             state.last += 1
             let number = state.last
             let task = tasks.start {
+                await runner.finishWrites()
                 await runner.stop()
                 self.state.withLock { _ = $0.ending.removeValue(forKey: number) }
             }

@@ -1,6 +1,7 @@
 import CQuarterdeckNcurses
 import CQuarterdeckProcesses
 import QuarterdeckConnections
+import QuarterdeckKeyScreens
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckScreenKit
@@ -30,13 +31,17 @@ package final class ConsoleLoop {
     /// The session with the cluster while its past is on the screen. It continues, so that no event or alert is missed.
     private var present: (runner: any CommandRunner, mailbox: Mailbox, model: Model)?
     private let themes: ThemeLibrary
-    private var model: Model
+    package private(set) var model: Model
     private var renderer: Renderer
     private var pacer = FramePacer()
     /// The model's `nextDeadline`, and whether it is animated, when it was last settled.
     private var deadline: Moment?
     private var isAnimated = false
     private var end: ConsoleEnd?
+    /// Set if a signal has ended the console while $EDITOR was open.
+    package private(set) var editorRemains: ExternalEditor.Remains?
+    /// `Model.wayBack` of the clusters that were shown before.
+    package private(set) var waysBack: [String] = []
     /// The person has asked to keep the temporary data of the playground.
     package var keepsData: Bool { model.keepsData }
 
@@ -239,6 +244,7 @@ package final class ConsoleLoop {
         leavePast()
         clusters?.watch(false)
         ending.leave(runner)
+        waysBack += model.wayBack
         (runner, mailbox) = (next.runner, next.mailbox)
         model = model.moved(to: next.cluster, at: runner.now())
         draw()
@@ -249,6 +255,16 @@ package final class ConsoleLoop {
         runner.perform(.lesson(.attend))
         runner.start()
         finishUpdate(model.start())
+        guard isLive else { return }
+        let unfinished = UnfinishedStore(cluster: model.cluster.name).list()
+        guard !unfinished.isEmpty else { return }
+        model.offer(unfinished)
+        apply(.tick)
+    }
+
+    /// Called after `run`: gives the model the results of the last writes. It carries out no further command.
+    package func takeLastResults() {
+        for case .finished(let result) in mailbox.take() { model.receive(result) }
     }
 
     // MARK: The past
@@ -328,7 +344,8 @@ package final class ConsoleLoop {
         case .copyToClipboard(let id, let text): copyToClipboard(id, text)
         case .export(let id, let path, let content): FileExport.write(content, to: path, answering: id, mailbox)
         case .saveScreen(let id): saveScreen(id)
-        case .openEditor(let id, let content, let fileExtension, _): openEditor(id, content, fileExtension)
+        case .openEditor(let id, let content, let fileExtension, let line): openEditor(id, content, fileExtension, line)
+        case .forgetUnfinished(let folder): UnfinishedStore.forget(folder)
         }
     }
 
@@ -371,16 +388,15 @@ package final class ConsoleLoop {
         apply(.data(.finished(CommandResult(request: id, outcome: outcome))))
     }
 
-    private func openEditor(_ id: RequestID, _ content: [UInt8], _ fileExtension: String) {
-        let result = ExternalEditor.edit(content, fileExtension: fileExtension, terminal: terminal, signals: signals)
+    private func openEditor(_ id: RequestID, _ content: [UInt8], _ fileExtension: String, _ line: Int) {
+        let result = ExternalEditor.edit(content, fileExtension: fileExtension, line: line, terminal: terminal, signals: signals)
         renderer.invalidate()
         resizeIfNeeded()
         receiveData(for: Self.editorSliceNanoseconds)
         switch result {
         case .edited(let bytes): apply(.data(.editorClosed(id, content: bytes, message: nil)))
-        case .unchanged: apply(.data(.editorClosed(id, content: nil, message: "nothing changed")))
-        case .failed(let message): apply(.data(.editorClosed(id, content: nil, message: message)))
-        case .interrupted(let signal): end = end ?? .signal(signal)
+        case .unchanged(let message), .failed(let message): apply(.data(.editorClosed(id, content: nil, message: message)))
+        case .interrupted(let signal, let remains): (end, editorRemains) = (end ?? .signal(signal), remains)
         }
         pacer.request(.input)
     }

@@ -6,14 +6,34 @@ import QuarterdeckSystem
 import QuarterdeckUI
 import QuarterdeckWidgets
 
-/// A value in $VISUAL or $EDITOR, by way of a file that only we can read and that does not outlive the edit.
+/// A value in $VISUAL or $EDITOR, by way of a file that only we can read. The file is removed after the edit.
 package enum ExternalEditor {
     package enum Result: Equatable {
         /// As it was saved, with what the editor itself added.
         case edited([UInt8])
-        case unchanged
+        /// With the message for the user.
+        case unchanged(String)
         case failed(String)
-        case interrupted(ProcessSignal)
+        case interrupted(ProcessSignal, Remains)
+    }
+
+    /// The files of an editor that a signal has ended.
+    package struct Remains: Equatable {
+        package var saved: [UInt8]
+        /// Files beside it, by their names. vim and nano put unsaved typing there.
+        package var others: [String: [UInt8]] = [:]
+    }
+
+    /// An editor that ends sooner has probably handed the file to a window of its own.
+    private static let handOverLimit = Duration.milliseconds(1_500)
+    private static let takeLineArgument: Set<Substring> = [
+        "vi", "vim", "nvim", "view", "nano", "pico", "emacs", "emacsclient", "mg", "micro", "kak", "joe", "mcedit", "hx",
+    ]
+
+    /// ` +12` for editors that are known to take it. Others would open a file of that name.
+    package static func lineArgument(_ line: Int, for command: String) -> String {
+        let name = command.split(separator: " ").first?.split(separator: "/").last ?? ""
+        return line > 1 && takeLineArgument.contains(name) ? " +\(line)" : ""
     }
 
     /// The command line to run, as the shell understands it. vi is the one editor that POSIX promises.
@@ -24,7 +44,7 @@ package enum ExternalEditor {
         return "vi"
     }
 
-    package static func edit(_ content: [UInt8], fileExtension: String, terminal: Terminal, signals: SignalInbox) -> Result {
+    package static func edit(_ content: [UInt8], fileExtension: String, line: Int, terminal: Terminal, signals: SignalInbox) -> Result {
         let environment = ProcessInfo.processInfo.environment
         let root = environment["XDG_RUNTIME_DIR"] ?? environment["TMPDIR"] ?? "/tmp"
         var template = Array((root + "/quarterdeck-edit.XXXXXX").utf8CString)
@@ -36,9 +56,10 @@ package enum ExternalEditor {
         do { try PrivateFile.create(path, content) } catch { return .failed(error.description) }
         let editor = command(environment)
         // Through the shell: "code --wait" and the like are command lines.
-        switch terminal.runProgram(["/bin/sh", "-c", "exec \(editor) \"$1\"", "sh", path], signals: signals) {
+        let start = ContinuousClock.now
+        switch terminal.runProgram(["/bin/sh", "-c", "exec \(editor)\(lineArgument(line, for: editor)) \"$1\"", "sh", path], signals: signals) {
         case .couldNotStart(let number): return .failed("cannot start a shell: \(String(cString: strerror(number)))")
-        case .interrupted(let signal): return .interrupted(signal)
+        case .interrupted(let signal): return .interrupted(signal, remains(in: directory, of: path, before: content))
         case .killed(let signal): return .failed("\(editor) was ended by signal \(signal); nothing written")
         case .exited(127): return .failed("\(editor): not found; set $EDITOR")
         case .exited(let status) where status != 0: return .failed("\(editor) ended with status \(status); nothing written")
@@ -46,7 +67,18 @@ package enum ExternalEditor {
         }
         guard let data = FileManager.default.contents(atPath: path) else { return .failed("\(editor) removed the file; nothing written") }
         let saved = [UInt8](data)
-        return saved == content ? .unchanged : .edited(saved)
+        guard saved == content else { return .edited(saved) }
+        let wasQuick = ContinuousClock.now - start < handOverLimit
+        return .unchanged("nothing changed" + (wasQuick ? " · an editor with its own window needs --wait in $EDITOR" : ""))
+    }
+
+    private static func remains(in directory: String, of path: String, before: [UInt8]) -> Remains {
+        var remains = Remains(saved: before)
+        for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [] {
+            guard let data = FileManager.default.contents(atPath: "\(directory)/\(name)") else { continue }
+            if "\(directory)/\(name)" == path { remains.saved = Array(data) } else { remains.others[name] = Array(data) }
+        }
+        return remains
     }
 }
 

@@ -180,9 +180,15 @@ package final class Terminal: CellSink {
             _ = qd_wait(&descriptors, 1, 30_000_000)
             for signal in signals.take() where signal == .terminate || signal == .hangUp {
                 kill(pid, signal == .terminate ? SIGTERM : SIGHUP)
+                // An editor saves its recovery file now. It gets two seconds.
+                let limit = ContinuousClock.now + .seconds(2)
+                while !qd_has_ended(pid, &status), ContinuousClock.now < limit { usleep(20_000) }
                 return .interrupted(signal)
             }
         }
+        // An editor may notice the closed terminal, and end, before the shell has passed SIGHUP on.
+        if qd_wait([STDIN_FILENO], 1, 0) >> QD_HUNG_UP_SHIFT & 1 != 0 { return .interrupted(.hangUp) }
+        if let signal = signals.take().first(where: { $0 == .terminate || $0 == .hangUp }) { return .interrupted(signal) }
         return status & 0x7f == 0 ? .exited(status >> 8 & 0xff) : .killed(bySignal: status & 0x7f)
     }
 }

@@ -13,9 +13,9 @@ extension Integration {
 }
 
 private func withConsole(
-    _ release: EtcdRelease = .v3_5, _ body: (ConsoleBench, EtcdClient) async throws -> Void
+    _ release: EtcdRelease = .v3_5, extra: [String] = [], _ body: (ConsoleBench, EtcdClient) async throws -> Void
 ) async throws {
-    try await withRealEtcd(release) { endpoint, _ in
+    try await withRealEtcd(release, extra: extra) { endpoint, _ in
         let (bench, client) = (try ConsoleBench([endpoint], mode: .readWrite), try EtcdClient(endpoints: [endpoint]))
         try await body(bench, client)
         await bench.end()
@@ -59,6 +59,62 @@ extension Integration.ChangeSetTests {
             try await bench.type("y", until: "undone: ")
             #expect(try await client.count("/jobs/") == 1_099)
             #expect(try await client.get("/jobs/7") == nil)
+        }
+    }
+
+    @Test(arguments: EtcdRelease.allCases) func anOverrideDeletesLaterKeysAndUndoHasThem(release: EtcdRelease)
+        async throws
+    {
+        try await withConsole(release) { bench, client in
+            try await client.fill("/jobs/", 0..<3)
+            try await bench.type(":go /jobs/\nD", until: "3 keys will be deleted")
+            try await client.put("/jobs/0", "second")
+            try await bench.type("jobs\n", until: "1 conflict")
+            try await bench.type("o", until: "Without conditions")
+            try await client.fill("/jobs/", 0..<5, value: "last")
+            try await bench.type("jobs\n", until: "delete ok: 5 keys")
+            try await bench.type("U", until: "5 keys will be added")
+            try await bench.type("y", until: "undone: ")
+            let found = try await client.range(RangeQuery(.prefix(Key("/jobs/")))).kvs
+            #expect(found.map(\.valueText) == Array(repeating: "last", count: 5))
+        }
+    }
+
+    @Test func aLowerLimitIsAskedAboutOnlyIfOneTransactionWasShown() async throws {
+        try await withConsole(extra: ["--max-txn-ops", "20"]) { bench, client in
+            for (count, name) in [(30, "small"), (100, "large")] {
+                try await client.fill("/\(name)/", 0..<count)
+                try await bench.type(":go /\(name)/\nR", until: "shows the changes")
+                bench.press(.control("u"))
+                try await bench.type("/new-\(name)/\n", until: "\(count) keys will be renamed")
+                if count == 30 {
+                    try await bench.type("y", until: "too much for one transaction")
+                    #expect(try await client.count("/new-") == 0 && bench.screen.contains("2 transactions"))
+                }
+                try await bench.type("y", until: "rename ok: \(count) keys")
+                #expect(try await client.count("/new-\(name)/") == count)
+            }
+        }
+    }
+
+    @Test(arguments: EtcdRelease.allCases) func theReviewKnowsThePermissions(release: EtcdRelease) async throws {
+        try await withRealEtcd(release) { endpoint, _ in
+            let client = try EtcdClient(endpoints: [endpoint])
+            for name in ["a", "shared"] { try await client.fill("/team/\(name)/", 0..<2) }
+            for name in ["root", "ann"] {
+                try await client.addUser(name, password: "secret")
+                try await client.addRole(name)
+                try await client.grantRole(name, to: name)
+            }
+            try await client.grantPermission(Permission(.read, .prefix(Key("/team/"))), to: "ann")
+            try await client.grantPermission(Permission(.write, .prefix(Key("/team/a/"))), to: "ann")
+            try await client.enableAuth()
+            let bench = try ConsoleBench([endpoint], user: "ann", mode: .readWrite)
+            try await bench.type("2", until: "shared/")
+            try await bench.type(":go /team/\nD", until: "may not write 2 keys")
+            try await bench.type("tteam\n", until: "delete ok: 2 keys")
+            await bench.end()
+            await client.close()
         }
     }
 

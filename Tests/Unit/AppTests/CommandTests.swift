@@ -291,6 +291,7 @@ import Testing
         #expect(ExternalEditor.command(["VISUAL": "a -w", "EDITOR": "b"]) == "a -w")
         #expect(ExternalEditor.command(["VISUAL": " ", "EDITOR": "b"]) == "b")
         #expect(ExternalEditor.command([:]) == "vi")
+        #expect(["/usr/bin/vim -n", "code --wait"].map { ExternalEditor.lineArgument(7, for: $0) } == [" +7", ""])
     }
 
     @Test func clipboardRefusesWhatTerminalsDrop() {

@@ -31,7 +31,7 @@ import Testing
         session.type("y")
         #expect(session.values(below: "/app/api/quota/") == ["eu": "13", "uk": "7", "us": "88"])
         #expect(session.model.keys.edited == nil)
-        session.type("U")
+        session.type("Uy")
         #expect(session.values(below: "/app/api/quota/") == ["eu": "12", "us": "88"])
     }
 

@@ -40,6 +40,8 @@ struct FakeCluster {
     var imported: [KeyValue]?
     /// Writes of keys get no answer: the test gives it.
     var holdsWrites = false
+    /// The keys that the user may write. nil: all.
+    var writable: KeyRangeSet?
 
     func position(_ key: Key) -> Int {
         var low = 0, high = entries.count
@@ -120,7 +122,7 @@ struct FakeCluster {
             case .copyToClipboard(let id, _), .saveScreen(let id), .export(let id, _, _):
                 return [.finished(CommandResult(request: id, outcome: .done(revision: revision, detail: nil), durationMicroseconds: 1_900))]
             case .ringBell: return []
-            case .openEditor, .useTheme, .watchClusters, .openCluster, .openPast, .openRecording, .leavePast, .redraw, .suspend, .quit: return []
+            case .openEditor, .forgetUnfinished, .useTheme, .watchClusters, .openCluster, .openPast, .openRecording, .leavePast, .redraw, .suspend, .quit: return []
             }
         }
     }

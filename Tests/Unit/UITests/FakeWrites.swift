@@ -58,6 +58,7 @@ extension FakeCluster {
         set.rebase(unread, on: read(.keys(unread)).keys, wereSeen: intent.hasExpectations)
         set.endedLeases.formUnion(leases.ended.intersection(set.neededLeases))
         set.checkValues()
+        if let writable { set.restrict(to: writable) }
         return set
     }
 
@@ -72,6 +73,9 @@ extension FakeCluster {
         for step in set.steps {
             guard step.transaction.comparisons.allSatisfy(holds) else { return false }
             for case .put(let put) in step.transaction.success where leases.ended.contains(put.lease) { return false }
+            let previous = step.transaction.success.flatMap(replaced).map {
+                KeyValue(summary: $0.summary, value: $0.value)
+            }
             // This cluster gives each operation a revision of its own.
             for operation in step.transaction.success {
                 switch operation {
@@ -80,11 +84,19 @@ extension FakeCluster {
                 case .range, .transaction: break
                 }
             }
-            for edit in set.edits[step.edits] {
+            for edit in set.isForced ? set.edits(of: step, replacing: previous) : Array(set.edits[step.edits]) {
                 written.add([edit], at: entry(edit.key)?.summary.modRevision ?? revision)
             }
         }
         return true
+    }
+
+    private func replaced(by operation: Transaction.Operation) -> [Entry] {
+        switch operation {
+        case .put(let put) where put.wantsPrevious: entries(in: .single(Key(put.key)))
+        case .delete(let deletion) where deletion.wantsPrevious: entries(in: deletion.range)
+        default: []
+        }
     }
 
     private func entries(in range: KeyRange) -> [Entry] {

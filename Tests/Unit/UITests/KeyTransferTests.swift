@@ -33,7 +33,7 @@ import Testing
         #expect(session.writes.isEmpty)
         session.type("y")
         #expect(SessionTests.value(session, "/app/a") == "2")
-        session.type("U")
+        session.type("Uy")
         #expect(SessionTests.value(session, "/app/a") == "1" && SessionTests.value(session, "/app/new") == nil)
     }
 

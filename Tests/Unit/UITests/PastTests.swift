@@ -227,7 +227,7 @@ import Testing
         #expect(session.screen.contains("3 keys will be renamed"))
         session.press(KeyPress("y"))
         #expect(SessionTests.value(session, "/app/web/old/limits") != nil && SessionTests.value(session, "/app/web/cfg/limits") == nil)
-        session.press(KeyPress("U"))
+        session.press(KeyPress("U"), KeyPress("y"))
         #expect(SessionTests.value(session, "/app/web/old/limits") == nil && SessionTests.value(session, "/app/web/cfg/limits") != nil)
         session.wait(400)
         session.press(KeyPress("C"))

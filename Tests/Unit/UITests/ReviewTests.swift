@@ -249,7 +249,7 @@ import Testing
         let changed = session.values(below: "/prod/").filter { $0.value == "81" }.keys.sorted()
         #expect(presses == 8 && changed == ["s10/port", "s30/port", "s40/port"], "\(session.screen)")
         #expect(session.screen.contains("1 key differs"))
-        session.type("U")
+        session.type("Uy")
         #expect(session.screen.contains("4 keys differ"), "\(session.screen)")
     }
 

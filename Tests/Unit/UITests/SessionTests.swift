@@ -141,7 +141,7 @@ import Testing
         #expect(session.cluster.entry(Key("/app/batch/job/1")) == nil)
         #expect(session.screen.contains("delete ok: 40 keys"))
         #expect(!session.screen.contains("batch/  "))
-        session.press(KeyPress("U"))
+        session.press(KeyPress("U"), KeyPress("y"))
         session.wait()
         #expect(Self.value(session, "/app/batch/job/40") == "queued")
         #expect(session.model.keys.selectedRow?.path == Key("/app/batch/job/"))
@@ -180,7 +180,7 @@ import Testing
         session.press(KeyPress("y"))
         #expect(Self.value(session, "/app/web/cfg/flags") == nil && Self.value(session, "/app/web/cfg/limits") == nil)
         #expect(session.model.keys.marks.isEmpty)
-        session.press(KeyPress("U"))
+        session.press(KeyPress("U"), KeyPress("y"))
         #expect(Self.value(session, "/app/web/cfg/limits") == #"{"rps":250}"#)
     }
 

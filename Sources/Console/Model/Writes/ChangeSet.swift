@@ -44,6 +44,14 @@ public struct ChangeSet: Hashable, Sendable {
     package var notes: [String] = []
     /// The conditions are checked by reads, because the cluster has no space left for a transaction.
     package var isUnguarded = false
+    /// The user has chosen to write without conditions. The undo then has the values that the server returns.
+    package var isForced = false
+    /// The user has chosen to overwrite conflicts before.
+    package private(set) var wasOverridden = false
+    /// Keys that this user may not write. Empty if the permissions are not known.
+    package private(set) var forbidden: Set<Key> = []
+    /// One condition is left for the directory.
+    package var limit = TransactionLimit(operationCount: TransactionLimit().operationCount - 1)
 
     package init(_ verb: String, _ edits: [KeyEdit]) {
         self.verb = verb
@@ -78,7 +86,21 @@ public struct ChangeSet: Hashable, Sendable {
     package var hasConflicts: Bool { edits.contains { $0.conflict != nil } }
     package var lacksLeases: Bool { !endedLeases.isEmpty && edits.contains(where: lacksLease) }
 
+    package var onlyDeletes: Bool { edits.allSatisfy { $0.value == nil } }
+
+    /// A rename and a change of a lease write the value that was read, so they need their conditions.
+    package var canBeForced: Bool {
+        !isForced && !edits.isEmpty && edits.allSatisfy { $0.partner == nil && $0.value != $0.seen?.value }
+    }
+
     // MARK: Checking
+
+    /// Notes the keys that are not in `writable`.
+    package mutating func restrict(to writable: KeyRangeSet) {
+        forbidden = Set(edits.map(\.key).filter { !writable.contains($0.bytes) })
+        // The deletion of a range needs the permission for all of it, also where it has no keys.
+        if let prefix = directory?.prefix, canUndo, !writable.covers(.prefix(prefix)) { directory?.isDeleted = false }
+    }
 
     /// Bases the edits of some keys on their present versions, and drops the edits that change nothing.
     /// - Parameter wereSeen: the user has seen `seen`, so a difference from it is a conflict.
@@ -121,11 +143,13 @@ public struct ChangeSet: Hashable, Sendable {
     package mutating func drop(where isDropped: (KeyEdit) -> Bool) {
         let keys = Set(edits.filter(isDropped).map(\.key))
         edits.removeAll { keys.contains($0.key) || $0.partner.map(keys.contains) == true }
+        forbidden.formIntersection(edits.map(\.key))
         // A range would delete these keys, too.
         if !keys.isEmpty { directory?.isDeleted = false }
     }
 
     package mutating func overwriteConflicts() {
+        wasOverridden = true
         let sources = Dictionary(edits.filter { $0.value == nil }.map { ($0.key, $0.seen) }) { first, _ in first }
         for (index, edit) in edits.enumerated() {
             edits[index].conflict = nil

@@ -180,7 +180,8 @@ public enum WriteCommand: Hashable, Sendable {
     /// Make the change set for a review. Answer: `.finished`, with `changeSet`.
     case plan(RequestID, KeyIntent)
     /// Answers: `.progress` between transactions, and `.finished` with `written`. If a condition fails or a lease has
-    /// ended, the outcome is `.conflict`.
+    /// ended, the outcome is `.conflict`. If a single transaction is too large for the server, it is `.failed`, with
+    /// `changeSet`.
     case write(RequestID, ChangeSet)
     /// Stop a read, or a write after its present transaction.
     case stop(RequestID)

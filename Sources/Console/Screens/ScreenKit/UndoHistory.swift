@@ -53,6 +53,10 @@ package struct UndoHistory: Sendable {
     static let sizeLimitBytes = 2 * ChangeSet.sizeLimitBytes
 
     package private(set) var entries: [UndoEntry] = []
+    /// Takes back the newest undo of keys, until the next write. It has the ID and title of the write that was undone.
+    package private(set) var redo: UndoEntry?
+    /// The revision before this session's first write of keys.
+    package private(set) var revisionBefore: Revision?
 
     package var last: UndoEntry? { entries.last }
 
@@ -61,6 +65,7 @@ package struct UndoHistory: Sendable {
 
     /// None of the writes so far can be undone.
     package mutating func invalidate(because obstacle: String) {
+        (redo, revisionBefore) = (nil, nil)
         for index in entries.indices { (entries[index].reversal, entries[index].obstacle) = (nil, obstacle) }
     }
 
@@ -71,6 +76,7 @@ package struct UndoHistory: Sendable {
 
     mutating func ended(_ pending: PendingRequest, with result: CommandResult) {
         guard let command = pending.dataCommand else { return }
+        revisionBefore = revisionBefore ?? result.written?.revisionBefore
         if let id = pending.request.reverts { return undoEnded(id, result) }
         var entry = UndoEntry(id: pending.id, title: command.undoTitle, screen: pending.screen)
         switch (result.outcome, result.written) {
@@ -91,6 +97,7 @@ package struct UndoHistory: Sendable {
             return
         }
         entries.append(entry)
+        redo = nil
         trim()
     }
 
@@ -106,6 +113,7 @@ package struct UndoHistory: Sendable {
 
     private mutating func undoEnded(_ id: RequestID, _ result: CommandResult) {
         let written = result.written?.undo ?? []
+        noteRedo(of: id, written)
         if case .done = result.outcome { passOver(id) }
         let undone = Set(written.map(\.key))
         amend(id) { entry in
@@ -113,6 +121,7 @@ package struct UndoHistory: Sendable {
                 switch result.outcome {
                 // The review shows these, and `U` leads there again.
                 case .done, .conflict, .noSpaceForGuard: nil
+                case .failed where result.changeSet != nil: nil
                 case .failed(let reason): "The undo failed: \(reason)."
                 // A second attempt is safe, since its conditions fail if the first one was carried out.
                 case .unknown: "No answer came, so the undo may or may not have happened."
@@ -121,6 +130,14 @@ package struct UndoHistory: Sendable {
             entry.reversal = .keys(KeyReversal(set.edits.filter { !undone.contains($0.key) }, grant: set.grant))
         }
         rebase(on: written.compactMap(\.seen))
+    }
+
+    /// An undo may come in parts, with a review between them.
+    private mutating func noteRedo(of id: RequestID, _ edits: [KeyEdit]) {
+        guard !edits.isEmpty, var entry = entries.last(where: { $0.id == id }) else { return }
+        let earlier = redo?.id == id ? redo?.keys?.set.edits ?? [] : []
+        entry.reversal = .keys(KeyReversal(earlier + edits))
+        redo = entry
     }
 
     /// An undo writes an old version under a new revision. Older entries that expect the version get that revision.

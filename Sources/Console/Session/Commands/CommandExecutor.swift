@@ -88,9 +88,11 @@ final class CommandExecutor: Sendable {
 
     /// - Parameter slot: stays taken until the work has cleaned up. Another command for it is refused.
     /// - Parameter work: an error replaces only the outcome of its result.
+    /// - Parameter posted: called when the result is in the mailbox.
     func run(
         _ id: RequestID, in slot: Slot? = nil,
-        filling work: @escaping @Sendable (inout CommandResult) async throws -> Void
+        filling work: @escaping @Sendable (inout CommandResult) async throws -> Void,
+        then posted: (@Sendable () -> Void)? = nil
     ) {
         let began = Clock.monotonicNanoseconds()
         let isFree = slots.withLock { slots in
@@ -100,6 +102,7 @@ final class CommandExecutor: Sendable {
                 do { try await work(&result) } catch { result.outcome = CommandOutcome(error) }
                 if let slot { self.slots.withLock { $0[slot] = nil } }
                 finish(result, since: began)
+                posted?()
             }
             if let slot { slots[slot] = task }
             return true

@@ -243,7 +243,7 @@ struct LeaseCommands: SessionPart {
                 detail = "cannot be undone, their values are not to be had: \(errorText(error))"
             }
         }
-        if detail != nil { result.written?.addUnlisted(keys.count) }
+        if detail != nil { result.written?.addUnlisted(keys.count, at: revision) }
         result.outcome = .done(revision: revision, detail: detail)
     }
 

@@ -56,7 +56,7 @@ package final class ClusterSession: CommandRunner, SessionPart {
         }
         playground = PlaygroundCommands(context, host: ownHost, board: faults.board, start: start, scenarios: scenarios)
         keys = KeyCommands(context, cluster: cluster.name)
-        writer = KeyWriter(context, reader: keys.reader)
+        writer = KeyWriter(context, reader: keys.reader, cluster: cluster)
         watches = WatchCommands(context)
         leases = LeaseCommands(context: context)
         recording = RecordingCommands(context, cluster: cluster, past: past, logs: logSources)
@@ -105,6 +105,8 @@ package final class ClusterSession: CommandRunner, SessionPart {
         tasks.add { [alerts] in await alerts.run() }
         tasks.add { [clients] in await clients.run() }
     }
+
+    package func finishWrites() async { await writer.finishWrites() }
 
     /// Cancels the session's task, and returns when nothing of the session runs any more. A lesson stops the session
     /// before the console leaves it, so a second call waits for the first.

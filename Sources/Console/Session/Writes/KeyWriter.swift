@@ -10,29 +10,42 @@ import Synchronization
 final class KeyWriter: SessionPart {
     let context: SessionContext
     private let reader: KeyReader
-    /// The writes that may continue with their next transaction.
-    private let runningWrites = Mutex<Set<RequestID>>([])
+    private let store: UnfinishedStore?
+    private let runningWrites = Mutex<[RequestID: RunningWrite]>([:])
 
-    init(_ context: SessionContext, reader: KeyReader) { (self.context, self.reader) = (context, reader) }
+    init(_ context: SessionContext, reader: KeyReader, cluster: ClusterState) {
+        (self.context, self.reader) = (context, reader)
+        store = cluster.isTemporary ? nil : UnfinishedStore(cluster: cluster.name)
+    }
 
     func perform(_ command: WriteCommand) {
         switch command {
         case .readText(let id, let choice): read(id) { $1.keyText = try await $0.text(of: choice) }
         case .plan(let id, let intent): read(id) { $1.changeSet = try await $0.plan(intent) }
         case .write(let id, let set):
-            runningWrites.withLock { _ = $0.insert(id) }
+            let running = RunningWrite(set, store: store)
+            runningWrites.withLock { $0[id] = running }
             let shown = mailbox.shownHistory
             commands.run(id) { [self] (result: inout CommandResult) in
-                var written = WrittenKeys()
-                result.outcome = await outcome(id, set, in: shown, noting: &written)
-                result.written = written
-                runningWrites.withLock { _ = $0.remove(id) }
+                await carryOut(set, as: running, in: shown, filling: &result)
+                running.end(result)
+            } then: { [self] in
+                runningWrites.withLock { $0[id] = nil }
+                running.ended.open()
             }
         case .stop(let id):
             // A write is not cancelled: the result of its present transaction would be unknown.
-            runningWrites.withLock { _ = $0.remove(id) }
+            runningWrites.withLock { $0[id] }?.stop()
             commands.cancel(.read(id))
         }
+    }
+
+    /// The console leaves the cluster. Returns when each confirmed write has posted its result.
+    func finishWrites() async {
+        guard store != nil else { return }
+        let running = runningWrites.withLock { Array($0.values) }
+        for write in running { write.leaveUnattended() }
+        for write in running { await write.ended.wait() }
     }
 
     private func read(_ id: RequestID, _ work: @escaping @Sendable (Planner, inout CommandResult) async throws -> Void)
@@ -43,27 +56,41 @@ final class KeyWriter: SessionPart {
         }
     }
 
-    private func outcome(
-        _ id: RequestID, _ set: ChangeSet, in shown: Int, noting written: inout WrittenKeys
-    ) async -> CommandOutcome {
+    /// The server has refused a write that the user saw as one transaction.
+    private struct NeedsDividing: Error {
+        let divided: ChangeSet
+        let cause: EtcdError
+    }
+
+    private func carryOut(
+        _ set: ChangeSet, as running: RunningWrite, in shown: Int, filling result: inout CommandResult
+    ) async {
+        var written = WrittenKeys()
         do {
-            return try await write(id, set, in: shown, noting: &written)
+            result.outcome = try await write(result.request, set, as: running, in: shown, noting: &written)
+        } catch let error as NeedsDividing {
+            result.outcome = CommandOutcome(error.cause)
+            result.changeSet = error.divided
         } catch let error as EtcdError where error.isService(.leaseNotFound) {
-            return .conflict
-        } catch let error as EtcdError where error.isService(.noSpace) && set.edits.allSatisfy({ $0.value == nil }) {
+            result.outcome = .conflict
+        } catch let error as EtcdError where error.isService(.noSpace) && set.onlyDeletes {
             // etcd before 3.4.20 and 3.5.7 refuses even a transaction that only deletes.
-            return set.grant == nil ? .noSpaceForGuard : CommandOutcome(error)
-        } catch {
+            result.outcome = set.grant == nil ? .noSpaceForGuard : CommandOutcome(error)
+        } catch let error as EtcdError where error.isAboutSize {
             // The limit is the server's setting --max-request-bytes, so show its answer together with the size.
             let largest = set.edits.compactMap(\.value?.count).max() ?? 0
-            return CommandOutcome(error, Self.isAboutSize(error) ? " (the value has \(largest) bytes)" : "")
+            result.outcome = CommandOutcome(error, " (the value has \(largest) bytes)")
+        } catch {
+            result.outcome = CommandOutcome(error)
         }
+        result.written = written
     }
 
     private func write(
-        _ id: RequestID, _ set: ChangeSet, in shown: Int, noting written: inout WrittenKeys
+        _ id: RequestID, _ confirmed: ChangeSet, as running: RunningWrite, in shown: Int,
+        noting written: inout WrittenKeys
     ) async throws -> CommandResult.Outcome {
-        var set = set
+        var set = confirmed
         try await history.require(shown)
         set.nameNewLease(LeaseCommands.newLeaseID())
         if let grant = set.grant {
@@ -74,24 +101,46 @@ final class KeyWriter: SessionPart {
             }
         }
         var revision: Revision?
-        for (index, step) in set.steps.enumerated() {
-            if index > 0 {
-                guard runningWrites.withLock({ $0.contains(id) }) else { return .failed("you stopped it") }
+        var steps = set.steps[...]
+        while let step = steps.popFirst() {
+            if revision != nil {
+                if running.isStopped { return .failed("you stopped it") }
                 try await history.require(shown)
                 mailbox.post(.progress(id, keyCount: written.count))
             }
-            let result =
-                set.isUnguarded ? try await unguarded(id, step.transaction) : try await txn(id, step.transaction)
+            let keyCount = set.canUndo ? set.edits[step.edits].keyCount : set.keyCount - written.count
+            running.willSend(keyCount: keyCount, after: written)
+            let result: TransactionResult
+            do {
+                result = try await send(id, step.transaction, of: set)
+            } catch let error as EtcdError where TransactionLimit.isExceeded(error) {
+                guard let rest = set.divided(at: step) else { throw error }
+                if confirmed.transactionCount == 1 { throw NeedsDividing(divided: rest, cause: error) }
+                set = rest
+                steps = rest.steps[...]
+                continue
+            }
             guard result.succeeded else { return .conflict }
             revision = result.header.revision
             history.saw(result.header, in: shown)
-            if let directory = set.directory, directory.isDeleted, case .delete(let deletion)? = result.outcomes.first {
-                await note(deletion, of: directory, set.edits[step.edits], at: result.header.revision, in: &written)
-            } else {
-                written.add(set.edits[step.edits], at: result.header.revision)
-            }
+            await note(result, of: step, in: set, &written)
         }
         return .done(revision: revision, detail: nil)
+    }
+
+    private func note(
+        _ result: TransactionResult, of step: ChangeSet.Step, in set: ChangeSet, _ written: inout WrittenKeys
+    ) async {
+        let revision = result.header.revision
+        if set.isForced, set.canUndo {
+            written.add(set.edits(of: step, replacing: result.replaced), at: revision)
+        } else if let directory = set.directory, directory.isDeleted,
+            case .delete(let deletion)? = result.outcomes.first
+        {
+            await note(deletion, of: directory, set.edits[step.edits], at: revision, in: &written)
+        } else {
+            written.add(set.edits[step.edits], at: revision)
+        }
     }
 
     /// The condition of a range does not notice keys that others have deleted. Undo must not bring those back.
@@ -103,13 +152,15 @@ final class KeyWriter: SessionPart {
         let query = RangeQuery(.prefix(directory.prefix), revision: revision - 1, keysOnly: true)
         guard deletion.deleted > 0 else { return }
         guard !edits.isEmpty, revision > 1, let before = try? await client.range(query) else {
-            return written.addUnlisted(Int(deletion.deleted))
+            return written.addUnlisted(Int(deletion.deleted), at: revision)
         }
         let deleted = Set(before.kvs.map(\.path))
         written.add(edits.filter { deleted.contains($0.key) }, at: revision)
     }
 
-    private func txn(_ id: RequestID, _ transaction: Transaction) async throws -> TransactionResult {
+    private func send(_ id: RequestID, _ transaction: Transaction, of set: ChangeSet) async throws -> TransactionResult
+    {
+        if set.isUnguarded { return try await unguarded(id, transaction) }
         let trace = trace(of: transaction)
         return try await commands.write(id, { try await client.txn(transaction) }, found: { try await trace.look() })
     }
@@ -140,11 +191,15 @@ final class KeyWriter: SessionPart {
         let since = monitor.revision(at: Clock.now()).revision ?? 0
         return TransactionTrace(client: client, transaction: transaction, since: since)
     }
+}
 
-    /// etcd refuses large requests itself, and its gRPC library refuses even larger ones before that.
-    private static func isAboutSize(_ error: any Error) -> Bool {
-        guard case EtcdError.service(let service) = error else { return false }
-        return service.message == ServiceError.requestTooLarge.message
-            || service.code == .resourceExhausted && service.message.contains("larger than max")
+extension TransactionResult {
+    /// The versions that its operations were asked to return.
+    fileprivate var replaced: [KeyValue] {
+        outcomes.flatMap { outcome -> [KeyValue] in
+            if case .delete(let deletion) = outcome { return deletion.previous }
+            if case .put(let put) = outcome, let previous = put.previous { return [previous] }
+            return []
+        }
     }
 }

@@ -44,7 +44,41 @@ struct Planner: Sendable {
             throw CommandFailure(description: "lease \(EtcdctlText.lease(lease)) does not exist")
         }
         set.checkValues()
+        try await checkPermissions(&set)
         return set
+    }
+
+    /// Notes the keys that the user may not write. It learns nothing about a user who is named by a certificate.
+    private func checkPermissions(_ set: inout ChangeSet) async throws {
+        guard let user = client.configuration.user, let writable = try? await writableKeys(of: user) else { return }
+        var restricted = set
+        restricted.restrict(to: writable)
+        let lacksRange = !set.canUndo && set.directory.map { !writable.covers(.prefix($0.prefix)) } == true
+        guard restricted != set || lacksRange, await enforcesPermissions() else { return }
+        if lacksRange { throw CommandFailure(description: "\(user) may not delete all of this directory") }
+        set = restricted
+    }
+
+    private func writableKeys(of user: String) async throws -> KeyRangeSet {
+        let roles = try await client.roles(of: user)
+        if roles.contains("root") { return KeyAccess.all.keys }
+        var keys = KeyRangeSet()
+        for role in roles {
+            for permission in try await client.permissions(of: role) where permission.kind != .read {
+                keys.insert(permission.range)
+            }
+        }
+        return keys
+    }
+
+    /// Users and roles also exist while authentication is off. Then anyone may list the roles.
+    private func enforcesPermissions() async -> Bool {
+        do {
+            _ = try await client.roles()
+            return false
+        } catch {
+            return (error as? EtcdError)?.isService(.permissionDenied) == true
+        }
     }
 
     func text(of choice: KeyChoice) async throws -> KeyText {

@@ -25,6 +25,7 @@ struct TransactionTrace: Sendable {
     private static let versionLimit = 64
 
     func look() async throws -> Inquiry.Finding<TransactionResult> {
+        guard !transaction.comparisons.isEmpty else { return .hidden("other clients write the same keys") }
         var seen: [Key: Revision] = [:]
         for condition in transaction.comparisons {
             guard case .modRevision(let revision) = condition.target else { continue }

@@ -65,6 +65,14 @@ struct WriteJudge {
         let changed = Set(keys.keys).union(after.keys).filter { keys[$0] != after[$0] }.sorted()
         written.formUnion(changed)
         let kept = Self.tokens(in: after.values.map(\.valueText).joined())
+        // The user has agreed to lose later changes of the reviewed keys, and keys that were added to the directory.
+        if let review, Self.squeezed(review).contains("Withoutconditions") {
+            let text = Self.squeezed(review)
+            let isNamed = changed.allSatisfy {
+                text.contains($0) || text.contains("addedkeysaredeleted") && after[$0] == nil
+            }
+            if isNamed { return }
+        }
         for name in changed {
             func require(_ condition: Bool, _ rule: String) throws {
                 guard !condition else { return }

@@ -76,6 +76,7 @@ package struct KeysScreen: Screen {
         CatalogueEntry(.open, "show-version", .history, KeyPress(.enter), "show", "show this version", rank: 10),
         KeysVerb.row(.lease, "lease-of-key", .keys, "L", nil, "give the key a lease, or take it from it", rank: 45),
         KeysVerb.row(.undo, "undo", .keys, "U", "undo", "take the last change made here back", rank: 18),
+        KeysVerb.row(.redo, "redo", .keys, "O", nil, "redo: take the last undo back, after a review"),
         EditorVerb.row(.save, "editor-save", .editor, .control("s"), "save", "write the value", rank: 1),
         EditorVerb.row(.external, "editor-external", .editor, .control("o"), "$EDITOR", "continue in $EDITOR", rank: 6),
         EditorVerb.row(.clearValue, "editor-clear", .editor, .control("x"), "clear", "clear the value in this line, or a plain text", rank: 3),
@@ -147,6 +148,7 @@ package struct KeysScreen: Screen {
             if state.history.list.selection == 0 { return "that is the value now" }
             return version.version == 0 ? "that is a deletion: D deletes" : state.history.list.obstacle(at: now)
         case .undo: return undoObstacle
+        case .redo: return redoObstacle
         case .watch, .rights: return obstacle(toSeeing: verb == .watch ? .watch : .access) ?? (isNothing ? "select a key or a directory" : nil)
         case .mark: return isKey ? nil : "only keys can be marked; D on a directory deletes all of it"
         case .bringBack:
@@ -297,7 +299,7 @@ package struct KeysScreen: Screen {
 }
 
 enum KeysVerb: ScreenVerb {
-    case add, edit, externalEdit, delete, rename, undo
+    case add, edit, externalEdit, delete, rename, undo, redo
     case mark, markAll, setValue, clearMarks, valueMode, flatList, history, watch, copy, restoreVersion, oldReads,
         lease, rights
     case past, older, newer, compare, bringBack, copyPart, export, load, duplicate

@@ -301,6 +301,7 @@ extension KeysScreen {
             overlay = Form(NewPlace(row, keepsOld: verb == .duplicate, separator: state.separator))
         case .delete: askDelete()
         case .undo: undo()
+        case .redo: redo()
         case .mark:
             if case .key(let key)? = state.selectedRow?.kind {
                 noteRevisions(of: [key])

@@ -33,6 +33,7 @@ package struct LeasesScreen: Screen {
         LeasesVerb.row(.revoke, "revoke-lease", .leases, "D", "revoke", "end the lease now and delete its keys", rank: 14),
         LeasesVerb.row(.attach, "attach-key", .leases, "L", "attach key", "attach a key to this lease", rank: 19),
         LeasesVerb.row(.undo, "undo-lease", .leases, "U", "undo", "take the last change made here back", rank: 20),
+        LeasesVerb.row(.redo, "redo-lease", .leases, "O", nil, "redo: take the last undo back, after a review"),
     ]
 
     package func obstacle(to verb: Verb) -> String? {
@@ -40,6 +41,7 @@ package struct LeasesScreen: Screen {
         switch verb {
         case .grant, .order: return nil
         case .undo: return undoObstacle
+        case .redo: return redoObstacle
         case .watch: return state.selectedKey == nil ? "no key is selected" : nil
         case .renew, .keep, .revoke, .attach, .copy:
             if state.selected == nil { return "no lease is selected" }
@@ -70,7 +72,7 @@ package struct LeasesScreen: Screen {
 }
 
 enum LeasesVerb: ScreenVerb {
-    case grant, renew, keep, revoke, attach, undo
+    case grant, renew, keep, revoke, attach, undo, redo
     case order, watch, copy
 }
 

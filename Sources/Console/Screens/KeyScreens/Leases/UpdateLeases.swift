@@ -165,6 +165,7 @@ extension LeasesScreen {
             state.leases.cursor.select(0)
             say("sorted by \(state.order.title)", .dim)
         case .undo: undo()
+        case .redo: redo()
         case .watch: if let key = state.selectedKey { open(WatchScreen.self) { $0.openWatch(.key(key), from: nil) } }
         case .renew, .keep, .revoke, .attach, .copy:
             guard let lease = state.selected else { return }
@@ -180,7 +181,7 @@ extension LeasesScreen {
         case .attach:
             overlay = Form(KeyForLease(lease, others[KeysScreen.self].selectedKey))
         case .copy: send(.copy(EtcdctlText.timeToLive(lease)))
-        case .grant, .order, .undo, .watch: break
+        case .grant, .order, .undo, .redo, .watch: break
         }
     }
 }

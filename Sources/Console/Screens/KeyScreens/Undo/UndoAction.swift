@@ -28,6 +28,16 @@ extension ConsoleUser {
     }
 }
 
+/// `O` in Keys and Leases. It is a write like any other, so `U` takes it back again.
+extension ConsoleUser {
+    var redoObstacle: String? { console.undo.redo == nil ? "nothing to redo: O takes back an undo of keys" : nil }
+
+    mutating func redo() {
+        guard case .keys(let keys)? = console.undo.redo?.reversal else { return }
+        ask(toWrite: KeyWrite(.edits(ChangeSet("redo", keys.set.edits))))
+    }
+}
+
 extension UndoEntry {
     fileprivate var home: ViewID {
         switch reversal {
@@ -55,7 +65,8 @@ extension UndoEntry {
         case .keys(let keys):
             var write = KeyWrite(.edits(keys.set), from: .undo(id))
             write.undoneTitle = title
-            model.start(write)
+            // `u` is next to `U`, so a slip of the finger must not write many keys.
+            if keys.keyCount > 1 { model.review(write) } else { model.start(write) }
         case .access(let steps, let redo): AccessScreen.act(in: &model) { $0.undo(self, steps, redo: redo) }
         case nil: break
         }

@@ -52,7 +52,17 @@ struct Review: FormSequel {
     }
 
     var isWaiting: Bool { if case .writing = stage { true } else { false } }
-    var needsDecision: Bool { stage == .ready && (text?.hasConflicts ?? true || text?.lacksLeases ?? true) }
+    var needsDecision: Bool {
+        stage == .ready && (!self.set.forbidden.isEmpty || text?.hasConflicts ?? true || text?.lacksLeases ?? true)
+    }
+    /// Whether `o` drops the conditions, since a key that changes all the time would fail them forever. A deletion
+    /// does so at once. New values are first tried once more with their conditions.
+    var offersForce: Bool {
+        let set = set
+        guard set.canBeForced, set.forbidden.isEmpty else { return false }
+        guard set.hasConflicts else { return former != nil && refusal != nil && !set.lacksLeases }
+        return set.onlyDeletes || former != nil && set.wasOverridden
+    }
     var asksForProof: Bool {
         if case .reading = stage { return proof != nil }
         return proof != nil && stage == .ready && !needsDecision && !self.set.isEmpty
@@ -104,6 +114,7 @@ struct Review: FormSequel {
         case KeyPress("y"), KeyPress("Y"), .control("s"), KeyPress(.enter): return confirm(key, in: &model)
         case KeyPress("e") where write.origin == .editor || write.origin == .text: return editAgain(in: &model)
         case KeyPress("m"), KeyPress("t"), KeyPress("o"), KeyPress("w"): return decide(key, in: &model)
+        case .control("o"): return decide(KeyPress("o"), in: &model)
         case KeyPress("r"): if case .failed = stage { read(in: &model) }
         case ReadingVerb.uncoverKey: model.toggleSecrets()
         case KeyPress(.tab), KeyPress(.backTab):
@@ -123,14 +134,26 @@ struct Review: FormSequel {
     private func isForProof(_ key: KeyPress) -> Bool {
         guard case .character(let character) = key.code else { return key.code == .backspace }
         guard key.modifiers.isEmpty else { return asksForProof && [.control("u"), .control("w")].contains(key) }
-        return write.proof == nil ? character.isASCII && character.isNumber : asksForProof
+        return write.proof == nil ? character.isASCII && character.isNumber : asksForProof && !isOverride(key)
+    }
+
+    /// An `o` before the name is the decision, unless the name begins with it. `^O` works in any case.
+    private func isOverride(_ key: KeyPress) -> Bool {
+        key == KeyPress("o") && field.isEmpty && text?.offersForce == true && overrideKey == key
+    }
+
+    /// The key that drops the conditions.
+    var overrideKey: KeyPress {
+        write.proof?.first == "o" && !self.set.hasConflicts ? .control("o") : KeyPress("o")
     }
 
     private mutating func confirm(_ key: KeyPress, in model: inout Model) -> Bool {
         if case .reading = stage { complaint = "wait until the keys are read" }
         guard stage == .ready else { return true }
         if set.isEmpty { return close(in: &model) }
-        if needsDecision {
+        if !set.forbidden.isEmpty {
+            complaint = "you may not write all of these keys: t leaves those out"
+        } else if needsDecision {
             complaint = set.hasConflicts ? "decide the conflicts first" : "decide about the leases first"
         } else if let proof, field.text != proof {
             complaint = "type \(proof) to continue"
@@ -146,6 +169,11 @@ struct Review: FormSequel {
         guard stage == .ready else { return true }
         var new = set
         switch (key, set.hasConflicts) {
+        case (KeyPress("t"), _) where !set.forbidden.isEmpty: new.drop { set.forbidden.contains($0.key) }
+        case _ where !set.forbidden.isEmpty: return true
+        case (KeyPress("o"), _) where offersForce:
+            new.overwriteConflicts()
+            new.isForced = true
         case (KeyPress("m"), true) where write.origin == .editor:
             guard let edit = set.edits.first, let merge = ValueMerge(edit), let theirs = edit.seen else {
                 complaint = "these values cannot be merged"

@@ -28,6 +28,7 @@ struct ReviewText: Sendable {
     let hasConflicts: Bool
     let mayMerge: Bool
     let lacksLeases: Bool
+    let offersForce: Bool
     /// For the page's title.
     private(set) var facts: [Span] = []
     private(set) var rows: [Row] = []
@@ -41,6 +42,7 @@ struct ReviewText: Sendable {
         (self.columns, showsSecrets) = (columns, model.console.showsSecrets)
         (subject, keyCount) = (set.subject, set.keyCount)
         (hasConflicts, lacksLeases) = (set.hasConflicts, set.lacksLeases)
+        offersForce = review.offersForce
         mayMerge = set.edits.contains { edit in
             guard case .changed? = edit.conflict else { return false }
             return edit.value != nil && edit.seen != nil && edit.partner == nil
@@ -50,7 +52,7 @@ struct ReviewText: Sendable {
         case .reading: add("Reading the keys…", .dim)
         case .failed(let reason): add("Nothing can be written: \(reason)", .bad)
         case .ready, .writing:
-            if set.isEmpty { add("Nothing would change.") } else { addSections(of: set, review.write, model) }
+            if set.isEmpty { add("Nothing would change.") } else { addSections(of: review, model) }
             if set.isEmpty { for note in set.notes { add(note, .dim) } }
         }
     }
@@ -63,9 +65,16 @@ struct ReviewText: Sendable {
         parts.append(.line([Span(key, .key, .bold), Span(" " + text, .text)]))
     }
 
-    private mutating func addSections(of set: ChangeSet, _ write: KeyWrite, _ model: Model) {
+    private mutating func addSections(of review: Review, _ model: Model) {
+        let (set, write) = (review.set, review.write)
+        addForbidden(of: set)
         addSummary(of: set)
+        if !set.forbidden.isEmpty { facts.insert(Span("\(Format.count(set.forbidden.count)) forbidden", .bad), at: 0) }
         addConflicts(of: set, isInEditor: write.origin == .editor)
+        if offersForce {
+            let verb = set.onlyDeletes ? "deletes" : "overwrites"
+            add(key: review.overrideKey.label, "\(verb) them even if they change again. You see the result first")
+        }
         addLeases(of: set, isUndo: write.undoneEntry != nil)
         if set.goesPastKubernetes {
             add("For emergencies: this goes past the Kubernetes API server.", .bad)
@@ -105,6 +114,10 @@ struct ReviewText: Sendable {
         let list = Format.list(present.map { "\(Self.keys($0.count)) will be \($0.word)" })
         let transactions = set.transactionCount
         parts.append(.line([Span(list + (keyCount > 1 && transactions == 1 ? ", all at once." : "."), .text, .bold)]))
+        if set.isForced {
+            let loss = set.directory?.isDeleted == true ? "changed or added keys are deleted" : "later changes are lost"
+            add("Without conditions: \(loss), too." + (set.canUndo ? " Undo brings those back." : ""), .warn)
+        }
         if set.isUnguarded {
             add("etcd has no space left, and refuses a deletion with a condition.", .warn)
             add("The keys are checked just before. A write in between is deleted, too.", .warn)
@@ -114,6 +127,15 @@ struct ReviewText: Sendable {
         }
     }
 
+    private mutating func addForbidden(of set: ChangeSet) {
+        guard !set.forbidden.isEmpty else { return }
+        parts.append(.line([Span("This user may not write \(Self.keys(set.forbidden.count)):", .bad, .bold)]))
+        for key in set.forbidden.sorted() {
+            parts.append(.line([Span("✕ ", .bad, .bold), Span(KeyNotation.drawn(key.bytes), .text)]))
+        }
+        add(key: "t", "leaves these keys out")
+    }
+
     private mutating func addConflicts(of set: ChangeSet, isInEditor: Bool) {
         let conflicts = set.edits.filter { $0.conflict != nil }
         guard !conflicts.isEmpty else { return }
@@ -121,8 +143,11 @@ struct ReviewText: Sendable {
         facts.insert(Span(count, .warn, .bold), at: 0)
         parts.append(.line([Span("\(count) with other clients:", .warn, .bold)]))
         parts += conflicts.map(Part.conflict)
+        // The keys decide about the forbidden keys first.
+        guard set.forbidden.isEmpty else { return }
         if mayMerge { add(key: "m", isInEditor ? "merges both in the editor" : "takes both where they merge cleanly") }
         add(key: "t", "leaves these keys as they are")
+        if offersForce { return }
         let verb =
             conflicts.allSatisfy { $0.value == nil }
             ? conflicts[0].partner == nil ? "deletes" : "renames" : "overwrites"
@@ -158,7 +183,7 @@ struct ReviewText: Sendable {
 
     private mutating func addUndo(of set: ChangeSet, _ write: KeyWrite, _ model: Model) {
         if write.undoneEntry != nil {
-            add("This takes back: \(write.undoneTitle). An undo cannot be undone.", .dim)
+            add("This takes back: \(write.undoneTitle). O redoes it.", .dim)
         } else if !set.canUndo {
             let limits = "\(Format.count(ChangeSet.keyLimit)) keys or \(ChangeSet.sizeLimitBytes >> 20) MiB"
             add("No undo: the directory has more than \(limits).", .bad)

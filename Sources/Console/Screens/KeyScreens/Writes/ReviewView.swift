@@ -11,6 +11,7 @@ extension Review {
         case .writing:
             return Self.spans([("Esc", self.set.transactionCount > 1 ? "stop" : "close: the write continues")])
         case .ready where self.set.isEmpty: return Self.spans([("Esc", "close")])
+        case .ready where !self.set.forbidden.isEmpty: keys = [("t", "leave out")]
         case .ready where text?.hasConflicts == true:
             keys =
                 (text?.mayMerge == true ? [("m", "merge")] : []) + [
@@ -24,6 +25,7 @@ extension Review {
         keys.append(("Esc", form == nil ? "cancel" : "back"))
         if Self.spans(keys).cellWidth > text?.columns ?? .max { keys[keys.count - 1].1 = "" }
         var more: [(String, String)] = write.origin == .editor || write.origin == .text ? [("e", "edit again")] : []
+        if stage == .ready, !needsDecision, text?.offersForce == true { more.append((overrideKey.label, "override")) }
         if text?.keyCount ?? 0 > 1 { more.append(("Tab", "next key")) }
         if text?.hasCover == true, write.proof == nil { more.append((ReadingVerb.uncoverKey.label, "uncover")) }
         for hint in more where Self.spans(keys + [hint]).cellWidth <= text?.columns ?? 0 { keys.append(hint) }

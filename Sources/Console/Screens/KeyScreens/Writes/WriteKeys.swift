@@ -24,6 +24,8 @@ struct WriteKeys: Request {
             done(Answer(result: result, revision: revision, detail: detail, isFound: wasUnanswered), in: &model)
         case .conflict, .noSpaceForGuard:
             refused(result, extent, in: &model)
+        case .failed where result.changeSet != nil:
+            refused(result, extent, in: &model)
         case .failed(let reason):
             model.say("\(verb) failed: \(count == 0 ? "" : extent + ", then ")\(reason)\(rest)", .bad)
         case .unknown(let reason):
@@ -55,6 +57,7 @@ struct WriteKeys: Request {
             let canUndo = answer.result.written?.undo != nil
             text += !canUndo ? " · no undo" : model.lacksSpace ? " · undo needs space first" : " · U undoes"
         }
+        if write.undoneEntry != nil, count > 1 { text += " · O redoes" }
         model.say(text)
         write.end(answer.result.request, in: &model)
     }
@@ -69,10 +72,19 @@ struct WriteKeys: Request {
     /// Shows the review again, for the keys that are not written yet.
     private func refused(_ result: CommandResult, _ extent: String, in model: inout Model) {
         let lacksSpace = result.outcome == .noSpaceForGuard
-        let reason = lacksSpace ? "the cluster has no space left" : "the keys or their leases have changed"
+        let reason =
+            result.changeSet != nil
+            ? "this is too much for one transaction of this cluster"
+            : lacksSpace ? "the cluster has no space left" : "the keys or their leases have changed"
         // The user has turned to something else, and the next key is meant for that.
         guard model.console.inputCount == inputCount else {
             return model.say("\(verb) refused: \(reason), and \(extent)", .warn)
+        }
+        if let divided = result.changeSet {
+            var review = Review(write, refusal: "Refused: \(reason), and \(extent).")
+            review.show(divided)
+            model.overlay = review
+            return
         }
         var (write, rest) = (write, set)
         let written = Set((result.written?.undo ?? []).map(\.key))
