@@ -275,8 +275,8 @@ let console = [
     module(
         "Console/Terminal",
         [
-            "CNcurses", "CProcesses", "Connections", "KeyScreens", "Model", "Platform", "ScreenKit", "Session",
-            "System", "UI", "Widgets", "YAML",
+            "CNcurses", "CProcesses", "Connections", "KeyScreens", "Model", "Platform", "Processes", "ScreenKit",
+            "Session", "System", "UI", "Widgets", "YAML",
         ]),
     module(
         "Console/App",

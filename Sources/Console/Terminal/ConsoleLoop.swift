@@ -367,13 +367,10 @@ package final class ConsoleLoop {
     }
 
     private func copyToClipboard(_ id: RequestID, _ text: String) {
-        switch Clipboard.sequence(for: text) {
-        case .some(let sequence):
-            terminal.write(sequence)
-            apply(.data(.finished(CommandResult(request: id, outcome: .done(revision: nil, detail: "copied \(text.utf8.count) B")))))
-        case nil:
-            let limit = Clipboard.limitBytes / 1_000
-            apply(.data(.finished(CommandResult(request: id, outcome: .failed("over \(limit) KB: terminals drop that; save it to a file instead")))))
+        if let sequence = Clipboard.sequence(for: text) { terminal.write(sequence) }
+        startThread { [mailbox] in
+            let outcome = Clipboard.copy(text, environment: ProcessInfo.processInfo.environment)
+            mailbox.post(.finished(CommandResult(request: id, outcome: outcome)))
         }
     }
 

@@ -82,19 +82,6 @@ package enum ExternalEditor {
     }
 }
 
-/// The terminal's clipboard (OSC 52), which also works over ssh.
-package enum Clipboard {
-    /// What terminals take (xterm's and tmux's limits are near 100,000 base64 characters).
-    package static let limitBytes = 74_000
-
-    /// nil when the text is over the limit.
-    package static func sequence(for text: String) -> String? {
-        let bytes = Array(text.utf8)
-        guard bytes.count <= limitBytes else { return nil }
-        return "\u{1b}]52;c;\(Data(bytes).base64EncodedString())\u{07}"
-    }
-}
-
 /// Screens saved as text and with colours.
 package enum ScreenSaver {
     package static func save(_ grid: CellGrid, theme: Theme, at now: Moment) throws -> String {

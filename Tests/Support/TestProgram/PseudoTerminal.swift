@@ -46,6 +46,8 @@ final class PseudoTerminal {
 
         var all = ProcessInfo.processInfo.environment
         for name in ["TMUX", "TMUX_PANE", "COLORTERM", "NO_COLOR", "COLUMNS", "LINES"] { all[name] = nil }
+        // A test must not change the developer's clipboard.
+        for name in ["DISPLAY", "WAYLAND_DISPLAY"] { all[name] = nil }
         all["TERM"] = "xterm-256color"
         all["LC_ALL"] = "C.UTF-8"
         all.merge(environment) { $1 }
