@@ -123,7 +123,8 @@ struct ConsoleFlags: ParsableArguments {
     @Flag(help: "No full screen: one line of text for each thing that happens.")
     var plain = false
     @Option(name: .customLong("escape-delay"), help: ArgumentHelp("How long a lone Escape waits for the rest of a key, in ms: 10 to 100.", valueName: "ms"))
-    var escapeDelay = 25
+    // A network can tear the bytes of one key apart.
+    var escapeDelay: Int = ProcessInfo.processInfo.environment["SSH_CONNECTION"] == nil ? 25 : 100
     @Flag(name: .customLong("no-sync"), help: "Do not bracket frames with synchronized output (mode 2026).")
     var noSynchronizedOutput = false
     @Option(help: ArgumentHelp("Record the session to this new file, for `quarterdeck replay`.", valueName: "file"), completion: .file())

@@ -83,6 +83,9 @@ void qd_write(const char *bytes, size_t count) { write_all(STDOUT_FILENO, bytes,
 #define MODES_OFF "\033[?2026l\033[?1006l\033[?1002l\033[?1000l\033[?2004l\033[?1004l"
 static const char restore_text[] = MODES_OFF "\033[?25h\033(B\033[m\033[?1l\033>\033[?1049l\r";
 
+// ncurses switches the number pad to application mode together with the arrows. PuTTY then ignores Num Lock.
+#define NUMERIC_PAD "\033>"
+
 static void modes_on(int modes) {
     if (modes & QD_MODE_MOUSE) WRITE_CONSTANT(STDOUT_FILENO, "\033[?1000h\033[?1002h\033[?1006h");
     if (modes & QD_MODE_PASTE) WRITE_CONSTANT(STDOUT_FILENO, "\033[?2004h");
@@ -141,6 +144,12 @@ static void define_keys(void) {
     }
     define("\033[Z", key_code(QD_KEY_TAB, 1));
     define("\033OM", key_code(QD_KEY_ENTER, 0));
+    // The number pad of a terminal that stays in application mode: * + , - . / and the digits, then =.
+    for (char final = 'j'; final <= 'y'; final++) {
+        snprintf(text, sizeof text, "\033O%c", final);
+        define(text, final - 0x40);
+    }
+    define("\033OX", '=');
     define("\033[<", QD_REPORT_MOUSE);
     define("\033[200~", QD_REPORT_PASTE_BEGIN);
     define("\033[201~", QD_REPORT_PASTE_END);
@@ -239,6 +248,7 @@ bool qd_open(bool direct, int escape_delay_ms, qd_screen_info *info) {
     cursor_shown = false;
     leaveok(stdscr, TRUE);
     modes_on(wanted_modes);
+    WRITE_CONSTANT(STDOUT_FILENO, NUMERIC_PAD);
     if (info) *info = (qd_screen_info){.terminal = name, .colors = colors, .pairs = pairs, .direct = direct_color};
     return true;
 }
@@ -285,6 +295,7 @@ void qd_resume(void) {
     clearok(curscr, TRUE);
     wnoutrefresh(stdscr);
     doupdate();
+    WRITE_CONSTANT(STDOUT_FILENO, NUMERIC_PAD);
 }
 
 bool qd_kernel_size(int *columns, int *rows) {
