@@ -60,10 +60,22 @@ struct HelpPage: Overlay {
         case .character("/"):
             cursor.startFilter()
             isOpen = false
-        case .character(" "): cursor.move(.pageDown)
-        default: cursor.move(key)
+        case .character(" "): move(.pageDown, in: model)
+        default: if let verb = CatalogueEntry.shared.entry(for: key, in: [.everywhere])?.verb { move(verb, in: model) }
         }
         return true
+    }
+
+    /// The page scrolls only when the chosen line has passed its middle. So page keys count from there.
+    private mutating func move(_ verb: Verb, in model: Model) {
+        let page = max(2, model.size.rows - 6) * (model.size.columns >= 100 ? 2 : 1) * 3 / 4
+        switch verb {
+        case .pageDown, .halfDown:
+            cursor.select(max(cursor.selection, page * 2 / 3) + (verb == .pageDown ? page : page / 2))
+        case .pageUp, .halfUp:
+            cursor.select(min(cursor.selection, cursor.count - page * 2 / 3) - (verb == .pageUp ? page : page / 2))
+        default: cursor.move(verb)
+        }
     }
 
     mutating func paste(_ text: String) { if cursor.isFiltering { cursor.paste(text) } }
