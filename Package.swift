@@ -191,7 +191,7 @@ let console = [
         exclude: ["DESIGN.md", "fields.txt", "make-fields"]),
     module("Console/Support/System", ["CIncluded", "CProcesses", "Platform", "YAML"]),
     module("Console/Widgets", ["Model", "Algorithms"]),
-    module("Console/Screens/ScreenKit", ["Base", "Ledger", "Model", "Monitoring", "Widgets", "Algorithms"]),
+    module("Console/Screens/ScreenKit", ["Base", "Ledger", "Model", "Monitoring", "Values", "Widgets", "Algorithms"]),
     module(
         "Console/Support/HTTP",
         ["Crypto", "Platform", "System", "TLS", "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix"]),
@@ -215,7 +215,7 @@ let console = [
         ]),
     module(
         "Console/Screens/ClusterScreens",
-        ["Base", "KeyScreens", "Ledger", "Model", "Monitoring", "ScreenKit", "Widgets", "Algorithms"]),
+        ["Base", "KeyScreens", "Ledger", "Model", "Monitoring", "ScreenKit", "Values", "Widgets", "Algorithms"]),
     module(
         "Console/Screens/FailoverScreens",
         ["Base", "KeyScreens", "Ledger", "Model", "Monitoring", "ScreenKit", "Widgets"]),
@@ -255,7 +255,7 @@ let console = [
         ]),
     module(
         "Console/Screens/UI",
-        ["Base", "ClusterScreens", "FailoverScreens", "KeyScreens", "Model", "ScreenKit", "Widgets"]),
+        ["Base", "ClusterScreens", "FailoverScreens", "KeyScreens", "Model", "ScreenKit", "Values", "Widgets"]),
     module(
         "Console/Tools/Apply",
         [
@@ -369,7 +369,7 @@ let suites = [
             "App", "Auth", "Base", "CNcurses", "Client", "ClusterScreens", "Connections", "Crypto", "GRPC",
             "GatewayJSON", "KeyScreens", "Kubernetes", "Log", "Model", "Monitoring", "Playground", "Raft", "Replica",
             "ScreenKit", "Serve", "Server", "Session", "Store", "TLS", "Terminal", "TestCertificates", "UI", "Widgets",
-            "Wire", "ArgumentParser", "Logging", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix",
+            "Values", "Wire", "ArgumentParser", "Logging", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix",
         ], exclude: ["README.md", "Corpus"]),
     tests("GRPCTests", ["Base", "CNghttp2", "GRPC", "RawHTTP2", "Wire"]),
     tests("IncidentsTests", ["Base", "Incidents", "Model", "Monitoring"]),

@@ -16,6 +16,10 @@ public struct KeyPattern: Hashable, Sendable {
     /// Search the values instead of the names.
     public var isInValues: Bool
     public var words: [[UInt8]] = []
+    /// Further conditions, in the language of the lists' filters.
+    public var filter = ""
+    /// The last keys, or those with the lowest rank, come first.
+    public var isReversed = false
 
     public init(_ bytes: [UInt8], kind: Kind = .part, isInValues: Bool = false) {
         self.bytes = bytes

@@ -28,10 +28,20 @@ extension KeySummary {
 
 /// A watch event with the time at which the console received it. etcd does not record timestamps.
 public struct ReceivedEvent: Hashable, Sendable {
+    package struct Word: Hashable, Sendable {
+        /// Empty for the whole value.
+        package var field: String
+        package var letters: String
+
+        package init(field: String, letters: String) { (self.field, self.letters) = (field, letters) }
+    }
+
     public var at: Moment
     public var change: WatchEvent
     /// The ways in which it differs from the previous version, such as the names of fields. nil: it was not compared.
     package var traits: [String]?
+    /// The short texts that fields have taken by this event.
+    package var words: [Word] = []
     /// For the deletion of a key with a lease: the lease was gone just afterwards. nil: it is not known.
     package var hasLeaseEnded: Bool?
 
@@ -47,7 +57,9 @@ public struct ReceivedEvent: Hashable, Sendable {
     /// nil if the event created the key, or if the earlier version is compacted.
     public var previousValue: [UInt8]? { change.previous?.value }
     /// About the memory that it takes.
-    package var weightBytes: Int { 400 + 2 * kv.key.count + kv.value.count + (previousValue?.count ?? 0) }
+    package var weightBytes: Int {
+        400 + 32 * words.count + 2 * kv.key.count + kv.value.count + (previousValue?.count ?? 0)
+    }
 }
 
 extension Key {

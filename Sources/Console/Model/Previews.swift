@@ -68,15 +68,34 @@ public struct DirectoryContent: Hashable, Sendable {
     }
 }
 
+/// The values of a key on both sides of a comparison. nil: it does not exist there.
+public struct ValuePair: Hashable, Sendable {
+    /// A list compares a screenful of values at once, so larger ones are not sent.
+    public static let limitBytes = 32 << 10
+
+    public var key: Key
+    public var other: [UInt8]?
+    public var present: [UInt8]?
+
+    public init(key: Key, other: [UInt8]?, present: [UInt8]?) {
+        self.key = key
+        self.other = other
+        self.present = present
+    }
+}
+
 /// Reads for the values in sight. A later command of the same case cancels the running one.
 public enum PreviewCommand: Hashable, Sendable {
     /// Revision 0 means now.
     case values(RequestID, [Key], revision: Revision)
     case directory(RequestID, DirectoryRequest)
+    case pairs(RequestID, [Key], with: KeyPoint)
 }
 
 public enum PreviewNews: Hashable, Sendable {
     /// Keys that do not exist or could not be read are left out.
     case values(RequestID, [KeyPreview])
     case directory(RequestID, DirectoryContent)
+    /// Keys that are too large or could not be read are left out.
+    case pairs(RequestID, [ValuePair])
 }

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckKubernetes
+import QuarterdeckValues
 @testable import QuarterdeckClusterScreens
 @testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
@@ -35,7 +36,8 @@ private enum ValueImages {
         _ = ValueDocument.isJSON(bytes)
         let shown = ShownValue(bytes)
         for mode in shown.modes { _ = shown.text(in: mode).covered(of: Key([])).document(columns: 44) }
-        _ = bytes.containsBytes(Array(bytes.suffix(3)))
+        let filter = Filter(String(text.suffix(12)).replacing("~", with: ""), for: .events)
+        _ = filter.passes(FilterRow(keys: [bytes], value: bytes))
         if let object = StoredObject(bytes) {
             if object.editObstacle == nil { precondition(try! object.encoded(object.yaml.text) == bytes, "an object does not survive its YAML") }
         }

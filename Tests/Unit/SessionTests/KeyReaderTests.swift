@@ -77,6 +77,13 @@ import Testing
         }
     }
 
+    @Test func aReversedSearchFindsTheLastKeysThatPassItsFilter() async {
+        let keys = Keys((100..<400).map { ("/\($0)", #"{"odd":\#($0 % 2)}"#) })
+        var pattern = KeyPattern([], isInValues: true)
+        (pattern.filter, pattern.isReversed) = (".odd=1 !397", true)
+        #expect(await keys.search(pattern, limit: 3).map(\.key) == [Key("/399"), Key("/395"), Key("/393")])
+    }
+
     @Test func aPartOfAKeyMatchesInEitherCaseUnlessItHasACapital() async {
         let keys = Keys([("/Über/Web", ""), ("/über/web", "")])
         let counts = [

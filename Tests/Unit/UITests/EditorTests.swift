@@ -102,7 +102,7 @@ import Testing
     }
 
     @Test func aChangeOfAValueReadsAsOneLine() {
-        func summary(_ a: String, _ b: String) -> String? { ValueChange.between(Array(a.utf8), Array(b.utf8))?.spans(width: 80).map(\.text).joined() }
+        func summary(_ a: String, _ b: String) -> String? { ValueChange.between(Array(a.utf8), Array(b.utf8))?.texts(width: 80).map(\.text).joined() }
         #expect(summary(#"{"a":1,"ttl":3}"#, #"{"a":1,"ttl":30}"#) == "ttl  3 → 30")
         #expect(summary(#"{"a":1,"canary":5}"#, #"{"a":1}"#) == "canary  removed 5")
         #expect(summary(#"{"a":1}"#, #"{"a":1,"canary":5}"#) == "canary  added 5")

@@ -6,16 +6,14 @@ import QuarterdeckValues
 extension FakeCluster {
     /// The screen ranks the results, so all of them are sent.
     func search(_ id: RequestID, _ prefix: Key, _ pattern: KeyPattern, limit: Int) -> DataEvent {
-        let (text, forms) = (TextSearch(pattern.bytes), SearchedForms(for: pattern.bytes))
+        let filter = try? Filter(pattern)
         let below = entries.filter { $0.summary.key.hasPrefix(prefix) }
-        let found = below.filter { entry in
+        var found = below.filter { entry in
             let key = entry.summary.key.bytes
-            return switch pattern.kind {
-            case .largest: true
-            case .words: WordSearch(pattern).rank(key) != nil
-            default: pattern.isInValues ? forms.any(of: entry.value, passes: text.occurs) : text.occurs(in: key)
-            }
+            return filter?.passes(FilterRow(keys: [key], value: entry.value)) == true
+                && (pattern.kind != .words || WordSearch(pattern).rank(key) != nil)
         }
+        if pattern.isReversed { found.reverse() }
         let keys = found.prefix(pattern.kind == .words || pattern.kind == .largest ? .max : limit).map {
             pattern.isInValues ? KeyValue(summary: $0.summary, value: $0.value).summary : $0.summary
         }
@@ -27,6 +25,9 @@ extension FakeCluster {
         switch command {
         case .values(let id, let keys, let revision):
             return .values(id, failure == nil ? keys.compactMap(at(revision).entry).map(preview) : [])
+        case .pairs(let id, let keys, let other):
+            let then = point(other)
+            return .pairs(id, keys.map { ValuePair(key: $0, other: then?.entry($0)?.value, present: entry($0)?.value) })
         case .directory(let id, let request):
             let then = at(request.revision)
             let below = then.entries.filter { $0.summary.key.hasPrefix(request.prefix) }

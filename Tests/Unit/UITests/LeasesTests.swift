@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckValues
 import Testing
 @testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
@@ -167,8 +168,9 @@ import Testing
     func idsAreFoundByAnyPart(needle: String) {
         var random = Seeded(7)
         let ids = (0..<2_000).map { _ in UInt64.random(in: 1 << 60 ... .max, using: &random) } + [0x694d_71dd_acfd_a200]
-        let filter = LeaseFilter(needle)
-        for id in ids { #expect(filter.matches(LeaseID(Int64(bitPattern: id)), nil) == String(id, radix: 16).contains(needle.lowercased())) }
+        let found = LeasesState().passing(ids.map { LeaseID(Int64(bitPattern: $0)) }, Filter(needle, for: .keys))
+        let expected = ids.filter { String($0, radix: 16).contains(needle.lowercased()) }
+        #expect(found.map { UInt64(bitPattern: $0.rawValue) } == expected)
     }
 
     // MARK: Writes

@@ -1,3 +1,4 @@
+import QuarterdeckValues
 import Testing
 @testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
@@ -83,7 +84,7 @@ extension LogState {
             case 1:
                 node = Bool.random(using: &random) ? nil : MemberID(.random(in: 0...3, using: &random))
                 log.filter.origin = node.map { $0 == 0 ? .console : .node($0) }
-            case 2: log.filter.text = Array(["vote", "", "Vote", "took"].randomElement(using: &random)!.utf8)
+            case 2: log.filter.words = Filter(["vote", "", "Vote", "took"].randomElement(using: &random)!, for: [])
             case 3: log.filter.showsAll.toggle()
             case 4: log.move(Int.random(in: -60...60, using: &random))
             case 5: log.lines.follow()
@@ -91,7 +92,7 @@ extension LogState {
             default: break
             }
             log.lines.cursor.fit(Rect(column: 0, row: 0, columns: 80, rows: 20))
-            let needle = String(decoding: log.filter.text, as: UTF8.self)
+            let needle = log.filter.words.text
             let folds = needle == needle.lowercased()
             let passing = all.suffix(LogState.limit).filter { line in
                 line.level >= log.filter.level && (node == nil || line.node == node) && (needle.isEmpty || log.filter.showsAll || (folds ? line.text.lowercased() : line.text).contains(needle))

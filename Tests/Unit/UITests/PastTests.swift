@@ -148,7 +148,7 @@ import Testing
         press(1)
         #expect(session.model.keys.comparison?.cursor.selection == 1 && session.model.keys.selection == hidden)
         session.press(KeyPress("/"))
-        #expect(session.model.keys.comparison == nil && session.model.keys.search != nil)
+        #expect(session.model.keys.comparison?.cursor.isFiltering == true && session.model.keys.search == nil)
     }
 
     @Test func theSliderStaysWithinWhatIsKept() {
@@ -235,24 +235,12 @@ import Testing
         session.type("x")
         session.press(.enter)
         session.press(KeyPress("y"))
-        #expect(session.cluster.entries.contains { $0.summary.key.bytes.containsBytes(Array("x/limits".utf8)) })
+        #expect(session.cluster.entries.contains { Format.text($0.summary.key).contains("x/limits") })
         // A directory into itself would have no end.
         session.press(KeyPress("C"))
         session.type("in/it")
         session.press(.enter)
         #expect(session.screen.contains("in the other"))
-    }
-
-    @Test func valuesAndExpressionsAreSearched() throws {
-        var search = KeySearch()
-        for (text, expected) in [
-            ("web", KeyPattern(Array("web".utf8))), ("=web", KeyPattern(Array("web".utf8), isInValues: true)), ("~^/a", KeyPattern(Array("^/a".utf8), kind: .expression)),
-            ("=~x+", KeyPattern(Array("x+".utf8), kind: .expression, isInValues: true)), (#"\x3dweb"#, KeyPattern(Array("=web".utf8))),
-        ] {
-            search.text = text
-            let pattern = try search.pattern, kind = pattern.kind == .words ? .part : pattern.kind
-            #expect(KeyPattern(pattern.bytes, kind: kind, isInValues: pattern.isInValues) == expected)
-        }
     }
 }
 

@@ -8,7 +8,7 @@ import Testing
 
 @Suite struct ValueChangeTests {
     private static func text(_ old: String, _ new: String, width: Int = 200) -> String? {
-        ValueChange.between(Array(old.utf8), Array(new.utf8))?.spans(width: width).map(\.text).joined()
+        ValueChange.between(Array(old.utf8), Array(new.utf8))?.texts(width: width).map(\.text).joined()
     }
 
     @Test func changesAreNamedByTheirPaths() {
@@ -18,7 +18,7 @@ import Testing
         #expect(Self.text(#"{"a":1,"b":true}"#, #"{"b":true,"a.b":[1]}"#) == #"a  removed 1   ["a.b"]  added [1]"#)
         #expect(Self.text(#"{"r":["eu","us"]}"#, #"{"r":["ap","eu","us"]}"#) == #"r[0]  added "ap""#, "an added item does not change the others")
         #expect(Self.text(#"{"a":1}"#, #"{ "a": 1 }"#) == "only blanks differ")
-        #expect(Self.text(#"{"a":1,"b":1,"c":1,"d":1}"#, #"{"a":2,"b":2,"c":2,"d":2}"#) == "4 changes  a, b, c, d")
+        #expect(Self.text("db:\n  pool: 10\n", "db:\n  pool: 50") == "db.pool  10 → 50   last line  removed ↵")
         #expect(Self.text("one", "two") == "one → two")
         #expect(Self.text("a\nb\nc", "a\nx\nc") == "line 2  b → x")
         #expect(ValueChange.between([0, 1], [0, 2]) == nil)

@@ -160,7 +160,7 @@ import Testing
     }
 
     @Test(arguments: [".lag>many", "is:gone", "~(", ".a[x]", ".lag=", ">", "\"open", "!", "old.role", "by:", ".a!"])
-    func aMistakeNamesItsWordAndKeepsTheLastFilter(word: String) {
+    func aMistakeNamesItsWordAndTheOtherWordsApply(word: String) {
         var feed = WatchFeed()
         feed.put("/a", "1")
         feed.put("/b", "1")
@@ -168,7 +168,7 @@ import Testing
         feed.filter("/a")
         feed.session.type("/")
         feed.session.act(.paste(" " + word))
-        #expect(feed.session.screen.contains("The filter is not applied. \(word): "), "\(feed.session.screen)")
+        #expect(feed.session.screen.contains("Not applied: \(word): "), "\(feed.session.screen)")
         #expect(feed.listed.map(\.key) == [Key("/a")])
     }
 

@@ -4,6 +4,7 @@ package enum Verb: Hashable, Sendable {
     case view(ViewID)
     case up, down, left, right, top, bottom, halfUp, halfDown, pageUp, pageDown
     case nextPanel, previousPanel, open, back, goBack, lastView
+    case reverse, copyRow
     case filter, palette, help, enlarge, shrink
     case refresh, redraw, suspend, saveScreen, quit
     /// On the selected node, from every screen that lists nodes.
@@ -75,6 +76,13 @@ extension CatalogueEntry {
     package init(_ verb: Verb, _ name: String, _ context: Context, _ key: KeyPress, _ hint: String?, _ help: String, rank: Int = 50) {
         let isCapital = if case .character(let character) = key.code { character.isUppercase && !"GN".contains(character) } else { false }, changes = isCapital || key == .control("s")
         self.init(verb: verb, name: name, context: context, keys: [key], hint: hint, help: help, rank: rank, changes: changes, section: changes ? .cluster : .look)
+    }
+}
+
+extension CatalogueEntry {
+    /// The row of a screen whose list has an order to choose.
+    package static func reverse(in context: Context) -> CatalogueEntry {
+        CatalogueEntry(.reverse, "reverse-order", context, KeyPress("r"), nil, "reverse the order of the list")
     }
 }
 

@@ -26,6 +26,9 @@ package struct Console: Sendable {
     /// Passwords and private keys in values are drawn. Otherwise they are covered.
     package var showsSecrets = false
     package var typeAhead: TypeAhead?
+    var filterHistory = FilterHistory()
+    /// The last Tab has listed the keys that begin with this. A second one has its other meaning.
+    package var ambiguousPath: String?
     /// Counts key presses and pastes. An answer may take the keyboard only if none came since its request.
     package var inputCount = 0
     var authorRequests = AuthorRequests()

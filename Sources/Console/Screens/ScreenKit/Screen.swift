@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckModel
+import QuarterdeckValues
 import QuarterdeckWidgets
 
 /// A screen at work. Between two actions only its `State` remains. It changes that, reads the world, and asks the console around it for all else.
@@ -34,6 +35,10 @@ package protocol Screen: ConsoleUser, Sendable {
     mutating func moved(in panel: Panel)
     /// Called after each key of the filter of a panel's list. Lists that `settle` makes anew need nothing here.
     mutating func filtered(_ panel: Panel)
+    /// The facts of a list's rows that its filter may ask about. nil: `/` searches a text there.
+    func filterFacts(of panel: Panel) -> Filter.Facts?
+    /// The start of a key in a field of the screen, which Tab completes.
+    var typedPath: String? { get }
     mutating func perform(_ verb: Verb)
     /// Why an action cannot be done now; nil: it can.
     func obstacle(to verb: Verb) -> String?
@@ -100,6 +105,8 @@ extension Screen {
     package var keyboard: KeyboardUse { .commands }
     package mutating func moved(in panel: Panel) {}
     package mutating func filtered(_ panel: Panel) {}
+    package func filterFacts(of panel: Panel) -> Filter.Facts? { [] }
+    package var typedPath: String? { nil }
     package mutating func type(_ key: KeyPress) -> Bool { false }
     package mutating func paste(_ text: String) -> Bool { false }
     package mutating func point(at position: Position, step: Int, in body: Rect) {}
@@ -165,7 +172,14 @@ extension Screen {
     package static func subject(of verb: Verb, in model: Model) -> Key? { seen(in: model).subject(of: verb) }
     package static func keyboard(in model: Model) -> KeyboardUse { seen(in: model).keyboard }
     package static func activeContexts(in model: Model) -> [Context] { seen(in: model).activeContexts }
-    package static func sentence(in model: Model) -> Sentence { seen(in: model).sentence }
+    package static func sentence(in model: Model) -> Sentence { seen(in: model).sentenceWithFilter }
+    package static func typedPath(separator: UInt8?, in model: Model) -> String? {
+        let screen = seen(in: model)
+        return screen.pathInFilter(separator: separator) ?? screen.typedPath
+    }
+    package static func selectedPlace(in model: Model) -> Rect {
+        seen(in: model).list(model.panel)?.selectedPlace ?? .empty
+    }
     /// The panels that Tab goes through.
     package static func focusOrder(in model: Model) -> [Panel] {
         let screen = seen(in: model)

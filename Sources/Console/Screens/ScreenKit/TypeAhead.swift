@@ -15,6 +15,8 @@ package struct TypeAhead: Sendable {
     package enum Wait: Sendable {
         /// An action waits for the data that it needs. The editor or form that it opens gets the input.
         case data(CatalogueEntry, subject: Key?, what: String)
+        /// Tab waits for the keys that begin with a path. The same field gets the input.
+        case completion(DirectoryRequest, path: String)
         /// A write has the keyboard until it is answered.
         case answer(since: Moment)
         /// The input was meant for another screen. It is dropped until the user pauses.

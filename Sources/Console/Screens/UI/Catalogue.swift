@@ -5,7 +5,8 @@ import QuarterdeckWidgets
 /// its own rows.
 enum Catalogue {
     static let entries: [CatalogueEntry] =
-        Screens.all.flatMap { $0.entries } + replayEntries + lessonEntries + [shopEntry] + CatalogueEntry.shared
+        screenEntries + replayEntries + lessonEntries + [shopEntry] + CatalogueEntry.shared
+    private static let screenEntries: [CatalogueEntry] = Screens.all.flatMap { $0.entries } + Model.copyEntries
 
     static func entry(for view: ViewID) -> CatalogueEntry? { entries.first { $0.verb == .view(view) } }
 

@@ -122,6 +122,13 @@ extension Model {
         }
         // The clock of a recording may stand still, so the message ends with the next key.
         if let replay, !replay.isPlaying { console.toast = nil }
+        if key == KeyPress(.tab), beginCompletion() { return }
+        console.ambiguousPath = nil
+        dispatch(key)
+    }
+
+    /// Gives a key to the overlay, the screen's text or the catalogue.
+    mutating func dispatch(_ key: KeyPress) {
         if overlay != nil { return handleOverlay(key) }
         if handleInLesson(key) || shownScreen.type(key, in: &self) { return }
         guard let entry = Catalogue.entry(for: key, in: contexts) else {
@@ -161,6 +168,7 @@ extension Model {
         case .replay(let verb): perform(verb)
         case .lesson(let verb): perform(verb)
         case .shop: switchShop()
+        case .copyRow: copyRow()
         case .goBack: if !stepBack() { overlay = Confirmation(Quit()) }
         case .back: _ = stepBack()
         default: shownScreen.perform(entry.verb, in: &self)

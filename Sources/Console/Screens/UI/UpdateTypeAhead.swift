@@ -34,6 +34,9 @@ extension Model {
         case (.key(KeyPress(.escape)), .data?):
             console.typeAhead = nil
             say("cancelled: nothing was written", .dim)
+        case (.key(KeyPress(.escape)), .completion?):
+            console.typeAhead = nil
+            say("not completed: your typing since was dropped", .dim)
         case (.key(KeyPress(.escape)), _), (.key(.control("c")), _):
             console.typeAhead = nil
             return false
@@ -46,7 +49,7 @@ extension Model {
             return hold(input)
         case (_, .pause?): waitForPause(after: now)
         case (_, .escape(let reason)?): waitForEscape(reason)
-        case (_, .data?), (_, .answer?):
+        case (_, .data?), (_, .answer?), (_, .completion?):
             console.typeAhead?.keep(input, at: now)
             if console.typeAhead?.sizeBytes ?? 0 > Self.typeAheadLimitBytes {
                 waitForEscape("too much was typed before the cluster answered")
@@ -95,8 +98,21 @@ extension Model {
             console.typeAhead = nil
             replay(held.typed)
         case .pause(let until): if until <= now { console.typeAhead = nil }
-        case .escape: break
+        case .escape, .completion: break
         }
+    }
+
+    /// Returns false if Tab does not wait for this page.
+    mutating func resumeCompletion(with page: DirectoryPage) -> Bool {
+        guard let held = console.typeAhead, case .completion(page.request, let path) = held.wait else { return false }
+        console.typeAhead = nil
+        if complete(path, with: page) {
+            settle()
+            replay(held.typed)
+        } else {
+            waitForEscape("the screen has changed")
+        }
+        return true
     }
 
     private var refusal: String? { console.toast.flatMap { $0.slot == .warn || $0.slot == .bad ? $0.text : nil } }
@@ -127,6 +143,7 @@ extension Model {
         let escape = [Span("Esc", .key, .bold), Span(" cancels  ", .dim)]
         return switch console.typeAhead?.wait {
         case .data(_, _, let what): escape + [Span("waiting for \(what): your typing is kept", .warn)]
+        case .completion: escape + [Span("completing the key: your typing is kept", .dim)]
         case .answer: [Span("waiting for the answer: keys have no effect", .warn)]
         case .pause: [Span("keys typed before the answer are dropped", .warn)]
         case .escape: escape + [Span("other keys have no effect", .warn)]

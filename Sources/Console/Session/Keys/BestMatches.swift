@@ -7,6 +7,7 @@ struct BestMatches {
     /// nil: keys rank by the size of their values.
     private let search: WordSearch?
     private let limit: Int
+    private let isReversed: Bool
     private var ranks = Heap<Int>()
 
     /// nil: the pattern does not rank its matches.
@@ -14,10 +15,12 @@ struct BestMatches {
         guard pattern.kind == .words || pattern.kind == .largest else { return nil }
         search = pattern.kind == .words ? WordSearch(pattern) : nil
         self.limit = limit
+        isReversed = pattern.isReversed
     }
 
     mutating func admits(_ kv: KeyValue) -> Bool {
-        guard let rank = search == nil ? kv.value.count : search?.rank(kv.key) else { return false }
+        guard let score = search == nil ? kv.value.count : search?.rank(kv.key) else { return false }
+        let rank = isReversed ? -score : score
         if ranks.count < limit {
             ranks.insert(rank)
             return true

@@ -24,6 +24,9 @@ extension KeyReader {
             // The list of children is still right if the table cannot be read.
             let keys = try? await tableKeys(page)
             news = .directory(id, DirectoryContent(page: page, keys: keys ?? []))
+        case .pairs(let id, let keys, let point):
+            let pairs = await pairs(of: keys, with: point)
+            news = .pairs(id, pairs)
         }
         if !Task.isCancelled { mailbox.post(.preview(news)) }
     }
@@ -41,6 +44,25 @@ extension KeyReader {
                 }
             }
             for await case let preview? in group { found.append(preview) }
+            return found
+        }
+    }
+
+    private func pairs(of keys: [Key], with point: KeyPoint) async -> [ValuePair] {
+        guard let (other, revision) = try? await places.source(of: point, own: source) else { return [] }
+        return await withTaskGroup(of: ValuePair?.self) { group in
+            var found: [ValuePair] = []
+            for (index, key) in keys.enumerated() where !Task.isCancelled {
+                if index >= Self.parallelReads, case let pair?? = await group.next() { found.append(pair) }
+                group.addTask {
+                    guard let old = try? await other.range(RangeQuery(.single(key), revision: revision)),
+                        let new = try? await self.source.range(RangeQuery(.single(key))),
+                        (old.kvs + new.kvs).allSatisfy({ $0.value.count <= ValuePair.limitBytes })
+                    else { return nil }
+                    return ValuePair(key: key, other: old.kvs.first?.value, present: new.kvs.first?.value)
+                }
+            }
+            for await case let pair? in group { found.append(pair) }
             return found
         }
     }

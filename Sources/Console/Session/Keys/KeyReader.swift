@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckModel
 import QuarterdeckSystem
+import QuarterdeckValues
 
 /// Reads keys for the console. All requests are bounded: 1,000 values or 10,000 names at most.
 final class KeyReader: Sendable {
@@ -266,10 +267,13 @@ final class KeyReader: Sendable {
     func search(_ id: RequestID, _ prefix: Key, _ pattern: KeyPattern, _ limit: Int, revision: Revision, isOld: Bool = false) async {
         do {
             try await within { access in
-                let matcher = try KeyMatcher(pattern)
+                let filter: Filter
+                do { filter = try Filter(pattern) } catch { throw CommandFailure(description: "\(error)") }
                 var scanned: Int64 = 0
                 var found = 0
                 var best = BestMatches(pattern, limit: limit)
+                // etcd sorts the whole range for each descending page, so a reversed search keeps the end of a scan.
+                var last: [KeySummary]? = pattern.isReversed && best == nil ? [] : nil
                 for part in access.parts(from: prefix, to: prefix.prefixEnd) {
                     let query = RangeQuery(part.range, revision: revision, isSerializable: isOld, keysOnly: !pattern.isInValues)
                     var pages = SourcePages(self.source, query, pageSize: pattern.isInValues ? 10 : Self.pageLimit)
@@ -279,12 +283,13 @@ final class KeyReader: Sendable {
                         var matches: [KeySummary] = []
                         for kv in page where found < limit {
                             try Task.checkCancellation()
-                            let bytes = pattern.isInValues ? kv.value : kv.key
-                            guard best?.admits(kv) ?? matcher.matches(bytes) else { continue }
+                            guard filter.passes(FilterRow(keys: [kv.key], value: kv.value)), best?.admits(kv) ?? true
+                            else { continue }
                             matches.append(KeySummary(kv, valueSize: pattern.isInValues ? kv.value.count : nil))
                             // A later key may match better, so a search that ranks does not end early.
-                            if best == nil { found += 1 }
+                            if best == nil, last == nil { found += 1 }
                         }
+                        if let kept = last { (last, matches) = (Array((kept + matches).suffix(limit)), []) }
                         self.mailbox.post(.searchResults(id, keys: matches, scanned: scanned, isFinished: found >= limit, failure: nil))
                         if found >= limit { return }
                         guard pattern.isInValues else {
@@ -297,7 +302,8 @@ final class KeyReader: Sendable {
                         pages.size = min(fitting, 4 * pages.size).clamped(to: 10...Self.pageLimit)
                     }
                 }
-                self.mailbox.post(.searchResults(id, keys: [], scanned: scanned, isFinished: true, failure: nil))
+                let keys = Array((last ?? []).reversed())
+                self.mailbox.post(.searchResults(id, keys: keys, scanned: scanned, isFinished: true, failure: nil))
             }
         } catch is CancellationError {
             return

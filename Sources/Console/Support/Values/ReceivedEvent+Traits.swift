@@ -3,6 +3,10 @@ import QuarterdeckModel
 /// The ways in which an event changes its key. A watch counts them, to find the events that are unusual.
 extension ReceivedEvent {
     private static let traitLimit = 32
+    /// A longer text is not a state such as `paid`.
+    private static let wordLimitBytes = 40
+    /// A larger new value is not parsed for its words.
+    private static let newValueLimitBytes = 2 << 10
 
     /// The changed fields, or the changed lines of a text.
     package var changedFields: [String] { traits?.filter(Self.isField) ?? [] }
@@ -10,17 +14,32 @@ extension ReceivedEvent {
     /// Other traits are in brackets.
     package static func isField(_ trait: String) -> Bool { trait.utf8.first != UInt8(ascii: "(") }
 
-    /// Sets `traits`.
+    /// Sets `traits` and `words`.
     package mutating func compare() {
         var found: [String] = []
-        defer { traits = found }
-        guard !isDelete, let previous = change.previous else { return }
+        var fresh: [Word] = []
+        defer { (traits, words) = (found, fresh) }
+        func addWord(_ name: String, _ text: ArraySlice<UInt8>) {
+            guard text.count <= Self.wordLimitBytes, fresh.count < Self.traitLimit else { return }
+            let letters = text.filter(Self.isLetter)
+            if !letters.isEmpty { fresh.append(Word(field: name, letters: String(decoding: letters, as: UTF8.self))) }
+        }
+        guard !isDelete else { return }
+        guard let previous = change.previous else {
+            guard kv.value.count <= Self.newValueLimitBytes, Format.isText(kv.value) else { return }
+            guard let json = FieldDocument(json: kv.value) else { return addWord("", kv.value[...]) }
+            for leaf in json.leaves.prefix(Self.traitLimit) {
+                addWord(json.path(of: leaf).generalText, json.source(of: leaf))
+            }
+            return
+        }
         if (previous.lease == 0) != (kv.lease == 0) { found.append("(lease)") }
         let (head, tail) = Self.sharedEnds(previous.value, kv.value)
         guard head < max(previous.value.count, kv.value.count) else { return }
         func add(_ name: String, _ old: ArraySlice<UInt8>, _ new: ArraySlice<UInt8>) {
             // A counter that turns into a message changes the same field as ever.
             let isReworded = !old.lazy.filter(Self.isLetter).elementsEqual(new.lazy.filter(Self.isLetter))
+            if isReworded { addWord(name, new) }
             for trait in isReworded ? [name, "(words) " + name] : [name] {
                 if !trait.isEmpty, found.count < Self.traitLimit, !found.contains(trait) { found.append(trait) }
             }

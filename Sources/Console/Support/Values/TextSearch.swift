@@ -16,11 +16,11 @@ package struct TextSearch: Hashable, Sendable {
     }
 
     /// The places of the text, ascending.
-    package func ranges(in bytes: [UInt8]) -> [Range<Int>] {
+    package func ranges(in bytes: [UInt8], limit: Int = .max) -> [Range<Int>] {
         guard !needle.isEmpty else { return [] }
         let folded = isExact ? bytes : CaseFolding.folded(bytes)
         var ranges: [Range<Int>] = []
-        while let start = folded.offset(of: needle, from: ranges.last?.upperBound ?? 0) {
+        while ranges.count < limit, let start = folded.offset(of: needle, from: ranges.last?.upperBound ?? 0) {
             ranges.append(start..<start + needle.count)
         }
         guard !isExact, !ranges.isEmpty, bytes.contains(where: { $0 >= 0x80 }) else { return ranges }

@@ -32,6 +32,7 @@ struct ClientsScreen: Screen {
         ClientsVerb.row(
             .values, "program-values", .clients, "v", "values", "show the values of its next puts", rank: 23),
         ClientsVerb.row(.sort, "sort-programs", .clients, "s", "sort", "sort by the next column", rank: 24),
+        .reverse(in: .clients),
         ClientsVerb.row(
             .cut, "cut-program", .clients, "X", "cut off", "cut it off from all nodes, or link it again", rank: 11),
         ClientsVerb.row(.reset, "disconnect-program", .clients, "D", "disconnect", "reset its connections", rank: 12),
@@ -46,17 +47,16 @@ struct ClientsScreen: Screen {
 
     /// In the order of the list.
     var rows: [ClientProgram] {
-        let filter = state.list.filter.text.lowercased()
         let matching = clients.programs.filter { program in
             let identity = program.report.identity
             let words = [program.name, identity.library, identity.address, String(identity.process)]
-            return filter.isEmpty || (words + program.report.users).contains { $0.lowercased().contains(filter) }
+            return state.list.cursor.passes(words + program.report.users)
         }
         let ranks = matching.map(rank(of:))
-        return matching.indices.sorted {
+        let order = matching.indices.sorted {
             (ranks[$0].group, ranks[$1].figure, $0) < (ranks[$1].group, ranks[$0].figure, $1)
         }
-        .map { matching[$0] }
+        return (state.isReversed ? order.reversed() : order).map { matching[$0] }
     }
 
     /// Trouble comes first, and the console last. Within a group the largest figure comes first.
@@ -148,6 +148,7 @@ struct ClientsScreen: Screen {
 
     mutating func perform(_ verb: Verb) {
         if verb == .healAll { return healAll() }
+        if verb == .reverse { return state.isReversed.toggle() }
         guard let program = selected else { return }
         if verb == .open {
             guard panel == .programCalls else { return panel = .programCalls }
@@ -201,6 +202,8 @@ struct ClientsScreen: Screen {
 }
 
 struct ClientsState: Sendable {
+    var isReversed = false
+
     enum Order: String, CaseIterable, Sendable {
         case arrival = "trouble and arrival"
         case calls = "calls a second"

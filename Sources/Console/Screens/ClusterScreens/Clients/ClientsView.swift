@@ -96,6 +96,7 @@ extension ClientsScreen {
         var facts = [Format.plural(Int64(count), "program")]
         facts.append(Format.plural(Int64(users.reduce(0) { $0 + $1.connections }), "connection"))
         if state.order != .arrival { facts.append("by " + state.order.rawValue) }
+        if state.isReversed { facts.append("reversed") }
         var right = [Span(clients.hasLedger ? facts.joined(separator: ", ") : "", .dim)]
         if clients.lostCount > 0 {
             right.append(Span(" · old counts of \(Format.plural(Int64(clients.lostCount), "lost ledger"))", .warn))

@@ -51,9 +51,7 @@ package struct ClustersScreen: Screen {
 
     /// Those that pass the filter.
     package var rows: [NamedCluster] {
-        let wanted = state.list.filter.text.lowercased()
-        let all = state.clusters ?? []
-        return wanted.isEmpty ? all : all.filter { cluster in cluster.name.lowercased().contains(wanted) || cluster.endpoints.contains { $0.lowercased().contains(wanted) } }
+        (state.clusters ?? []).filter { state.list.cursor.passes([$0.name] + $0.endpoints) }
     }
 
     var selectedCluster: NamedCluster? { state.clusters?.first { $0.name == state.selected } }

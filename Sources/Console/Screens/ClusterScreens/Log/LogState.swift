@@ -1,5 +1,6 @@
 import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckValues
 
 /// The node or the log that a line comes from.
 package enum LogOrigin: Hashable, Sendable {
@@ -19,16 +20,19 @@ struct LogFilter: Hashable, Sendable {
     var level: LogLine.Level = .info
     /// nil: all.
     var origin: LogOrigin?
-    var text: [UInt8] = []
+    var words = Filter()
     /// The text only marks what matches, and leaves no line out.
     var showsAll = false
 
-    var passesAll: Bool { level == .debug && origin == nil && (showsAll || text.isEmpty) }
+    var passesAll: Bool { level == .debug && origin == nil && (showsAll || words.terms.isEmpty) }
 
-    func passes(_ line: LogLine) -> Bool { line.level >= level && (origin == nil || line.origin == origin) && (showsAll || text.isEmpty || matches(line)) }
+    func passes(_ line: LogLine) -> Bool {
+        line.level >= level && (origin == nil || line.origin == origin) && (showsAll || matches(line))
+    }
 
-    /// True if the line has the text.
-    func matches(_ line: LogLine) -> Bool { !text.isEmpty && (line.text.utf8.containsBytes(text) || line.part.utf8.containsBytes(text)) }
+    func matches(_ line: LogLine) -> Bool {
+        words.passes(FilterRow(texts: [Array(line.text.utf8), Array(line.part.utf8)]))
+    }
 }
 
 /// State of the Log view: the newest lines of all nodes and of the console's own journal.
@@ -48,6 +52,11 @@ struct LogState: Hashable, Sendable {
     private mutating func refilter() {
         let filter = filter
         lines.filter(isOn: !filter.passesAll) { filter.passes($0) }
+    }
+
+    mutating func restoreCleared() {
+        lines.restore()
+        refilter()
     }
 
     mutating func heard(_ batch: [LogLine]) {

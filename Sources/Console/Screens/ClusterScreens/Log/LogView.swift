@@ -124,11 +124,15 @@ extension LogScreen {
 
     private func table<Lines: RandomAccessCollection<LogLine>>(_ lines: Lines, _ room: Int) -> Table<Lines> {
         // In a narrow window the marks in the margin stand for the levels, unless there are debug lines among the others.
-        let isWide = room >= 100, hasLevels = isWide || state.filter.level == .debug, zone = timeZoneOffsetSeconds, text = state.lines.cursor.filter.text
+        let isWide = room >= 100, hasLevels = isWide || state.filter.level == .debug, zone = timeZoneOffsetSeconds
         var columns: [Column<LogLine>] = [
             Column("", 12, rank: 3) { .text(Format.stamp($0.at, zone: zone), .faint) },
             Column("", min(12, max(2, origins.map { logName($0).cellWidth }.max() ?? 2)), rank: 1) { .text(logName($0.origin), logSlot($0.origin)) },
-            Column("", 5, rank: 0, isFlexible: true) { .spans(Span.highlighted(Format.oneLine($0.text), text, $0.level >= .error ? .bad : $0.level == .debug ? .dim : .text)) },
+            Column("", 5, rank: 0, isFlexible: true) { line in
+                let text = Format.oneLine(line.text)
+                let slot: Slot = line.level >= .error ? .bad : line.level == .debug ? .dim : .text
+                return .spans(Span.highlighted(text, state.filter.words.match(in: text), slot))
+            },
         ]
         if hasLevels { columns.insert(Column("", 5, rank: 2) { .text($0.level.label, Self.slot(of: $0.level)) }, at: 2) }
         if isWide { columns.insert(Column("", 9, rank: 4) { .text($0.part, .dim) }, at: 3) }

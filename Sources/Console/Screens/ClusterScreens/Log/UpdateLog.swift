@@ -4,7 +4,7 @@ import QuarterdeckWidgets
 
 /// What only the Log screen does.
 enum LogVerb: ScreenVerb {
-    case hold, level, nextNode, showsAll, older, newer, copy, export, clear, add
+    case hold, level, nextNode, showsAll, older, newer, copy, export, clear, restore, add
 }
 
 extension LogScreen {
@@ -18,7 +18,8 @@ extension LogScreen {
         LogVerb.row(.copy, "copy-line", .log, "y", "copy", "copy the selected line, or the newest", rank: 24),
         LogVerb.row(.export, "export-log", .log, "o", "export", "write the lines that are shown to a file", rank: 20),
         LogVerb.row(.add, "add-log", .log, "a", "add", "read a node's log: from a file, journald or a command", rank: 45),
-        LogVerb.row(.clear, "clear-log", .log, "c", "clear", "forget the lines so far", rank: 40),
+        LogVerb.row(.clear, "clear-log", .log, "c", "clear", "hide the lines so far", rank: 40),
+        LogVerb.row(.restore, "restore-log", .log, "b", nil, "bring the cleared lines back"),
     ]
 }
 
@@ -34,7 +35,7 @@ extension LogScreen {
     }
 
     mutating func moved(in panel: Panel) { state.lines.moved() }
-    mutating func filtered(_ panel: Panel) { state.filter.text = Array(state.lines.cursor.filter.text.utf8) }
+    mutating func filtered(_ panel: Panel) { state.filter.words = state.lines.cursor.applied }
 
     mutating func perform(_ verb: Verb) {
         switch verb {
@@ -60,7 +61,10 @@ extension LogScreen {
                 LogScreen.act(in: &model) { $0.export(to: path) }
             }
         case .add: overlay = Form(LogForm())
-        case .clear: state.lines.clear()
+        case .clear:
+            state.lines.clear()
+            say("cleared · b brings the lines back")
+        case .restore: state.restoreCleared()
         }
     }
 
@@ -76,12 +80,13 @@ extension LogScreen {
     func obstacle(to verb: LogVerb) -> String? {
         switch verb {
         case .hold: if state.lines.count == 0 { return "no line yet" }
-        case .older, .newer: if state.filter.text.isEmpty { return "nothing is searched for: / types a text" }
-        case .showsAll: if state.filter.text.isEmpty { return "no text is filtered for: / types one" }
+        case .older, .newer: if state.filter.words.terms.isEmpty { return "nothing is searched for: / types a text" }
+        case .showsAll: if state.filter.words.terms.isEmpty { return "no text is filtered for: / types one" }
         case .copy, .export: if state.lines.rows.isEmpty { return "no line is shown" }
         case .add:
             if replay != nil { return "this is a recording" }
             if cluster.kind != .attached { return "the logs of this playground's nodes are here" }
+        case .restore: if !state.lines.hasCleared { return "nothing was cleared" }
         case .level, .nextNode, .clear: break
         }
         return nil

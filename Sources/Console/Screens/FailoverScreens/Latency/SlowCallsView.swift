@@ -24,13 +24,11 @@ extension LatencyScreen {
     /// The workload's violations, then the calls of the chart or of the cursor's column, the worst first.
     var slowRows: [SlowRow] {
         let choices = state.choices
-        let word = state.slow.cursor.filter.text.lowercased()
         let seconds = state.cursor == nil ? axis.seconds.lowerBound..<Int64.max : judgedSeconds
         let calls = latency.slow.all.filter { call in
             seconds.contains(call.endSecond) && call.program == choices.program ?? call.program
                 && call.member == choices.node ?? call.member
-                && (word.isEmpty
-                    || "\(call.program ?? "") \(title(of: call)) \(reason(of: call))".lowercased().contains(word))
+                && state.slow.cursor.passes(["\(call.program ?? "") \(title(of: call)) \(reason(of: call))"])
         }
         return violations.enumerated().map { .violation($0, $1) } + calls.sorted(by: SlowCall.isWorse).map(SlowRow.call)
     }

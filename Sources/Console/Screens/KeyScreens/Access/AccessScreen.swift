@@ -96,6 +96,8 @@ package struct AccessScreen: Screen {
         return true
     }
 
+    package var typedPath: String? { state.isTyping ? state.test.textToComplete : nil }
+
     package mutating func type(_ key: KeyPress) -> Bool {
         guard state.isTyping, !key.passesFilters else { return false }
         if key.code == .escape || key.code == .enter { state.isTyping = false } else { _ = state.test.handle(key) }

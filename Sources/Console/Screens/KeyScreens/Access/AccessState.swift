@@ -32,9 +32,8 @@ package struct AccessState: Sendable {
 
     /// After news or another filter.
     mutating func rebuild() {
-        func isShown(_ name: String, _ filter: TextField) -> Bool { filter.isEmpty || name.lowercased().contains(filter.text.lowercased()) }
-        users = control?.users.filter { isShown($0.name.text, userList.filter) } ?? []
-        roles = control?.roles.filter { isShown($0.name.text, roleList.filter) } ?? []
+        users = control?.users.filter { userList.cursor.passes([$0.name.text]) } ?? []
+        roles = control?.roles.filter { roleList.cursor.passes([$0.name.text]) } ?? []
         userList.show(users.map(\.name))
         testList.show(userList.rows)
         roleList.show(roles.map(\.name))

@@ -13,7 +13,8 @@ package struct KeyComparison: Hashable, Sendable {
     package var request: RequestID
     package var tree: DifferenceTree
     package var news = DifferenceNews(found: [], counts: DifferenceCounts(), scanned: 0, isFinished: false)
-    package var cursor = ListCursor()
+    package var cursor = ListCursor(holdsKey: true)
+    var values = ComparedValues()
 
     package subscript<Value>(dynamicMember member: KeyPath<DifferenceNews, Value>) -> Value { news[keyPath: member] }
 
@@ -53,10 +54,11 @@ extension KeysScreen {
 
     mutating func compareAgain() {
         guard let old = state.comparison else { return }
-        start(
-            KeyComparison(
-                from: old.from, fromText: old.fromText, prefix: old.prefix, request: newRequest(),
-                tree: DifferenceTree(separator: old.tree.separator, flatBelow: old.tree.flatBelow)))
+        var comparison = KeyComparison(
+            from: old.from, fromText: old.fromText, prefix: old.prefix, request: newRequest(), tree: old.tree.emptied)
+        comparison.cursor = old.cursor
+        comparison.cursor.select(0)
+        start(comparison)
     }
 
     private mutating func start(_ comparison: KeyComparison) {
@@ -100,21 +102,31 @@ extension KeysScreen {
             let names = [comparison.fromText, Format.text(own)].map {
                 Format.fittedTail($0, max(8, rect.columns / 2 - 8))
             }
-            title = [Span(names[0], .warn, .bold), Span(" → ", .dim), Span(names[1], .title, .bold)]
+            // In the order of the values in a row.
+            title = [Span(names[1], .title, .bold), Span(" vs ", .dim), Span(names[0], .warn, .bold)]
             let keys = [
                 ("B", isMarked ? "copy \(state.marks.count)" : "copy"), ("a", "all"), ("d", "diff"), ("=", "swap"),
             ]
             if comparison.isFinished { footer = keys.flatMap { [Span($0, .key, .bold), Span(" \($1)  ", .faint)] } }
         }
-        let empty = comparison.failure.map { Span($0, .bad) } ?? Span(comparison.isFinished ? "all keys are the same" : comparison.preparation ?? "comparing…", .dim)
-        let column = Column<DifferenceTree.Row>("", 10, rank: 0, isFlexible: true) { row in .drawing { draw(&$0, row, $1) } }
+        let none = comparison.tree.listed > 0 ? "no key's name passes the filter" : "all keys are the same"
+        let progress = comparison.isFinished ? none : comparison.preparation ?? "comparing…"
+        let empty = comparison.failure.map { Span($0, .bad) } ?? Span(progress, .dim)
+        let cursor = comparison.cursor
+        let widths = comparison.tree.rows.dropFirst(cursor.first(of: cursor.visible)).prefix(cursor.visible).map {
+            2 * $0.depth + ownName($0.path, isDirectory: false).cellWidth
+        }
+        let names = Self.nameColumns(widths, in: rect, share: 50)
+        let column = Column<DifferenceTree.Row>("", 10, rank: 0, isFlexible: true) { row in
+            .drawing { draw(&$0, row, $1, names: names) }
+        }
         drawList(
             &canvas, rect, .tree, title: title,
             right: comparison.tree.flatBelow != nil && comparison.isFinished ? [] : facts, keys: footer,
             Table(comparison.failure == nil ? comparison.tree.rows : [], [column], empty: [[empty]]))
     }
 
-    private func draw(_ canvas: inout Canvas, _ row: DifferenceTree.Row, _ place: Rect) {
+    private func draw(_ canvas: inout Canvas, _ row: DifferenceTree.Row, _ place: Rect, names: Int) {
         let x = place.column + min(row.depth * 2, place.columns / 2), end = place.endColumn, y = place.row
         switch row.kind {
         case .directory(let isExpanded, let counts):
@@ -142,8 +154,12 @@ extension KeysScreen {
                     }
             }
             canvas.text(mark, x, y, .ink(slot, .bold))
-            canvas.text(ownName(row.path, isDirectory: false), x + 2, y, width: end - x - 3 - text.cellWidth, .ink(slot))
-            canvas.textRight(text, endingAt: end, y, .ink(.dim))
+            let start = min(end, max(x + 8, place.column + names))
+            let name = Format.fitted(key: ownName(row.path, isDirectory: false), max(1, start - x - 3))
+            canvas.text(name, x + 2, y, width: start - x - 3, .ink(slot))
+            let change = state.comparison?.values[row.path]?.spans(
+                width: end - start, now: now, showsSecrets: console.showsSecrets)
+            canvas.summary(change ?? [Span(text, .dim)], start, y, width: end - start)
         }
     }
 
@@ -152,7 +168,9 @@ extension KeysScreen {
         if let own = state.comparison?.tree.flatBelow {
             return KeyNotation.drawn(path.bytes.dropFirst(own.bytes.count))
         }
-        guard let separator = state.comparison?.tree.separator else { return Format.text(path) }
+        guard let tree = state.comparison?.tree, let separator = tree.separator, !tree.isFlat else {
+            return Format.text(path)
+        }
         let body = isDirectory ? path.bytes.dropLast() : path.bytes[...]
         let own = body[(body.lastIndex(of: separator).map { $0 + 1 } ?? 0)...]
         return KeyNotation.drawn(own) + (isDirectory ? Format.text([separator]) : "")
@@ -167,6 +185,8 @@ struct ComparisonForm: FormContent {
             "another directory (/config/staging/), a revision (48102, -500), a time (20m, 14:05), a snapshot file, or another cluster by name or endpoints"
     )
     var fields: [FieldPath] { [\.other] }
+
+    init() { other.mayHoldKey = true }
 
     /// A text that ends with the separator is a directory. Without it, the tree must show such a directory.
     private func directory(named text: String, _ state: KeysState) -> Key? {

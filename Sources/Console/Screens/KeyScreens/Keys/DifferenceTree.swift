@@ -1,6 +1,7 @@
 import Algorithms
 import Base
 import QuarterdeckModel
+import QuarterdeckValues
 
 /// Keys that are not the same at two points, as a tree with counts. Costs O(rows shown · log keys) to lay out.
 package struct DifferenceTree: Hashable, Sendable {
@@ -29,6 +30,10 @@ package struct DifferenceTree: Hashable, Sendable {
     private var sums = [DifferenceCounts()]
     private var expanded: Set<Key> = []
     package private(set) var rows: [Row] = []
+    private var filter = Filter()
+    private(set) var isReversed = false
+    /// The keys that pass the filter.
+    private(set) var shown: [KeyDifference] = []
 
     /// The keys are one list, and their names lack this prefix.
     let flatBelow: Key?
@@ -37,12 +42,44 @@ package struct DifferenceTree: Hashable, Sendable {
 
     package var listed: Int { keys.count }
 
+    /// A filtered list has no directories, because an action on one would reach its hidden keys.
+    var isFlat: Bool { flatBelow != nil || isReversed || !filter.terms.isEmpty }
+
+    /// The same tree without its keys, for another comparison.
+    var emptied: DifferenceTree {
+        var tree = DifferenceTree(separator: separator, flatBelow: flatBelow)
+        (tree.filter, tree.isReversed) = (filter, isReversed)
+        return tree
+    }
+
+    /// Returns false if it has this filter already.
+    mutating func show(_ filter: Filter) -> Bool {
+        guard filter.text != self.filter.text else { return false }
+        self.filter = filter
+        shown = keys.filter(passes)
+        layOut()
+        return true
+    }
+
+    mutating func reverse() {
+        isReversed.toggle()
+        layOut()
+    }
+
+    /// Between two directories, the kinds are those of a copy, like the signs.
+    private func passes(_ difference: KeyDifference) -> Bool {
+        let isNew = difference.kind == (flatBelow == nil ? .added : .removed)
+        let kind: ChangeKind = difference.kind == .changed ? .changed : isNew ? .created : .deleted
+        return filter.passes(FilterRow(keys: [difference.key.bytes], kind: kind))
+    }
+
     func parent(of index: Int) -> Int? { rows[..<index].lastIndex { $0.depth < rows[index].depth } }
 
     package mutating func add(_ found: [KeyDifference]) {
         guard !found.isEmpty else { return }
         for difference in found.prefix(DifferenceTree.limit - keys.count) {
             keys.append(difference)
+            if passes(difference) { shown.append(difference) }
             var sum = sums[sums.count - 1]
             sum.count(difference.kind)
             sums.append(sum)
@@ -58,8 +95,9 @@ package struct DifferenceTree: Hashable, Sendable {
 
     private mutating func layOut() {
         rows = []
-        guard flatBelow == nil else { return rows = keys.map { Row(path: $0.key, depth: 0, kind: .key($0)) } }
-        lay(0..<keys.count, prefix: 0, depth: 0)
+        guard isFlat else { return lay(0..<keys.count, prefix: 0, depth: 0) }
+        rows = shown.map { Row(path: $0.key, depth: 0, kind: .key($0)) }
+        if isReversed { rows.reverse() }
     }
 
     /// - Parameter prefix: bytes that all keys of the range share.

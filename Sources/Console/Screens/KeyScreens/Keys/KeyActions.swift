@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckValues
 import QuarterdeckWidgets
 
 /// Turns the selection and the marks into the intents of writes.
@@ -113,16 +114,16 @@ extension KeysScreen {
     /// Marks the results of a search, or the differences of a comparison.
     mutating func markAll() {
         var all =
-            state.comparison?.tree.keys.map(\.key) ?? state.search?.results.filter { $0.version > 0 }.map(\.key) ?? []
+            state.comparison?.tree.shown.map(\.key) ?? state.search?.results.filter { $0.version > 0 }.map(\.key) ?? []
         var remark = ""
         if let comparison = state.comparison {
-            if comparison.counts.sum > all.count {
+            if comparison.counts.sum > comparison.tree.listed {
                 remark = " · only the listed ones of \(Format.count(comparison.counts.sum))"
             }
         } else if let search = state.search {
             // A search for words also finds keys that only have their letters. Those are rarely meant for a write.
-            let words = ((try? search.pattern)?.words ?? []).map(Self.folded)
-            let exact = all.filter { key in words.allSatisfy(Self.folded(key.bytes).containsBytes) }
+            let words = ((try? search.pattern)?.words ?? []).map { TextSearch(Self.folded($0)) }
+            let exact = all.filter { key in words.allSatisfy { $0.occurs(in: Self.folded(key.bytes)) } }
             if exact.count < all.count, !exact.allSatisfy(state.isMarked) {
                 remark = " · a again adds \(Format.count(all.count - exact.count)) that only have the letters"
                 all = exact
@@ -149,7 +150,7 @@ struct NewKey: FormContent {
 
     init(in directory: Key, separator: UInt8?) {
         let hint = (directory.bytes.isEmpty ? "" : "a path that begins with / replaces this one; ")
-        key = .key("key", directory.bytes, hint: hint + "Tab adds the separator", completion: separator.map { [$0] })
+        key = .key("key", directory.bytes, hint: hint + "Tab completes", completion: separator.map { [$0] })
         key.directory = key.text
     }
 

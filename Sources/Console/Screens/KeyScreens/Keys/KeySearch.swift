@@ -5,7 +5,7 @@ import QuarterdeckValues
 
 /// A search over the key space, typed after `/`.
 package struct KeySearch: Hashable, Sendable {
-    package var cursor = ListCursor(holdsKey: true)
+    package var cursor = ListCursor(holdsKey: true, facts: .search)
     /// The text that the results are for, or will be.
     package var text = ""
     /// The search starts after a pause in typing.
@@ -21,13 +21,21 @@ package struct KeySearch: Hashable, Sendable {
     var written: Key?
     /// The pattern that ranks the results. nil: they are in the order of their keys.
     private var ranking: KeyPattern?
+    private var testsValues = false
+    var isReversed = false
 
     package static let limit = 1_000
 
     init() { cursor.startFilter() }
 
     /// The keyboard stays in the list.
-    init(largestBelow prefix: Key) { cursor.paste(">" + KeyNotation.write(prefix.bytes)) }
+    init(largestBelow prefix: Key) { cursor.paste(">" + Filter.word(prefix.bytes)) }
+
+    /// The keys of a directory, the last one first. The keyboard stays in the list.
+    init(lastBelow prefix: Key) {
+        cursor.paste(Filter.word(prefix.bytes) + "*")
+        isReversed = true
+    }
 
     var isBySize: Bool { text.hasPrefix(">") }
 
@@ -35,6 +43,7 @@ package struct KeySearch: Hashable, Sendable {
     package mutating func begin(_ request: RequestID?, _ pattern: KeyPattern? = nil) {
         self.request = request
         ranking = pattern?.kind == .words || pattern?.kind == .largest ? pattern : nil
+        testsValues = pattern.map { $0.isInValues && !$0.filter.isEmpty } ?? false
         askAt = nil
         results = []
         matchedRevisions = [:]
@@ -44,8 +53,8 @@ package struct KeySearch: Hashable, Sendable {
 
     /// - Parameter keepsSelection: the cursor stays on its key. Otherwise it stays on its row.
     mutating func add(_ found: [KeySummary], keepsSelection: Bool) {
+        if testsValues { for key in found { matchedRevisions[key.key] = key.modRevision } }
         guard let ranking, !found.isEmpty else {
-            if text.hasPrefix("=") { for key in found { matchedRevisions[key.key] = key.modRevision } }
             results += found.prefix(max(0, Self.limit - results.count))
             return
         }
@@ -62,7 +71,7 @@ package struct KeySearch: Hashable, Sendable {
         let search = WordSearch(pattern)
         let ranked = results.compactMap { summary in
             let rank = pattern.kind == .largest ? summary.valueSizeBytes ?? 0 : search.rank(summary.key.bytes)
-            return rank.map { (summary, rank: $0) }
+            return rank.map { (summary, rank: pattern.isReversed ? -$0 : $0) }
         }
         results = ranked.sorted { $0.rank > $1.rank }.prefix(Self.limit).map(\.0)
     }
@@ -76,25 +85,22 @@ package struct KeySearch: Hashable, Sendable {
         }
     }
 
-    /// `words` are in the key, `=text` is in the value. `~` before the text makes it a regular expression.
-    /// `>prefix` orders the keys below it by size.
+    var filter: Filter { Filter(text, for: .search) }
+
+    /// Plain words are ranked as in fzf, unless the search reads values. The session applies the other words.
     var pattern: KeyPattern {
-        get throws(KeyNotation.Problem) {
-            if isBySize {
-                let prefix = try KeyNotation.read(String(text.dropFirst()), isPart: true)
-                return KeyPattern(prefix, kind: .largest, isInValues: true)
-            }
-            let isInValues = text.hasPrefix("=")
-            let text = text.dropFirst(isInValues ? 1 : 0)
-            if text.hasPrefix("~") {
-                return KeyPattern(Array(text.dropFirst().utf8), kind: .expression, isInValues: isInValues)
-            }
-            var pattern = KeyPattern(try KeyNotation.read(String(text), isPart: true), isInValues: isInValues)
-            guard !isInValues else { return pattern }
-            for word in text.split(separator: " ") {
-                pattern.words.append(try KeyNotation.read(String(word), isPart: true))
-            }
-            if !pattern.words.isEmpty { pattern.kind = .words }
+        get throws {
+            let filter = filter
+            if let mistake = filter.mistake { throw mistake }
+            var pattern = KeyPattern([], isInValues: filter.needsValues)
+            pattern.isReversed = isReversed
+            if let prefix = filter.sizePrefix { (pattern.bytes, pattern.kind, pattern.isInValues) = (prefix, .largest, true) }
+            let plain = pattern.isInValues ? [] : filter.terms.filter(\.isPlain).map(\.word)
+            pattern.filter = filter.terms.map(\.word).filter { !plain.contains($0) }.joined(separator: " ")
+            guard !plain.isEmpty else { return pattern }
+            pattern.kind = .words
+            pattern.bytes = try KeyNotation.read(plain.joined(separator: " "), isPart: true)
+            pattern.words = try plain.map { try KeyNotation.read($0, isPart: true) }
             return pattern
         }
     }

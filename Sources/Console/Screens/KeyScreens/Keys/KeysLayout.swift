@@ -11,8 +11,9 @@ package struct KeysLayout: Hashable {
 
     /// - Parameters:
     ///   - hasFormer: an earlier version is known, and can be compared by its lines.
+    ///   - isComparing: the list has two values in each row, and needs more room.
     ///   - enlarged: the panel that fills the body, if one does.
-    init(body: Rect, hasHistory: Bool = true, hasFormer: Bool = false, enlarged: Panel? = nil) {
+    init(body: Rect, hasHistory: Bool = true, hasFormer: Bool = false, isComparing: Bool = false, enlarged: Panel? = nil) {
         switch enlarged {
         case .value: value = body
         case .history: history = body
@@ -20,7 +21,8 @@ package struct KeysLayout: Hashable {
         case nil:
             let sizeClass = SizeClass(body)
             var rest = body
-            tree = rest.takeLeft(min(80, max(26, body.columns * (sizeClass == .large ? 34 : 44) / 100)))
+            let columns = min(80, max(26, body.columns * (sizeClass == .large ? 34 : 44) / 100))
+            tree = rest.takeLeft(isComparing ? body.columns * 62 / 100 : columns)
             if hasHistory { history = rest.takeBottom(min(14, body.rows * 3 / 10)) }
             if hasFormer, sizeClass == .large { former = rest.takeRight(rest.columns / 2) }
             value = rest

@@ -42,6 +42,7 @@ package struct KeysScreen: Screen {
         KeysVerb.row(.valueMode, "value-mode", .keys, "m", "mode", "show the value as json, text, hex or decoded base64", rank: 40),
         ReadingVerb.uncoverRow(in: .keys),
         ReadingVerb.sizeRow,
+        .reverse(in: .keys),
         KeysVerb.row(.flatList, "flat-list", .keys, "s", "tree/flat", "tree or flat list", rank: 41),
         KeysVerb.row(.copy, "copy-key", .keys, "y", "copy", "copy the etcdctl line that reads this key", rank: 42),
         KeysVerb.row(.export, "export-keys", .keys, "x", nil, "write the marked or selected keys out"),
@@ -135,6 +136,7 @@ package struct KeysScreen: Screen {
             return hasColumn || !state.marks.isEmpty ? nil : "select a column of a table with Tab, or mark keys"
         case .markAll:
             if let failure = state.comparison?.failure ?? state.search?.failure { return "not complete: \(failure)" }
+            if let mistake = state.comparison?.cursor.applied.mistake { return "not applied: \(mistake)" }
             return state.comparison == nil && state.search == nil ? "nothing to mark: / searches, = compares" : nil
         case .delete: return state.marks.isEmpty && isNothing ? "select a key or a directory" : nil
         case .history:

@@ -12,29 +12,23 @@ struct HistoryPane: Hashable, Sendable {
     var compactRevision: Revision?
     var failure: String?
     var list = ListPanel<Revision>()
-    /// The changes of each version, in the order of `versions`. nil: it cannot be compared with the version before.
-    private(set) var changes: [[ValueChange]?] = []
-    /// The same with their secrets covered.
-    private(set) var coveredChanges: [[ValueChange]?] = []
-    /// The value of each version, in the same order.
-    private(set) var summaries: [ValueSummary] = []
+    /// The change of each version, in the order of `versions`.
+    private(set) var changes: [ChangeText] = []
 
     static let limit = 20
 
     /// Called once for each list of versions, since values cost time to compare.
     mutating func compare() {
         let key = key ?? Key([])
-        summaries = versions.map { ValueSummary($0.value, of: key) }
         changes = versions.indices.map { index in
-            guard index + 1 < versions.count, versions[index].version > 1 else { return nil }
-            return ValueChange.between(versions[index + 1].value, versions[index].value)
-        }
-        coveredChanges = changes.enumerated().map { index, changes in
-            changes?.covered(versions[index + 1].value, versions[index].value, of: key)
+            let version = versions[index]
+            guard version.version > 0 else { return ChangeText(remark: "deleted") }
+            let hasOlder = index + 1 < versions.count && version.version > 1
+            return ChangeText(hasOlder ? versions[index + 1].value : nil, version.value, of: key)
         }
     }
 
-    var hasSecret: Bool { changes != coveredChanges || summaries.contains { $0.coveredText != nil } }
+    var hasSecret: Bool { changes.contains(where: \.hasSecret) }
 
     /// The version before a revision. nil: the key was created there, or the versions are not known.
     func version(before revision: Revision) -> KeyVersion? {

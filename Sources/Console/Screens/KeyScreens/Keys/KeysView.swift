@@ -8,7 +8,9 @@ extension KeysScreen {
     package func panels(in body: Rect) -> KeysLayout {
         let hasHistory = canFocus(.history) || panel == .history
         let hasFormer = state.value.formerDocument != nil && state.directory == nil
-        return KeysLayout(body: body, hasHistory: hasHistory, hasFormer: hasFormer, enlarged: enlargedPanel)
+        return KeysLayout(
+            body: body, hasHistory: hasHistory, hasFormer: hasFormer && state.comparison == nil,
+            isComparing: state.comparison != nil, enlarged: enlargedPanel)
     }
 
     /// A directory has no history.
@@ -113,7 +115,7 @@ extension KeysScreen {
     private func indent(_ row: KeyRow) -> Int { 2 * max(0, row.depth - state.cursor.titleRows) }
 
     /// The columns before the values. They grow in steps of four, so that values seldom move while the list scrolls.
-    private static func nameColumns(_ widths: [Int], in rect: Rect, share percent: Int) -> Int {
+    static func nameColumns(_ widths: [Int], in rect: Rect, share percent: Int) -> Int {
         min(((widths.max() ?? 0) + 7) / 4 * 4, rect.content.columns * percent / 100)
     }
 
@@ -238,6 +240,9 @@ extension KeysScreen {
             facts = [Span(count >= KeySearch.limit ? "\((try? search.pattern)?.kind == .words && search.text.first != "/" ? "best" : "first") \(Format.count(KeySearch.limit))" : count == 1 ? "1 match" : "\(Format.count(count)) matches", .dim)]
         }
         if !state.marks.isEmpty { facts = [Span("\(state.marks.count) marked", .match)] }
+        if search.isReversed, facts.first?.text.hasPrefix("first") == true {
+            facts = [Span("last \(Format.count(KeySearch.limit))", .dim)]
+        }
         var empty = [Span(search.isFinished && search.askAt == nil ? "no key matches" : "searching…", .faint)]
         if search.text.isEmpty {
             empty = [Span("words or letters of a key · /path · =part of a value · ~expression · >by size", .faint)]
@@ -262,7 +267,8 @@ extension KeysScreen {
         let enter = [Span("↵", .key, .bold), Span(search.cursor.isFiltering ? " list  " : " go there  ", .faint)]
         var keys = [Span("Esc", .key, .bold), Span(secrets.isEmpty ? " all keys" : " all keys  ", .faint)] + secrets
         if secrets.isEmpty || (enter + keys).cellWidth <= rect.content.columns { keys = enter + keys }
-        let title = [Span("Keys", .title, .bold), Span(search.isBySize ? " · by size" : " · filter", .dim)]
+        let order = search.isBySize ? search.isReversed ? "smallest" : "by size" : search.isReversed ? "reversed" : "filter"
+        let title = [Span("Keys", .title, .bold), Span(" · " + order, .dim)]
         drawList(
             &canvas, rect, .tree, title: title, right: facts, keys: keys,
             Table(search.failure == nil ? search.results : [], [column], empty: [empty]))

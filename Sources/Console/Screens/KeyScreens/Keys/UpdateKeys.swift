@@ -271,6 +271,7 @@ extension KeysScreen {
         case .left: left()
         case .right: right()
         case .open: open()
+        case .reverse: reverse()
         case .refresh: if panel == .tree, state.comparison != nil { compareAgain() } else { reload() }
         case .own(let own):
             if let verb = own.verb as? KeysVerb { perform(verb) }
@@ -435,13 +436,15 @@ extension KeysScreen {
         if panel == .value {
             return state.directory == nil ? state.value.search() : state.directory!.goToFirstOddCell()
         }
+        if let filter = state.comparison?.cursor.applied {
+            if state.comparison?.tree.show(filter) == true { state.list.select(0) }
+            return
+        }
         guard state.list.showsFilter else {
             if let written = state.search?.written { state.reveal = written }
             return closeSearch()
         }
         if state.search == nil {
-            // All keys are looked at, and not only those of a comparison.
-            if state.comparison != nil { endComparison() }
             state.cursor.clearFilter()
             state.search = KeySearch()
         }
@@ -452,17 +455,39 @@ extension KeysScreen {
         state.search!.cursor.select(0)
     }
 
+    package func filterFacts(of panel: Panel) -> Filter.Facts? {
+        if panel == .value { return state.directory == nil ? nil : Filter.Facts() }
+        return state.comparison == nil ? .search : [.keys, .kinds]
+    }
+
+    /// The tree has one order, so its selected directory becomes a list.
+    private mutating func reverse() {
+        panel = .tree
+        if state.comparison != nil {
+            state.comparison?.tree.reverse()
+        } else if state.search != nil {
+            state.search?.isReversed.toggle()
+            runSearch()
+        } else {
+            state.search = KeySearch(lastBelow: state.currentDirectory)
+            filtered(.tree)
+        }
+        state.list.select(0)
+    }
+
     mutating func runSearch() {
         guard var search = state.search else { return }
         var pattern = KeyPattern([])
         search.failure = nil
-        do { pattern = try search.pattern } catch { search.failure = error.description }
-        let isEmpty = pattern.bytes.isEmpty && pattern.kind != .largest
+        do { pattern = try search.pattern } catch { search.failure = "\(error)" }
+        let isEmpty = pattern.bytes.isEmpty && pattern.filter.isEmpty && pattern.kind != .largest
         var prefix = Key(pattern.kind == .largest ? pattern.bytes : [])
         // A text that starts like a path is a prefix: one range request instead of a scan. Further words are searched below it.
-        if pattern.kind == .words, let separator = state.separator, pattern.bytes.first == separator {
-            prefix = Key(pattern.words[0])
-            if pattern.bytes == prefix.bytes { pattern = KeyPattern([]) }
+        if pattern.kind != .largest, let start = search.filter.leadingText, !start.isEmpty,
+            start.first == state.separator || search.isReversed && state.tree.index(ofDirectory: Key(start)) != nil
+        {
+            prefix = Key(start)
+            if pattern.bytes == start { (pattern.bytes, pattern.words, pattern.kind) = ([], [], .part) }
         }
         search.begin(isEmpty ? nil : newRequest(), pattern)
         state.search = search

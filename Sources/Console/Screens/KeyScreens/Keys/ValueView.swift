@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
@@ -14,14 +15,20 @@ extension KeysScreen {
         var facts: [Span] = []
         if let bytes = pane.shownBytes { facts = [Span(pane.mode.rawValue, .dim), Span((pane.document.endsWithCRLF ? " · CRLF" : "") + " · \(Format.bytes(bytes.count))", .dim)] }
         if pane.isCompressed, !facts.isEmpty { facts.insert(Span("gzip · ", .dim), at: 0) }
-        if let comparison = state.comparison, comparison.point != .now { facts.insert(Span("in \(Format.fitted(comparison.fromText, 20)) · ", .text), at: 0) }
+        if let comparison = state.comparison, comparison.point != .now, comparison.tree.flatBelow == nil {
+            facts.insert(Span("in \(Format.fitted(comparison.fromText, 20)) · ", .text), at: 0)
+        }
         let isFocused = panel == .value, room = max(10, rect.content.columns - facts.cellWidth - 6)
         var keys = console.secretKeys(if: pane.hasSecret)
         if isFocused, pane.current != nil {
             keys = [Span("m", .key, .bold), Span(keys.isEmpty ? " mode" : " mode  ", .faint)] + keys
         }
+        var name = key
+        if case .directory(let other, let own) = state.point {
+            name = Key(other.bytes + key.bytes.dropFirst(own.bytes.count))
+        }
         var inside = canvas.panel(
-            rect, isFocused: isFocused, title: [Span(Format.fittedTail(Format.text(key), room), .title, .bold)],
+            rect, isFocused: isFocused, title: [Span(Format.fittedTail(Format.text(name), room), .title, .bold)],
             right: facts, keys: keys)
         if pane.page.showsFilter { drawValueSearch(&canvas, inside.takeBottom(1)) }
         guard inside.rows > 1 else { return }
@@ -168,14 +175,8 @@ extension KeysScreen {
 
     private func change(_ history: HistoryPane, _ index: Int, width: Int) -> [Span] {
         let version = history.versions[index], older = index + 1 < history.versions.count ? history.versions[index + 1] : nil
-        if version.version == 0 { return [Span("deleted", .text)] }
-        func value(_ remark: String) -> [Span] {
-            [Span(remark, .dim)] + spans(of: history.summaries[index], width: width - remark.cellWidth, .text)
-        }
-        if version.version == 1 { return value(older?.version == 0 ? "created again  " : "created  ") }
-        guard let older else { return value("") }
-        if older.value == version.value { return value("written again  ") }
-        return (console.showsSecrets ? history.changes : history.coveredChanges)[index]?.spans(width: width)
-            ?? value("")
+        let remark = version.version != 1 ? "" : older?.version == 0 ? "created again  " : "created  "
+        return [Span(remark, .dim)]
+            + history.changes[index].spans(width: width - remark.cellWidth, now: now, showsSecrets: console.showsSecrets)
     }
 }

@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckValues
 
 /// The facts about one lease. The time of its last renewal is inferred from the time that is left: etcd does not report it.
 package struct LeaseFacts: Hashable, Sendable {
@@ -90,6 +91,7 @@ package struct LeasesState: Hashable, Sendable {
     /// How often leases that were granted for the same time are usually renewed, seconds.
     private var usualSeconds: [Int64: Int64] = [:]
     var order = LeaseOrder.ends
+    var isReversed = false
     var batchAskedAt: Moment?
     var nextBatch = Moment(milliseconds: 0)
     /// Renewed by this console.
@@ -114,12 +116,21 @@ package struct LeasesState: Hashable, Sendable {
     /// - Parameter now: set if the cluster, and not the person, has changed the rows.
     mutating func rebuild(at now: Moment? = nil) {
         var ids = list?.ids ?? []
-        if leases.isFiltered {
-            let wanted = LeaseFilter(leases.filter.text)
-            ids.removeAll { !wanted.matches($0, facts[$0]) }
-        }
-        leases.show(sorted(ids), at: now)
+        let filter = leases.cursor.applied
+        if !filter.terms.isEmpty { ids = passing(ids, filter) }
+        leases.show(isReversed ? sorted(ids).reversed() : sorted(ids), at: now)
         if let granted, leases.select(granted) { self.granted = nil }
+    }
+
+    /// The digits are made as bytes, not as a string: there may be two hundred thousand leases.
+    func passing(_ ids: [LeaseID], _ filter: Filter) -> [LeaseID] {
+        let alphabets = (CaseFolding.isExact(Array(filter.text.utf8)) ? ["abcdef", "ABCDEF"] : ["abcdef"]).map {
+            Array(("0123456789" + $0).utf8)
+        }
+        return ids.filter { id in
+            let texts = alphabets.map { digits in (0..<16).map { digits[Int(id.rawValue >> (60 - 4 * $0) & 15)] } }
+            return filter.passes(FilterRow(keys: facts[id]?.keys?.first.map(\.bytes) ?? [], texts: texts))
+        }
     }
 
     /// The leader has them in the order of their end. What else they are sorted by is known of those that were asked; the others follow.
@@ -192,27 +203,5 @@ package struct LeasesState: Hashable, Sendable {
         guard let at = fact.state?.sampledAt else { return false }
         guard let silent = fact.silentSeconds(at: at), let expected = expectedSeconds(fact) else { return false }
         return silent > expected * 3 / 2 + 1
-    }
-}
-
-/// Finds leases by a part of their id, or by a part of the keys that are known of them.
-struct LeaseFilter {
-    private let digits: UInt64?
-    private let digitCount: Int
-    private let key: [UInt8]
-
-    init(_ text: String) {
-        key = Array(text.utf8)
-        digits = text.utf8.count <= 16 ? UInt64(text, radix: 16) : nil
-        digitCount = text.utf8.count
-    }
-
-    /// No text is made of the id: there may be two hundred thousand of them.
-    func matches(_ id: LeaseID, _ fact: LeaseFacts?) -> Bool {
-        if let digits {
-            let mask: UInt64 = digitCount == 16 ? .max : (1 << (4 * UInt64(digitCount))) - 1
-            for place in 0...(16 - digitCount) where UInt64(bitPattern: id.rawValue) >> (4 * UInt64(place)) & mask == digits { return true }
-        }
-        return fact?.keys?.first.contains { $0.bytes.containsBytes(key) } ?? false
     }
 }

@@ -19,7 +19,7 @@ extension LeasesScreen {
         if list.count == 0 { return Sentence(.neutral, "No key has a lease, so none is deleted by itself.", "No leases.") }
         if list.count == 1, let id = list.ids.first, state.facts[id]?.isGone == true { return Sentence(.neutral, "The only lease has ended.") }
         let count = "\(Format.plural(Int64(list.count), "lease"))."
-        guard state.order == .ends, !state.leases.isFiltered,
+        guard state.order == .ends, !state.isReversed, !state.leases.isFiltered,
             let next = soonestEnd
         else {
             return Sentence(.neutral, count)
@@ -71,6 +71,7 @@ extension LeasesScreen {
         if let list = state.list, list.failure == nil || !list.ids.isEmpty {
             facts = [Span(state.leases.isFiltered ? "\(Format.count(state.rows.count)) of \(Format.count(list.count))" : Format.count(list.count), .dim)]
             if list.count > 0 { facts.append(Span(" · \(state.order.title)", .dim)) }
+            if state.isReversed { facts.append(Span(", reversed", .dim)) }
         }
         var title = [Span("Leases", .title, .bold)]
         if case .keys? = state.list?.source { title.append(Span(" · you may read", .dim)) }

@@ -138,6 +138,10 @@ extension LeasesScreen {
 
     package mutating func perform(_ verb: Verb) {
         switch verb {
+        case .reverse:
+            state.isReversed.toggle()
+            state.rebuild()
+            state.leases.cursor.select(0)
         case .left: panel = .leaseList
         case .right: if state.selected != nil { panel = .leaseKeys }
         case .open:

@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckValues
 
 /// The content of the selected directory: its children, or a table of its directories or documents.
 struct DirectoryPane: Hashable, Sendable {
@@ -31,10 +32,9 @@ struct DirectoryPane: Hashable, Sendable {
 
     var rowCount: Int { table?.rows.count ?? page?.entries.count ?? 0 }
 
-    /// The columns whose names contain the text of the filter.
+    /// The columns whose names pass the filter.
     var columns: [DirectoryTable.Column] {
-        let text = Array(cursor.filter.text.utf8)
-        return table?.columns.filter { $0.name.containsBytes(text) } ?? []
+        table?.columns.filter { cursor.applied.passes(FilterRow(keys: [Array($0.name)])) } ?? []
     }
 
     var selectedColumn: DirectoryTable.Column? { columns.dropFirst(column).first }

@@ -24,6 +24,7 @@ extension KeysScreen {
     }
 
     mutating func settleListedValues() {
+        settleComparedValues()
         // The value panel reads the selected key. So the list never shows a newer value than `e` would edit.
         let wanted = state.editor == nil ? keysInSight.filter { $0.key != state.value.key } : []
         let keys = state.listed.plan(for: wanted, at: now)
@@ -52,6 +53,9 @@ extension KeysScreen {
             if state.listed.receive(id, previews, at: now) { state.directory?.receive(previews) }
         case .directory(let id, let content):
             if state.directory?.request == id { state.directory?.receive(content, at: now) }
+        case .pairs(let id, let pairs):
+            let showsCopy = state.comparison?.tree.flatBelow != nil
+            state.comparison?.values.receive(id, pairs, showsCopy: showsCopy)
         }
     }
 

@@ -18,6 +18,7 @@ struct RegistryScreen: Screen {
     static let entries: [CatalogueEntry] = [
         RegistryVerb.row(.count, "count-objects", .registry, "c", "count", "count the objects of Kubernetes, or stop counting", rank: 10),
         RegistryVerb.row(.order, "order-kinds", .registry, "s", "sort", "order by size, by recent growth, or by number", rank: 12),
+        .reverse(in: .registry),
         RegistryVerb.row(.prefix, "registry-prefix", .registry, "p", "prefix", "count below another prefix than /registry/", rank: 30),
         CatalogueEntry(.open, "open-object", .registry, KeyPress(.enter), "open", "open a kind, or show a namespace or an object in Keys", rank: 11),
     ]
@@ -44,12 +45,13 @@ struct RegistryScreen: Screen {
 
     var kinds: [RegistryCount.Kind] {
         let all = state.count?.kinds ?? []
-        let ordered =
+        var ordered =
             switch state.order {
             case .bytes: all
             case .growth: all.sorted { ($1.freshBytes, $1.bytes) < ($0.freshBytes, $0.bytes) }
             case .objects: all.sorted { ($1.objects, $1.bytes) < ($0.objects, $0.bytes) }
             }
+        if state.isReversed { ordered.reverse() }
         return ordered.filter { !Self.isPassing($0.resource) } + ordered.filter { Self.isPassing($0.resource) }
     }
 
@@ -86,6 +88,10 @@ struct RegistryScreen: Screen {
     mutating func perform(_ verb: Verb) {
         switch verb {
         case .open: open()
+        case .reverse:
+            state.isReversed.toggle()
+            state.kinds.show(rows.map(\.id))
+            state.kinds.cursor.select(0)
         case .left, .right: fold(isOpen: verb == .right)
         case .own(let own): if let verb = own.verb as? RegistryVerb { perform(verb) }
         default: break
@@ -146,6 +152,7 @@ struct RegistryScreen: Screen {
 struct RegistryState: Sendable {
     enum Order: CaseIterable, Sendable { case bytes, growth, objects }
 
+    var isReversed = false
     var prefix = Key("/registry/")
     var count: RegistryCount?
     var countedAt: Moment?

@@ -23,6 +23,7 @@ extension RegistryScreen {
             case .growth: "by recent growth"
             case .objects: "by number"
             }
+        let title = " · " + order + (state.isReversed ? ", reversed" : "")
         let sum = max(1, state.count?.kinds.reduce(0) { $0 + $1.bytes } ?? 0)
         let columns: [Column<Row>] = [
             Column("KIND", 18, rank: 0, isFlexible: true) { .text(name($0), $0.namespace != nil || Self.isPassing($0.kind.resource) ? .dim : .text) },
@@ -34,7 +35,7 @@ extension RegistryScreen {
             },
         ]
         drawList(
-            &canvas, rect, .kinds, title: [Span("Kinds", .title, .bold), Span(" · \(order)", .dim)], right: progress,
+            &canvas, rect, .kinds, title: [Span("Kinds", .title, .bold), Span(title, .dim)], right: progress,
             keys: [Span("c", .key, .bold), Span(state.isCounting ? " stop" : " count", .faint)], Table(state.failure == nil ? rows : [], columns, empty: emptyLines))
     }
 

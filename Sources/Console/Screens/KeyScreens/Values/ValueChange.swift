@@ -39,7 +39,10 @@ struct ValueChange: Hashable, Sendable {
             return changes.isEmpty ? between(json: old, new) : changes
         }
         let isYAML = YAMLNode.structure(in: old) != nil && YAMLNode.structure(in: new) != nil
-        return between(LineDiff.rawLines(old), LineDiff.rawLines(new), isYAML: isYAML)
+        let (hadEnd, hasEnd) = (old.last == 0x0a, new.last == 0x0a)
+        let lines = [old, new].map { LineDiff.rawLines($0.last == 0x0a ? Array($0.dropLast()) : $0) }
+        let end = ValueChange(path: "last line", old: hadEnd ? "↵" : nil, new: hasEnd ? "↵" : nil)
+        return between(lines[0], lines[1], isYAML: isYAML) + (hadEnd == hasEnd ? [] : [end])
     }
 
     private static func between(json old: [UInt8], _ new: [UInt8]) -> [ValueChange]? {
@@ -119,15 +122,8 @@ extension [ValueChange] {
             }
     }
 
-    /// As many changes as fit, or their number. Old texts are quiet, and new ones are bright.
-    package func spans(width: Int) -> [Span] {
-        guard count > 3 else { return texts(width: width) }
-        let number = Span(Format.plural(Int64(count), "change"), .title)
-        let (paths, room) = (map(\.path).joined(separator: ", "), width - number.text.cellWidth - 2)
-        return paths.isEmpty || room < 10 ? [number] : [number, Span("  "), Span(Format.fitted(paths, room), .dim)]
-    }
-
     /// As many changes as fit, and the number of the others. A long change is shortened in favour of the next.
+    /// `ChangeText` is the only caller.
     func texts(width: Int) -> [Span] {
         guard let first else { return [Span("only blanks differ", .dim)] }
         for shown in stride(from: Swift.min(count, width / 10), to: 0, by: -1) {

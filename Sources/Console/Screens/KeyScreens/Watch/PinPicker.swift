@@ -65,8 +65,8 @@ struct PinPicker: Overlay {
     }
 
     private mutating func narrow() {
-        let words = list.filter.text.split(separator: " ").map { Array($0.utf8) }
-        list.show(fields.indices.filter { words.allSatisfy(fields[$0].name.utf8.containsBytes) })
+        let cursor = list.cursor
+        list.show(fields.indices.filter { cursor.passes([fields[$0].name]) })
         list.cursor.select(0)
     }
 

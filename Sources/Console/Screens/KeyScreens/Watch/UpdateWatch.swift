@@ -97,6 +97,7 @@ extension WatchScreen {
         if panel == .change, state.detailed == .busy, state.detail.isWhole(showsSecrets: console.showsSecrets) {
             return
         }
+        if let burst = selectedBurst(in: session) { return state.detail.show(burst) }
         state.detail.show(
             subject(in: session), of: family, watch: session.id, isChosen: isChosen, columns: place.content.columns,
             showsSecrets: console.showsSecrets)

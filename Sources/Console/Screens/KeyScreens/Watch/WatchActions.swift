@@ -29,15 +29,10 @@ extension WatchScreen {
     }
 
     package mutating func filtered(_ panel: Panel) {
-        let text = state.stream.filter.text
-        guard let index = state.index, text != state.sessions[index].typed.text else { return }
-        do {
-            let filter = try EventFilter(text, knowsWriters: clients.hasLedger || cluster.kind == .playground)
-            state.sessions[index].nextFilter = (filter, now.advanced(byMilliseconds: 120))
-            state.sessions[index].typed = (text, nil)
-        } catch {
-            state.sessions[index].typed = (text, error)
-        }
+        guard let index = state.index else { return }
+        let filter = state.stream.applied
+        let known = state.sessions[index].nextFilter?.filter ?? state.sessions[index].selection.filter
+        if filter.text != known.text { state.sessions[index].nextFilter = (filter, now.advanced(byMilliseconds: 120)) }
     }
 
     package mutating func stepBack() -> Bool {
@@ -48,6 +43,8 @@ extension WatchScreen {
             state.sessions[index].list.close()
         } else if state.sessions[index].list.isHeld {
             state.sessions[index].list.follow()
+        } else if state.sessions[index].selection.burst != nil {
+            state.sessions[index].selection.burst = nil
         } else if state.sessions[index].selection.family != nil {
             state.sessions[index].selection.family = nil
         } else {
@@ -61,6 +58,7 @@ extension WatchScreen {
         case .left: panel = .watchList
         case .right: panel = .stream
         case .open: openRow()
+        case .reverse: if let index = state.index { state.sessions[index].busy.reverse() }
         case .refresh: if state.sessions.isEmpty { findOffers() }
         case .own(OwnVerb(ReadingVerb.uncover)): toggleSecrets()
         case .own(OwnVerb(WatchVerb.add)):
@@ -81,7 +79,12 @@ extension WatchScreen {
             if state.sessions[index].list.isHeld { return state.sessions[index].list.follow() }
             state.sessions[index].list.hold()
             panel = .stream
-        case .clear: state.sessions[index].clear()
+        case .clear:
+            state.sessions[index].clear()
+            say("cleared · b brings the events back")
+        case .restore:
+            state.sessions[index].selection.firstLine = 0
+            say("the cleared events are back", .dim)
         case .save: askWhereToSave(state.sessions[index])
         case .diff:
             if panel == .change { return panel = state.detailed }
@@ -113,9 +116,15 @@ extension WatchScreen {
         }
         if panel == .busy, let family = state.sessions[index].busy.panel.selected {
             state.sessions[index].list.follow()
+            state.sessions[index].selection.burst = nil
             state.sessions[index].selection.family = family
         }
         guard panel == .stream else { return panel = .stream }
+        if let burst = selectedBurst(in: state.sessions[index]) {
+            state.sessions[index].list.follow()
+            state.sessions[index].selection.burst = burst
+            return
+        }
         guard let subject = subject(in: state.sessions[index]) else { return }
         guard subject.isWhole, subject.line.changes.count > 1 else {
             let key = subject.changes[0].event.key

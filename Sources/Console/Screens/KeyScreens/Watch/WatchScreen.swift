@@ -1,5 +1,6 @@
 import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckValues
 import QuarterdeckWidgets
 
 /// Live streams of changes, each kept and filtered on its own.
@@ -31,10 +32,11 @@ package struct WatchScreen: Screen {
         CatalogueEntry(
             .open, "follow-watch", .watchList, KeyPress(.enter), "stream", "go to this watch's stream", rank: 10),
         CatalogueEntry(
-            .open, "open-event-key", .stream, KeyPress(.enter), "key", "open a transaction, or show the key in Keys",
+            .open, "open-event-key", .stream, KeyPress(.enter), "key", "open a transaction or a burst, or show the key",
             rank: 10),
         CatalogueEntry(.open, "open-family", .busy, KeyPress(.enter), "events", "list this row's events", rank: 10),
         WatchVerb.row(.sort, "sort-busiest", .busy, "s", "sort", "by rate, bytes, unchanged or key", rank: 12),
+        .reverse(in: .busy),
         WatchVerb.row(.freeze, "freeze", .watch, " ", "hold", "hold the stream still, or follow it again", rank: 11),
         WatchVerb.row(.diff, "event-difference", .watch, "d", "diff", "scroll through the difference", rank: 13),
         WatchVerb.row(.pin, "pin-field", .watch, "p", "pin", "show a field over time, or stop that", rank: 14),
@@ -45,7 +47,8 @@ package struct WatchScreen: Screen {
         WatchVerb.row(.add, "add-watch", .watch, "a", "add", "open a watch", rank: 15),
         WatchVerb.row(.close, "close-watch", .watch, "x", "close", "close this watch", rank: 23),
         WatchVerb.row(.own, "own-writes", .watch, "i", nil, "show the writes of canary and workload"),
-        WatchVerb.row(.clear, "clear-stream", .watch, "c", "clear", "forget the events so far", rank: 24),
+        WatchVerb.row(.clear, "clear-stream", .watch, "c", "clear", "hide the events so far", rank: 24),
+        WatchVerb.row(.restore, "restore-stream", .watch, "b", nil, "bring the cleared events back"),
         WatchVerb.row(.save, "save-stream", .watch, "o", "save", "save the events to a JSON-lines file", rank: 25),
         ReadingVerb.uncoverRow(in: .watch),
     ]
@@ -56,7 +59,10 @@ package struct WatchScreen: Screen {
         guard let session = state.selected else { return "no watch is open: a opens one" }
         switch own {
         case .mute: return selectedFamily(in: session) == nil ? "no family of keys is selected" : nil
-        case .diff, .revert: return subject(in: session) == nil ? "no change is selected" : nil
+        case .restore: return session.selection.firstLine == 0 ? "nothing was cleared" : nil
+        case .diff, .revert:
+            if selectedBurst(in: session) != nil { return "this row is a burst: Enter lists its events" }
+            return subject(in: session) == nil ? "no change is selected" : nil
         case .pin: return subject(in: session) == nil && session.pins.isEmpty ? "no change is selected" : nil
         default: return nil
         }
@@ -67,6 +73,7 @@ package struct WatchScreen: Screen {
         switch verb {
         case .open where panel == .stream:
             guard let row = session.list.current, row.change == nil else { return nil }
+            if session.burst(in: row) != nil { return "events" }
             if session.list.opened?.line == row.line { return "close" }
             return session.log[row.line]?.changes.count ?? 0 > 1 ? "open" : nil
         case .own(OwnVerb(WatchVerb.plain)): return session.selection.isPlain ? "fold" : nil
@@ -74,6 +81,14 @@ package struct WatchScreen: Screen {
         case .own(OwnVerb(WatchVerb.mute)): return selectedFamily(in: session)?.isMuted == true ? "unmute" : nil
         default: return nil
         }
+    }
+
+    package func filterFacts(of panel: Panel) -> Filter.Facts? {
+        clients.hasLedger || cluster.kind == .playground ? [.events, .writers] : .events
+    }
+
+    func selectedBurst(in session: WatchSession) -> Burst? {
+        state.detailed == .stream ? session.burst(in: session.list.current) : nil
     }
 
     /// The event that the detail shows and that actions apply to.
@@ -91,6 +106,7 @@ package struct WatchScreen: Screen {
             let sample = session.busy.panel.selected.flatMap(session.sample)
             return sample.map { Subject(line: $0.line, changes: [$0.change]) }
         }
+        guard session.burst(in: row) == nil else { return nil }
         // The newest line can be a note about the stream.
         if !session.list.isHeld,
             let first = session.list.rowsInSight.first(where: { session.log[$0.line]?.note == nil })
@@ -105,12 +121,12 @@ package struct WatchScreen: Screen {
 
     func selectedFamily(in session: WatchSession) -> KeyFamily? {
         let id = state.detailed == .busy ? session.busy.panel.selected : subject(in: session)?.changes[0].family
-        return id.flatMap { session.families[$0] }
+        return (id ?? selectedBurst(in: session)?.family).flatMap { session.families[$0] }
     }
 }
 
 enum WatchVerb: ScreenVerb {
-    case add, close, freeze, clear, save, diff, pin, plain, mute, alarm, revert, own, sort
+    case add, close, freeze, clear, restore, save, diff, pin, plain, mute, alarm, revert, own, sort
 }
 
 extension Panel {

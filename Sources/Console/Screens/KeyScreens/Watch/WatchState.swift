@@ -1,7 +1,6 @@
 import Base
 import QuarterdeckModel
 import QuarterdeckScreenKit
-import QuarterdeckValues
 
 /// State of the Watch view.
 package struct WatchState: Sendable {
@@ -49,9 +48,4 @@ package struct WatchState: Sendable {
         lastID += 1
         return WatchID(number: lastID)
     }
-}
-
-extension Collection<UInt8> {
-    /// Whether `needle` occurs. Letters match in either case unless the needle has a capital.
-    package func containsBytes(_ needle: [UInt8]) -> Bool { TextSearch(needle).occurs(in: Array(self)) }
 }

@@ -16,6 +16,9 @@ struct EditRows {
     /// In a larger review, a deleted key has one row. Its name matters more than its value there.
     private static let wholeDeletionLimit = 10
 
+    /// The change of a larger value is always shown by its lines.
+    private static let rowLimitBytes = 1_000
+
     private var isAlone: Bool { keyCount == 1 }
 
     static func hasSecret(_ edit: KeyEdit) -> Bool {
@@ -76,18 +79,28 @@ struct EditRows {
 
     private func note(_ text: String) -> [[Span]] { wrapped([Span(text, .dim)], "  ", .dim) }
 
-    /// `old → new`, for values of one short line.
+    /// The rest of the key's row, if that shows the whole change.
     private func oneLine(_ edit: KeyEdit) -> [Span]? {
-        // In two documents side by side, the one changed field is hard to find.
-        if let value = edit.value, edit.seen != nil, ValueDocument.looksLikeJSON(value) { return nil }
-        var spans: [Span] = []
-        for (value, slot) in [(edit.seen?.value, Slot.delete), (edit.value, .add)] {
-            guard let value else { continue }
-            guard value.count <= columns, Format.isText(value), !value.contains(0x0a) else { return nil }
-            spans.append(Span(spans.isEmpty ? "  " : " → ", .dim))
-            spans += value.isEmpty ? [Span("(empty)", .faint)] : Self.spans(shown(value, of: edit.key), slot)
+        let values = [edit.seen?.value, edit.value].compactMap(\.self)
+        let isShort = values.allSatisfy { $0.count <= columns && Format.isText($0) && !$0.contains(0x0a) }
+        guard values.count == 2 else {
+            guard isShort, let value = values.first else { return nil }
+            let slot: Slot = edit.value == nil ? .delete : .add
+            return [Span("  ")]
+                + (value.isEmpty ? [Span("(empty)", .faint)] : Self.spans(shown(value, of: edit.key), slot))
         }
-        return spans
+        // The lines below a key show invisible characters in a colour of their own.
+        guard values.allSatisfy({ $0.count <= Self.rowLimitBytes && KeyNotation.isVisible($0.filter { $0 != 0x0a }) })
+        else { return nil }
+        let text = ChangeText(values[0], values[1], of: edit.key)
+        guard let fields = text.changes, !fields.isEmpty else { return nil }
+        if !isShort || values.contains(where: ValueDocument.looksLikeJSON) {
+            // Any further line is a change that the fields do not show, such as another order or a note.
+            let lines = changes(values[0], values[1], of: edit.key, context: 0).count { $0.count > 1 }
+            guard lines == 2 * fields.count, fields.allSatisfy({ $0.old != nil && $0.new != nil }) else { return nil }
+        }
+        return [Span("  ")]
+            + text.spans(width: 4 * Self.rowLimitBytes, now: Moment(milliseconds: 0), showsSecrets: showsSecrets)
     }
 
     private func shown(_ value: [UInt8], of key: Key) -> [UInt8] {

@@ -93,6 +93,12 @@ package struct LineBuffer<Line: Hashable & Sendable>: Hashable, Sendable {
         follow()
     }
 
+    /// Cleared lines are still in the ring.
+    package var hasCleared: Bool { oldest > max(0, appended - limit) }
+
+    /// Takes all clearing back. The caller must filter again.
+    package mutating func restore() { oldest = max(0, appended - limit) }
+
     package var selectedNumber: Int? { numbers.isEmpty ? nil : rows.number(min(cursor.selection, rows.count - 1)) }
     /// nil while the list follows its newest line.
     package var selected: Line? { isHeld ? selectedNumber.map { self[$0] } : nil }

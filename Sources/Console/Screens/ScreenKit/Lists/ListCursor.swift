@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckValues
 import QuarterdeckWidgets
 
 /// A person's place in a list: the selected row, the rows in sight and the filter. Every list and every page that scrolls uses it, so they all behave the same.
@@ -23,11 +24,19 @@ package struct ListCursor: Hashable, Sendable {
     /// The person went to the last row, and has not moved since. Rows that are read later count, too.
     package private(set) var wantsLast = false
     /// The text of the filter. The screen chooses the rows that match it.
-    package private(set) var filter = TextField()
+    package private(set) var filter = TextField() { didSet { readFilter() } }
+    /// The facts that the filter may ask about. nil: its text is searched for as it is.
+    var filterFacts: Filter.Facts? { didSet { readFilter() } }
+    /// The parsed text of the filter.
+    package private(set) var applied = Filter()
     package private(set) var isFiltering = false
 
     /// - Parameter holdsKey: the text of the filter is a part of a key.
-    package init(isPage: Bool = false, holdsKey: Bool = false) { (self.isPage, filter) = (isPage, TextField(holdsKey: holdsKey)) }
+    package init(isPage: Bool = false, holdsKey: Bool = false, facts: Filter.Facts = []) {
+        self.isPage = isPage
+        filter = TextField(holdsKey: holdsKey)
+        filterFacts = facts
+    }
 
     package var visible: Int { area.isEmpty ? 10 : area.rows }
 
@@ -104,6 +113,13 @@ package struct ListCursor: Hashable, Sendable {
         return row < count ? row : nil
     }
 
+    /// The place of the selected row on the screen, or of the visible lines of a page.
+    var selectedPlace: Rect {
+        guard count > 0, !area.isEmpty else { return .empty }
+        let line = max(0, selection - first(of: area.rows))
+        return isPage ? area : Rect(column: area.column, row: area.row + line, columns: area.columns, rows: 1)
+    }
+
     package mutating func fit(_ area: Rect) {
         self.area = area
         scroll()
@@ -121,6 +137,17 @@ package struct ListCursor: Hashable, Sendable {
     /// The filter takes a row of the panel.
     package var showsFilter: Bool { isFiltering || isFiltered }
 
+    private mutating func readFilter() {
+        let (text, facts) = (filterFacts == nil ? "" : filter.text, filterFacts ?? [])
+        if text != applied.text || facts != applied.facts { applied = Filter(text, for: facts) }
+    }
+
+    /// Whether a row with these texts passes the filter.
+    package func passes(_ texts: @autoclosure () -> [String]) -> Bool {
+        applied.passes(FilterRow(texts: texts().map { Array($0.utf8) }))
+    }
+
+    package mutating func replaceFilter(with text: String) { filter = TextField(text, holdsKey: filter.holdsKey) }
     package mutating func startFilter() { isFiltering = true }
     package mutating func clearFilter() { (filter, isFiltering) = (TextField(holdsKey: filter.holdsKey), false) }
     package mutating func paste(_ text: String) { filter.insert(text) }

@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckValues
 import QuarterdeckWidgets
 
 /// A list of a screen: where the screen keeps its cursor, and what surrounds its rows.
@@ -46,6 +47,8 @@ extension Screen {
     mutating func performInList(_ verb: Verb) -> Bool {
         if verb == .filter, let target = Self.lists[panel]?.hasFilter == true ? panel : Self.filterPanel, let list = Self.lists[target] {
             panel = target
+            let facts = filterFacts(of: target)
+            self[keyPath: list.cursor].filterFacts = facts
             self[keyPath: list.cursor].startFilter()
             filtered(target)
             return true
@@ -59,7 +62,19 @@ extension Screen {
     func listObstacle(to verb: Verb) -> String? { verb == .filter && Self.filterPanel == nil ? "nothing to filter here" : nil }
 
     /// Returns false if the key is not one for a filter.
-    mutating func typeFilter(_ key: KeyPress) -> Bool { changeFilter(\.isFiltering) { $0.type(key) } }
+    mutating func typeFilter(_ key: KeyPress) -> Bool {
+        var history = console.filterHistory
+        defer { console.filterHistory = history }
+        return changeFilter(\.isFiltering) { history.handle(key, in: &$0) || $0.type(key) }
+    }
+
+    /// The start of a key at the end of the filter that is being typed.
+    func pathInFilter(separator: UInt8?) -> String? {
+        guard let separator, let cursor = ([panel] + Self.panels).compactMap(list).first(where: \.isFiltering),
+            cursor.filterFacts?.contains(.keys) == true
+        else { return nil }
+        return cursor.filter.textToComplete.flatMap { Filter.path(endingIn: $0, separator: separator) }
+    }
 
     mutating func pasteIntoFilter(_ text: String) -> Bool {
         changeFilter(\.isFiltering) {
@@ -78,10 +93,13 @@ extension Screen {
 
     private mutating func changeFilter(_ isWanted: (ListCursor) -> Bool, _ change: (inout ListCursor) -> Bool) -> Bool {
         guard let target = ([panel] + Self.panels).first(where: { list($0).map(isWanted) ?? false }),
-            let list = Self.lists[target], change(&self[keyPath: list.cursor])
+            let list = Self.lists[target]
         else {
             return false
         }
+        let facts = filterFacts(of: target)
+        self[keyPath: list.cursor].filterFacts = facts
+        guard change(&self[keyPath: list.cursor]) else { return false }
         filtered(target)
         return true
     }

@@ -146,6 +146,12 @@ package struct Form: Overlay {
         return true
     }
 
+    package func typedPath(separator: UInt8?) -> String? {
+        guard !isWaiting, content.usable.contains(focus) else { return nil }
+        let field = content[focus]
+        return field.typed.holdsKey || field.mayHoldKey ? field.typed.textToComplete : nil
+    }
+
     package mutating func paste(_ text: String) { if !isWaiting { problem = content[focus].insert(text) } }
 
     /// Returns false when the form is done.

@@ -38,6 +38,8 @@ package struct FormField: Sendable {
     package var directory: String?
     /// A paste of several lines keeps its line ends.
     package var keepsLines = false
+    /// Its text may be a key, though it is not a field for keys.
+    package var mayHoldKey = false
 }
 
 extension FormField {
@@ -241,4 +243,9 @@ extension String {
         while text.last == " " { text.removeLast() }
         return String(text)
     }
+}
+
+extension TextField {
+    /// nil: the cursor is not at the end of the text.
+    package var textToComplete: String? { cursor == characters.count ? text : nil }
 }

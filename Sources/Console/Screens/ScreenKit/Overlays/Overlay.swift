@@ -16,6 +16,8 @@ package protocol Overlay: Sendable {
     /// Returns false to close it. An overlay that it opens takes its place.
     mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool
     mutating func paste(_ text: String)
+    /// The start of a key before the cursor, which Tab completes.
+    func typedPath(separator: UInt8?) -> String?
     /// The answer to any request. Returns false to close.
     mutating func hear(_ result: CommandResult) -> Bool
     func draw(_ canvas: inout Canvas, _ model: Model)
@@ -28,6 +30,7 @@ extension Overlay {
     package var hints: [Span]? { nil }
     package mutating func settle(in model: Model) {}
     package mutating func paste(_ text: String) {}
+    package func typedPath(separator: UInt8?) -> String? { nil }
     package mutating func hear(_ result: CommandResult) -> Bool { true }
 }
 

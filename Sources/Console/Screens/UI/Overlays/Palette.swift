@@ -47,6 +47,12 @@ struct Palette: Overlay {
         list = ListPanel()
     }
 
+    func typedPath(separator: UInt8?) -> String? {
+        guard let text = field.textToComplete else { return nil }
+        if let separator, text.utf8.first == separator { return text }
+        return ["go ", "watch ", "put "].first(where: text.hasPrefix).map { String(text.dropFirst($0.count)) }
+    }
+
     /// The list as it is drawn.
     fileprivate func cursor(in items: [PaletteItem]) -> ListCursor {
         var list = list

@@ -11,6 +11,7 @@ struct BusyList: Sendable {
     private(set) var order = Order.rate
     /// The rows without those of quiet families, which the list has only with the focus. It sets the panel's height.
     private(set) var busyCount = 0
+    private(set) var isReversed = false
 
     /// - Parameter mayMove: false while the person moves in the list.
     mutating func show(_ families: [KeyFamily], mayMove: Bool, at now: Moment) {
@@ -18,7 +19,7 @@ struct BusyList: Sendable {
         busyCount = families.count { $0.isBusy(at: now) }
         let known = Set(panel.rows)
         let fresh = families.filter { !known.contains($0.id) }
-        var rows = panel.rows.compactMap { byID[$0] } + sorted(fresh, at: now)
+        var rows = oriented(panel.rows).compactMap { byID[$0] } + sorted(fresh, at: now)
         if mayMove, order == .key {
             rows = sorted(rows, at: now)
         } else if mayMove {
@@ -33,13 +34,21 @@ struct BusyList: Sendable {
         }
         // Before the person chooses a row, the first one is selected, whichever it is.
         if mayMove, panel.selection == 0 { panel.show([]) }
-        panel.show(rows.map(\.id))
+        panel.show(oriented(rows.map(\.id)))
+    }
+
+    private func oriented(_ rows: [Int]) -> [Int] { isReversed ? rows.reversed() : rows }
+
+    mutating func reverse() {
+        isReversed.toggle()
+        panel.show(panel.rows.reversed())
+        panel.cursor.select(0)
     }
 
     mutating func nextOrder(_ families: Families, at now: Moment) {
         let all = Order.allCases
         order = all[((all.firstIndex(of: order) ?? 0) + 1) % all.count]
-        panel.show(sorted(panel.rows.compactMap { families[$0] }, at: now).map(\.id))
+        panel.show(oriented(sorted(panel.rows.compactMap { families[$0] }, at: now).map(\.id)))
         panel.cursor.select(0)
     }
 

@@ -27,6 +27,7 @@ struct Families: Sendable {
     private var keyCount = 0
     /// Without the console's own events.
     private var total = Tally()
+    var bursts = Bursts()
 
     subscript(id: Int) -> KeyFamily? { all[id] }
 
@@ -59,7 +60,7 @@ struct Families: Sendable {
         guard count >= Self.crowdCount || change.isOwn, let index = all.index(forKey: change.family),
             all.values[index].isUsual(change, total: count, at: now)
         else { return }
-        change.isFolded = true
+        change.burst = bursts.add(change, shape: all.values[index].shape)
         all.values[index].fold(change.event.key, at: now)
     }
 

@@ -3,24 +3,6 @@ import Base
 import QuarterdeckModel
 import QuarterdeckValues
 
-/// The effect of an event on its key.
-enum ChangeKind: Int, CaseIterable, Sendable {
-    case created, changed, unchanged, newLease, deleted, expired
-
-    init(_ event: ReceivedEvent) {
-        if event.isDelete {
-            self = event.hasLeaseEnded == true ? .expired : .deleted
-        } else if event.traits?.contains(where: ReceivedEvent.isField) == true {
-            self = .changed
-        } else if let previous = event.change.previous {
-            self =
-                previous.value != event.kv.value ? .changed : previous.lease == event.kv.lease ? .unchanged : .newLease
-        } else {
-            self = event.kv.version == 1 ? .created : .changed
-        }
-    }
-}
-
 /// Counts the events of this minute and the last.
 struct Tally: Sendable {
     private var minute: Int64 = 0
@@ -150,6 +132,7 @@ struct KeyFamily: Sendable {
     private var odd = Tally()
     private var kinds = [Tally](repeating: Tally(), count: ChangeKind.allCases.count)
     private var fields: [String: Tally] = [:]
+    private var vocabulary = Vocabulary()
     private var outline: KeyOutline
     private var busyOutline: KeyOutline?
     /// The line and the key of the newest event.
@@ -170,6 +153,7 @@ struct KeyFamily: Sendable {
         all.add(at: now)
         kinds[kind.rawValue].add(at: now)
         for field in event.traits ?? [] { fields[slot(of: field), default: Tally()].add(at: now) }
+        for word in event.words { vocabulary.add(word, at: now) }
         if !isCommon(change, at: now, needsShare: true) { odd.add(at: now) }
         var isRepeated = false
         if let index = keys.index(forKey: key) {
@@ -200,9 +184,13 @@ struct KeyFamily: Sendable {
     }
 
     private func isCommon(_ change: KeptChange, at now: Moment, needsShare: Bool) -> Bool {
-        let least = max(Threshold.common, needsShare ? min(Threshold.flood, all.count(at: now) / Threshold.share) : 0)
+        func needed(of total: Int) -> Int {
+            max(Threshold.common, needsShare ? min(Threshold.flood, total / Threshold.share) : 0)
+        }
+        let least = needed(of: all.count(at: now))
         return kinds[change.kind.rawValue].count(at: now) >= least
             && (change.event.traits ?? []).allSatisfy { fields[slot(of: $0)]?.count(at: now) ?? 0 >= least }
+            && change.event.words.allSatisfy { vocabulary.isCommon($0, at: now, least: needed) }
     }
 
     private func slot(of field: String) -> String {
@@ -218,6 +206,7 @@ struct KeyFamily: Sendable {
     mutating func forget(at now: Moment) {
         keys = keys.filter { abs(now - $0.value.last) < 60_000 }
         fields = fields.filter { $0.value.count(at: now) > 0 }
+        vocabulary.forget(at: now)
         if let time = overflowAt, abs(now - time) >= 60_000 { overflowAt = nil }
     }
 

@@ -1,6 +1,7 @@
 import Algorithms
 import Base
 import QuarterdeckModel
+import QuarterdeckValues
 
 /// An event in the memory of a watch.
 struct KeptChange: Sendable {
@@ -10,7 +11,8 @@ struct KeptChange: Sendable {
     let isOwn: Bool
     let isInTransaction: Bool
     var family: Int
-    var isFolded = false
+    /// The ID of the burst that it is folded into.
+    var burst: Int?
     /// The size of its value, once both values were dropped to save memory.
     private(set) var droppedBytes: Int?
     /// Both values, and the whole event. They are stored, so that a pass over all events reads no other memory.
@@ -23,6 +25,8 @@ struct KeptChange: Sendable {
         (valueBytes, weightBytes) = (event.kv.value.count + (event.previousValue?.count ?? 0), event.weightBytes)
         isOwn = event.kv.key.starts(with: Key.consolePrefix.utf8)
     }
+
+    var isFolded: Bool { burst != nil }
 
     /// A call that the ledger knows has deleted the key, so its lease ended only afterwards.
     mutating func noteCall() { if kind == .expired { kind = .deleted } }
@@ -40,6 +44,8 @@ struct StreamLine: Sendable {
     struct Note: Sendable {
         var text: String
         var isBad: Bool
+        /// The line stands for the folded events of a burst that has ended.
+        var burst: Burst?
     }
 
     enum Writer: Sendable {
@@ -110,8 +116,6 @@ struct StreamLog: Sendable {
         nextNumber += 1
         weightBytes += line.weightBytes
     }
-
-    mutating func clear() { (lines, weightBytes, dropped) = ([], 0, (0, 0, 0)) }
 
     /// Does nothing below the limit. Above it, two passes over all lines free a quarter of the limit.
     /// - Parameters:
@@ -193,6 +197,21 @@ struct StreamLog: Sendable {
             (left, weights) = (left - granted, weights - weight)
         }
         return excess
+    }
+}
+
+extension Filter {
+    /// - Parameter work: grows by the cost.
+    func passes(_ change: KeptChange, in line: StreamLine, work: inout Int) -> Bool {
+        guard !terms.isEmpty else { return true }
+        var row = FilterRow(keys: [change.event.kv.key], kind: change.kind)
+        if change.droppedBytes == nil {
+            row.value = change.event.isDelete ? nil : change.event.kv.value
+            row.oldValue = change.event.previousValue
+        }
+        row.isInTransaction = line.eventCount > 1
+        if case .known(let name, let user, _) = line.writer { row.writers = [name, user] }
+        return passes(row, work: &work)
     }
 }
 

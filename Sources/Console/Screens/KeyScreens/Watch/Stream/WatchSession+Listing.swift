@@ -1,18 +1,34 @@
 import Base
 import DequeModule
 import QuarterdeckModel
+import QuarterdeckValues
 
 /// Decides which lines are listed. The work is done in slices, newest first, so that no key press waits for a filter.
 extension WatchSession {
-    /// One slice takes a few milliseconds. The unit is that of `EventFilter.passes`.
+    /// One slice takes a few milliseconds. The unit is that of `Filter.passes`.
     private static let sliceWork = 1 << 20
     private static let eventWork = 200
 
     mutating func relist() {
         list.removeAll()
         listingCount += 1
-        unjudged = Deque(log.lines.lazy.map(\.number))
+        unjudged = Deque(uncleared.lazy.map(\.number))
         (awaitingWriter, matchingFamilies, unfilteredCount) = ([], [], 0)
+    }
+
+    /// A burst that ended after the clearing opens to all its events.
+    private var uncleared: ArraySlice<StreamLine> {
+        let first = selection.burst == nil ? selection.firstLine : 0
+        return log.lines.drop { $0.number < first }
+    }
+
+    /// The burst that a line stands for.
+    func burst(in row: StreamList.Row?) -> Burst? { row.flatMap { log[$0.line]?.note?.burst } }
+
+    /// Where all events are listed, their burst needs no row.
+    private func isWanted(_ burst: Burst) -> Bool {
+        selection.folds && (selection.showsOwn || !burst.isOwn) && families[burst.family]?.isMuted != true
+            && selection.filter.passes(FilterRow(keys: [burst.name.bytes], kind: burst.kind))
     }
 
     /// Judges one slice of the waiting lines.
@@ -22,13 +38,13 @@ extension WatchSession {
         let isFiltered = !selection.filter.terms.isEmpty
         var (work, arrival) = (0, Int?.none)
         while work < Self.sliceWork, let number = unjudged.popLast() {
-            guard let line = log[number] else { continue }
+            guard let line = log[number], number >= selection.firstLine || selection.burst != nil else { continue }
             work += Self.eventWork * line.changes.count
             if needsWriter, line.note == nil, line.writer.isOpen {
                 awaitingWriter.append(number)
                 continue
             }
-            var isListed = line.note != nil
+            var isListed = line.note.map { note in note.burst.map { isWanted($0) } ?? true } ?? false
             for change in line.changes where isWanted(change) {
                 let isRow = !(folds && change.isFolded)
                 guard isRow && !isListed || isFiltered && !matchingFamilies.contains(change.family),
@@ -47,6 +63,7 @@ extension WatchSession {
 
     /// Whether a change is neither hidden nor muted.
     private func isWanted(_ change: KeptChange) -> Bool {
+        if let burst = selection.burst { return change.burst == burst.id }
         if let id = selection.family { return change.family == id && families[id]?.covers(change.event.key) == true }
         return (selection.showsOwn || !change.isOwn) && !families.isMuted(change)
     }
@@ -65,7 +82,7 @@ extension WatchSession {
     /// The kept events that pass the filter, folded or not, oldest first.
     var passingChanges: [KeptChange] {
         var work = 0
-        return log.lines.flatMap { line in
+        return uncleared.flatMap { line in
             line.changes.filter { isWanted($0) && selection.filter.passes($0, in: line, work: &work) }
         }
     }

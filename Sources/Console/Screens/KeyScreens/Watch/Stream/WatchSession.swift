@@ -2,6 +2,7 @@ import Algorithms
 import Base
 import DequeModule
 import QuarterdeckModel
+import QuarterdeckValues
 
 /// One watch: its state, its memory of events, and the person's view of them.
 package struct WatchSession: Sendable {
@@ -19,14 +20,18 @@ package struct WatchSession: Sendable {
 
     /// The settings that decide which events are listed.
     struct Selection: Sendable {
-        var filter = EventFilter()
+        var filter = Filter()
         /// Busy keys are listed too.
         var isPlain = false
         var showsOwn = false
         /// Only this family is listed, with all its events.
         var family: Int?
+        /// Only the events of this burst are listed.
+        var burst: Burst?
+        /// Lines before this number are cleared. They stay in the log, so that they can come back.
+        var firstLine = 0
 
-        var folds: Bool { !isPlain && family == nil && !filter.selects }
+        var folds: Bool { !isPlain && family == nil && burst == nil && !filter.selects }
     }
 
     /// The limit for the events of all watches together, by `weightBytes`.
@@ -61,11 +66,9 @@ package struct WatchSession: Sendable {
     var list = StreamList()
     var busy = BusyList()
     var selection = Selection() { didSet { relist() } }
-    /// The filter's text as it was last read, and its mistake. The last valid filter stays in force.
-    var typed: (text: String, mistake: EventFilter.Mistake?) = ("", nil)
 
     /// A filter that is being typed takes effect at a pause.
-    var nextFilter: (filter: EventFilter, at: Moment)?
+    var nextFilter: (filter: Filter, at: Moment)?
 
     /// The lines that the selection has not judged, oldest first.
     var unjudged = Deque<Int>()
@@ -157,24 +160,31 @@ package struct WatchSession: Sendable {
     }
 
     mutating func clear() {
-        log.clear()
         list.follow()
-        relist()
+        selection.burst = nil
+        selection.firstLine = log.nextNumber
     }
 
-    /// Folds the first events of keys that have turned out to be busy, and renews the samples. Called once a second.
+    /// Renews the samples, folds the first events of busy keys, and ends bursts. Called once a second.
     mutating func tick(at now: Moment) {
         tickedSecond = now.milliseconds / 1_000
         if tickedSecond % 10 == 0 { families.forget(at: now, keeping: selection.family) }
         samples = families.all.mapValues(\.newest)
         writers = writers.filter { families[$0.key] != nil }
         // Rows do not vanish while a person reads them.
-        guard selection.folds, !list.isHeld else { return }
+        if selection.folds, !list.isHeld { foldFirstEvents(at: now) }
+        for burst in families.bursts.removeEnded(at: now) {
+            let note = StreamLine.Note(text: burst.text, isBad: false, burst: burst)
+            add(StreamLine(number: log.nextNumber, at: burst.last, note: note))
+        }
+    }
+
+    private mutating func foldFirstEvents(at now: Moment) {
         // Taken out, so that the log's closure can change it in place.
         var taken = exchange(&families, with: Families())
         var work = 0
         for number in list.lines.reversed() where work < 5_000 {
-            guard let line = log[number], now - line.at < 120_000 else { break }
+            guard let line = log[number], now - line.at < 120_000 || line.note != nil else { break }
             guard !line.isPast else { continue }
             work += line.changes.count
             var hasFolded = false

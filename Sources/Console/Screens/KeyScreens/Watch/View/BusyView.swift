@@ -19,7 +19,7 @@ extension WatchScreen {
             },
             Column("/S", 6, .right, rank: 1) { .text(Format.rate($0.traffic.rates(at: now).events)) },
             Column("BYTES/S", 8, .right, rank: 4) { .text(Format.bytes(Int($0.traffic.rates(at: now).bytes)), .dim) },
-            Column("SAME", 6, .right, rank: 3) { family in
+            Column("SAME", 7, .right, rank: 3) { family in
                 let percent = family.traffic.unchangedPercent(at: now)
                 return percent >= 50 ? .text("! \(percent) %", .warn) : .text("\(percent) %", .dim)
             },
@@ -37,8 +37,8 @@ extension WatchScreen {
             columns.insert(Column("LAST 60 s", room >= 150 ? 30 : 12, rank: 7) { sparkline($0.traffic) }, at: 3)
         }
         let hidden = families.count - (rect.content.rows - 1)
-        let facts =
-            [Span("by \(session.busy.order.rawValue)", .dim)] + (hidden > 0 ? [Span(" · \(hidden) more", .dim)] : [])
+        let order = "by " + session.busy.order.rawValue + (session.busy.isReversed ? ", reversed" : "")
+        let facts = [Span(order, .dim)] + (hidden > 0 ? [Span(" · \(hidden) more", .dim)] : [])
         drawList(
             &canvas, rect, .busy, title: [Span("Busiest", .title, .bold)], right: facts,
             keys: panel == .stream ? [Span("Tab", .key, .bold)] : [],

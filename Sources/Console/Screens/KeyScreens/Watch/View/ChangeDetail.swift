@@ -64,6 +64,13 @@ struct ChangeDetail: Sendable {
         cursor.resize(to: rows.count)
     }
 
+    mutating func show(_ burst: Burst) {
+        self = ChangeDetail()
+        (title, facts) = (Format.text(burst.name), burst.text)
+        rows = [[Span("↵", .key, .bold), Span(" lists the events of this burst.", .dim)]]
+        cursor.resize(to: rows.count)
+    }
+
     private mutating func describe(_ subject: WatchScreen.Subject) {
         let (event, revision) = (subject.changes[0].event, Format.count(subject.line.revision))
         guard subject.changes.count == 1 else {

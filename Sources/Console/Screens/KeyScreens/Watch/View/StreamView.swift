@@ -10,8 +10,8 @@ extension WatchScreen {
     func streamTitle(of session: WatchSession) -> [Span] {
         let selection = session.selection
         let isRest = selection.folds && !session.busy.panel.rows.isEmpty
-        let name =
-            selection.family.flatMap { session.families[$0] }.map { Format.text($0.name) } ?? session.target.title
+        let part = selection.burst?.name ?? selection.family.flatMap { session.families[$0]?.name }
+        let name = part.map { Format.text($0) } ?? session.target.title
         return [
             Span(isRest ? "Other changes " : selection.filter.selects ? "Matches " : "Changes ", .title, .bold),
             Span(Format.fittedTail(name, max(10, size.columns / 3)), .text),
@@ -25,7 +25,8 @@ extension WatchScreen {
         if session.alarm != .off { facts.append(session.alarm == .bell ? "rings at a new row" : "holds at a new row") }
         if !session.unjudged.isEmpty || !session.awaitingWriter.isEmpty { facts.append("filtering…") }
         facts.append(Format.plural(Int64(list.lines.count), "row"))
-        if selection.family != nil { facts.append("Esc shows all keys") }
+        if let burst = selection.burst { facts.append("of a burst of \(Format.count(burst.count))") }
+        if selection.family != nil || selection.burst != nil { facts.append("Esc shows all keys") }
         if session.ownTotal > 0, !selection.showsOwn {
             facts.append("i shows \(Format.plural(Int64(session.ownTotal), "own write"))")
         }
@@ -47,23 +48,40 @@ extension WatchScreen {
         let shown = Dictionary(inSight.compactMap { row in ShownRow(row, session, state.texts).map { (row, $0) } }) {
             first, _ in first
         }
-        func cell(_ make: @escaping (ShownRow) -> TableCell) -> (StreamList.Row) -> TableCell {
-            { shown[$0].map(make) ?? .empty }
+        func cell(
+            _ make: @escaping (ShownRow) -> TableCell, burst: @escaping (Burst) -> TableCell = { _ in .empty }
+        ) -> (StreamList.Row) -> TableCell {
+            { shown[$0].map(make) ?? session.burst(in: $0).map(burst) ?? .empty }
         }
         // The change gets the room that the keys do not need. Steps keep the columns from moving with each row.
-        let longest = shown.values.map(\.name.cellWidth).max() ?? 0
+        let names = shown.values.map(\.name) + inSight.compactMap { session.burst(in: $0) }.map { Format.text($0.name) }
+        let longest = names.map(\.cellWidth).max() ?? 0
         let keyWidth = min((longest + 9) / 8 * 8, max(14, room * (room < 100 ? 36 : 40) / 100))
         let (hasFractions, zone) = (room >= 110, timeZoneOffsetSeconds)
         func time(_ moment: Moment) -> String {
             hasFractions ? Format.stamp(moment, zone: zone) : Format.clock(moment, zone: zone)
         }
+        let times = cell { row in
+            .text(row.isPart ? "" : row.time.map(time), .faint)
+        } burst: { burst in
+            .text(time(burst.last), .faint)
+        }
+        let keys = cell { row in
+            .fitted { key(row.name, isPart: row.isPart, in: session, room: $0) }
+        } burst: { burst in
+            .fitted { key(Format.text(burst.name), isPart: false, in: session, room: $0) }
+        }
+        let changes = cell { row in
+            .fitted { change(of: row, in: session, room: $0) }
+        } burst: { burst in
+            let fields = burst.fields.map { ValueText.plain($0.utf8) }.joined(separator: ", ")
+            return .spans([Span(burst.text + "  ", .text), Span(fields, .jsonKey)])
+        }
         var columns: [Column<StreamList.Row>] = [
-            Column("TIME", hasFractions ? 12 : 8, rank: 3, cell { .text($0.isPart ? "" : $0.time.map(time), .faint) }),
-            Column("", 1, rank: 0, cell { .spans([mark(of: $0)]) }),
-            Column("KEY", keyWidth, rank: 1, cell { row in .fitted { key(of: row, in: session, room: $0) } }),
-            Column(
-                "CHANGE", 16, rank: 2, isFlexible: true,
-                cell { row in .fitted { change(of: row, in: session, room: $0) } }),
+            Column("TIME", hasFractions ? 12 : 8, rank: 3, times),
+            Column("", 1, rank: 0, cell({ .spans([mark(of: $0)]) }, burst: { _ in .spans([Span("›", .accent)]) })),
+            Column("KEY", keyWidth, rank: 1, keys),
+            Column("CHANGE", 16, rank: 2, isFlexible: true, changes),
         ]
         if room >= 150 {
             columns.insert(
@@ -75,7 +93,7 @@ extension WatchScreen {
         }
         var table = Table(rows, columns, empty: emptyLines(session))
         table.remark = { row in
-            guard let line = session.log[row.line], let note = line.note else { return nil }
+            guard let line = session.log[row.line], let note = line.note, note.burst == nil else { return nil }
             let text = note.isBad ? Span("▲ " + note.text, .warn) : Span("── \(note.text) ──", .dim)
             return (0, [Span(time(line.at) + " ", .faint), text])
         }
@@ -89,8 +107,12 @@ extension WatchScreen {
         case .live, .resuming: break
         }
         if !session.list.lines.isEmpty { return [[Span("Newer rows wait: space shows them.", .faint)]] }
+        if session.selection.burst != nil, session.selection.filter.terms.isEmpty {
+            return [[Span("Its events were dropped to save memory.", .faint)]]
+        }
         if !session.selection.filter.terms.isEmpty { return [[Span("no event matches the filter", .faint)]] }
         guard session.selection.folds, !session.busy.panel.rows.isEmpty else {
+            if session.selection.firstLine > 0 { return [[Span("Cleared: b brings the events back.", .faint)]] }
             return [[Span("no event yet", .faint)], shopOffer].compactMap(\.self)
         }
         return [
@@ -107,11 +129,11 @@ extension WatchScreen {
     }
 
     /// The part that all keys of the watch share is quiet.
-    private func key(of row: ShownRow, in session: WatchSession, room: Int) -> [Span] {
-        let indent = row.isPart ? "  " : ""
-        let (text, shared) = (Format.fitted(key: row.name, room - indent.count), Format.text(session.target.bytes))
-        let word = session.typed.text.split(separator: " ").first { text.lowercased().contains($0.lowercased()) }
-        if let word { return [Span(indent)] + Span.highlighted(text, String(word)) }
+    private func key(_ name: String, isPart: Bool, in session: WatchSession, room: Int) -> [Span] {
+        let indent = isPart ? "  " : ""
+        let (text, shared) = (Format.fitted(key: name, room - indent.count), Format.text(session.target.bytes))
+        let word = session.selection.filter.match(in: text)
+        if !word.isEmpty { return [Span(indent)] + Span.highlighted(text, word) }
         guard text.hasPrefix(shared), text != shared else { return [Span(indent + text, .text)] }
         return [Span(indent + shared, .dim), Span(String(text.dropFirst(shared.count)), .text)]
     }

@@ -3,12 +3,9 @@ import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
 extension WatchScreen {
-    /// A mistake in the filter, a watch that does not receive its changes, or else the news of the selected one.
+    /// A watch that does not receive its changes, or else the news of the selected one.
     package var sentence: Sentence {
         guard let selected = state.selected else { return clusterSentence }
-        if let mistake = selected.typed.mistake {
-            return Sentence(.warning, "The filter is not applied. \(mistake.text).", mistake.text, next: Self.grammar)
-        }
         let cluster = clusterSentence
         guard cluster.tone != .bad else { return cluster }
         if let trouble = ([selected] + state.sessions).lazy.compactMap(trouble).first { return trouble }
@@ -17,16 +14,8 @@ extension WatchScreen {
         if cluster.tone == .warning {
             (own.line, own.next) = (cluster.line, Sentence.Line(tone: .neutral, texts: own.line.texts))
         }
-        if selected.list.cursor.isFiltering { own.next = Self.grammar }
         return own
     }
-
-    private static let grammar = Sentence.Line(
-        tone: .neutral,
-        texts: [
-            "word  !word  ~regex  key:word  =value  is:del  by:program  .field (changed)  .lag>100  old.role=primary",
-            "word  !word  ~regex  is:del  by:program  .changed  .lag>100  old.role=primary",
-        ])
 
     /// nil: the changes arrive.
     private func trouble(of session: WatchSession) -> Sentence? {
@@ -88,11 +77,19 @@ extension WatchScreen {
 
     /// The newest rare change of the last minute, among folded ones.
     private func latest(in session: WatchSession) -> [String] {
+        let lines = session.list.lines.suffix(8).compactMap { session.log[$0] }
         guard session.selection.folds, !session.busy.panel.rows.isEmpty,
-            let line = session.list.lines.suffix(8).compactMap({ session.log[$0] }).last(where: { $0.note == nil }),
-            !line.isPast, now - line.at < 60_000,
-            case let indexes = state.texts.listedChanges(of: line, in: session), let first = indexes.first
+            let line = lines.last(where: { $0.note == nil || $0.note?.burst != nil }),
+            !line.isPast, now - line.at < 60_000
         else { return [] }
+        if let burst = line.note?.burst {
+            let name = Format.fitted(key: Format.text(burst.name), 40)
+            return [
+                "\(name): \(burst.text), \(Format.age(milliseconds: now - line.at)) ago.", "\(name): \(burst.text).",
+            ]
+        }
+        let indexes = state.texts.listedChanges(of: line, in: session)
+        guard let first = indexes.first else { return [] }
         let change = line.changes[first]
         let subject =
             indexes.count > 1

@@ -1,0 +1,52 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckScreenKit
+
+/// The changes of a comparison's rows in sight. One read runs at a time.
+struct ComparedValues: Hashable, Sendable {
+    private static let entryLimit = 2_000
+
+    /// A value of nil: the key could not be read, or is too large.
+    private var texts: [Key: ChangeText?] = [:]
+    private var request: RequestID?
+    private var requested: [Key] = []
+
+    subscript(key: Key) -> ChangeText? { texts[key] ?? nil }
+
+    func missing(of keys: [Key]) -> [Key] { request == nil ? keys.filter { texts.index(forKey: $0) == nil } : [] }
+
+    mutating func begin(_ id: RequestID, _ keys: [Key]) {
+        if texts.count > Self.entryLimit { texts = [:] }
+        (request, requested) = (id, keys)
+    }
+
+    /// - Parameter showsCopy: a change leads from the present value to the other one, as a copy would.
+    mutating func receive(_ id: RequestID, _ pairs: [ValuePair], showsCopy: Bool) {
+        guard request == id else { return }
+        for key in requested { texts.updateValue(nil, forKey: key) }
+        for pair in pairs where pair.other != nil || pair.present != nil {
+            let (old, new) = showsCopy ? (pair.present, pair.other) : (pair.other, pair.present)
+            texts[pair.key] = ChangeText(old, new, of: pair.key, limitBytes: ValuePair.limitBytes)
+        }
+        (request, requested) = (nil, [])
+    }
+}
+
+extension KeyComparison {
+    var keysInSight: [Key] {
+        tree.rows.dropFirst(cursor.first(of: cursor.visible)).prefix(cursor.visible).compactMap {
+            if case .key = $0.kind { $0.path } else { nil }
+        }
+    }
+}
+
+extension KeysScreen {
+    mutating func settleComparedValues() {
+        guard let comparison = state.comparison else { return }
+        let keys = comparison.values.missing(of: comparison.keysInSight)
+        guard !keys.isEmpty else { return }
+        let id = newRequest()
+        state.comparison?.values.begin(id, keys)
+        ask(.preview(.pairs(id, keys, with: comparison.from)))
+    }
+}

@@ -1,0 +1,115 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckValues
+
+/// Folded events of one family, one kind and one set of fields, without a pause.
+struct Burst: Sendable {
+    /// Beyond it, the row counts events and not keys.
+    private static let keyLimit = 2_000
+    /// The pause that ends a burst, in milliseconds: ten times its usual one, within these bounds.
+    private static let pauseBounds: ClosedRange<Int64> = 3_000...60_000
+    /// Fewer events do not show the usual pause. They may be the first of a slow stream.
+    private static let fewEvents = (count: 20, pauseMilliseconds: Int64(30_000))
+
+    let id: Int
+    let family: Int
+    let kind: ChangeKind
+    let isOwn: Bool
+    /// The changed fields that no other open burst of its family and kind had.
+    let fields: [String]
+    private let shape: KeyShape
+    private var outline: KeyOutline
+    private(set) var count = 0
+    private(set) var first: Moment
+    private(set) var last: Moment
+    /// The last event with one of its fields, which may count in another burst.
+    fileprivate var activeAt: Moment
+    /// The hashes of its keys, while `countsKeys` is true.
+    private var keys: Set<Int> = []
+    /// Each event had a key of its own.
+    private(set) var countsKeys = true
+
+    fileprivate init(id: Int, _ change: KeptChange, shape: KeyShape, fields: [String]) {
+        (self.id, self.shape, self.fields) = (id, shape, fields)
+        (family, kind, isOwn) = (change.family, change.kind, change.isOwn)
+        outline = KeyOutline(change.event.key)
+        (first, last, activeAt) = (change.event.at, change.event.at, change.event.at)
+    }
+
+    var name: Key { outline.name(in: shape) }
+
+    fileprivate mutating func add(_ event: ReceivedEvent) {
+        count += 1
+        (first, last) = (min(first, event.at), max(last, event.at))
+        outline.add(event.key)
+        guard countsKeys, count > Self.keyLimit || !keys.insert(event.key.hashValue).inserted else { return }
+        (keys, countsKeys) = ([], false)
+    }
+
+    fileprivate func isOver(at now: Moment) -> Bool {
+        let pause = min(
+            max(10 * (last - first) / Int64(count), Self.pauseBounds.lowerBound), Self.pauseBounds.upperBound)
+        return abs(now - activeAt) >= max(pause, count < Self.fewEvents.count ? Self.fewEvents.pauseMilliseconds : 0)
+    }
+
+    /// Without the memory that only counting needs.
+    fileprivate var ended: Burst {
+        var burst = self
+        burst.keys = []
+        return burst
+    }
+}
+
+/// The open bursts of a watch. Each folded event counts in exactly one, and a burst that ends becomes a line of the
+/// list. So folding loses nothing: Busiest has the present, and the list has the past.
+struct Bursts: Sendable {
+    private struct Group: Hashable {
+        let family: Int
+        let kind: ChangeKind
+    }
+
+    /// Beyond it, events with new fields join the youngest burst of their group.
+    private static let groupLimit = 8
+
+    /// Oldest first.
+    private var open: [Group: [Burst]] = [:]
+    private var lastID = 0
+
+    /// - Returns: the ID of the event's burst. New fields begin a new one, so a rollout does not hide among heartbeats.
+    mutating func add(_ change: KeptChange, shape: KeyShape) -> Int {
+        let group = Group(family: change.family, kind: change.kind)
+        var bursts = open.removeValue(forKey: group) ?? []
+        let fields = change.event.changedFields
+        let fresh = fields.filter { field in !bursts.contains { $0.fields.contains(field) } }
+        if bursts.isEmpty || !fresh.isEmpty && bursts.count < Self.groupLimit {
+            lastID += 1
+            bursts.append(Burst(id: lastID, change, shape: shape, fields: fresh))
+        }
+        var chosen = fields.isEmpty ? 0 : bursts.count - 1
+        for index in bursts.indices where bursts[index].fields.contains(where: fields.contains) {
+            bursts[index].activeAt = max(bursts[index].activeAt, change.event.at)
+            chosen = index
+        }
+        bursts[chosen].activeAt = max(bursts[chosen].activeAt, change.event.at)
+        bursts[chosen].add(change.event)
+        open[group] = bursts
+        return bursts[chosen].id
+    }
+
+    /// In the order of their ends.
+    mutating func removeEnded(at now: Moment) -> [Burst] {
+        let ended = open.values.joined().filter { $0.isOver(at: now) }
+        guard !ended.isEmpty else { return [] }
+        open = open.mapValues { $0.filter { !$0.isOver(at: now) } }.filter { !$0.value.isEmpty }
+        return ended.map(\.ended).sorted { ($0.last, $0.id) < ($1.last, $1.id) }
+    }
+}
+
+extension Burst {
+    /// `200 keys deleted in 3 s`, or `changed 40 times in 12 s`.
+    var text: String {
+        let span = count > 1 ? " in \(Format.age(milliseconds: max(1_000, last - first)))" : ""
+        guard countsKeys else { return "\(kind.word) \(Format.count(count)) times" + span }
+        return "\(Format.plural(Int64(count), "key")) \(kind.word)" + span
+    }
+}

@@ -1,0 +1,174 @@
+import QuarterdeckModel
+
+/// The parser of all filters.
+extension Filter {
+    private struct Refusal: Error {
+        let reason: String
+
+        init(_ reason: String) { self.reason = reason }
+    }
+
+    private static let kinds: KeyValuePairs<String, Set<ChangeKind>> = [
+        "put": [.created, .changed, .unchanged, .newLease], "new": [.created], "changed": [.changed, .newLease],
+        "same": [.unchanged], "del": [.deleted, .expired], "delete": [.deleted, .expired], "expired": [.expired],
+    ]
+
+    /// A word with a mistake is left out, and the others apply.
+    package init(_ text: String, for facts: Facts) {
+        self.init()
+        (self.text, self.facts) = (text, facts)
+        // A search reads values only if it is asked to. `=connection refused` asks for both words.
+        var scope: Scope = facts.contains(.changes) ? .all : .names
+        for (index, word) in Self.words(of: text).enumerated() {
+            do {
+                if index == 0, word.first == ">", facts.contains(.sizes) {
+                    sizePrefix = try KeyNotation.read(String(word.dropFirst()), isPart: true)
+                    continue
+                }
+                guard word.count(where: { $0 == "\"" }) % 2 == 0 else { throw Refusal("the closing quote is missing") }
+                let isNegated = word.first == "!"
+                let parsed = try test(word.dropFirst(isNegated ? 1 : 0), scope)
+                terms.append(Term(word: String(word), test: parsed, isNegated: isNegated))
+                if word.first == "=" { scope = .all }
+            } catch {
+                mistake = mistake ?? Mistake(word: String(word), reason: (error as? Refusal)?.reason ?? "\(error)")
+            }
+        }
+    }
+
+    /// The conditions of a search, without its ranking.
+    package init(_ pattern: KeyPattern) throws {
+        self.init(pattern.filter, for: .search)
+        if let mistake { throw mistake }
+        let scope: Scope = pattern.isInValues ? .values : .names
+        if pattern.kind == .expression {
+            terms.append(Term(word: "", test: .expression(try RegularExpression(pattern.bytes), scope)))
+        } else if pattern.kind == .part, !pattern.bytes.isEmpty {
+            terms.append(Term(word: "", test: .text(Wildcard(bytes: pattern.bytes), scope)))
+        }
+    }
+
+    /// A key as a word of a filter, or as its end.
+    package static func word(_ key: some Collection<UInt8>) -> String {
+        KeyNotation.write(key).replacing(" ", with: #"\x20"#).replacing("*", with: #"\x2a"#)
+            .replacing("\"", with: #"\x22"#)
+    }
+
+    /// The start of a key at the end of a text, for completion. nil: the last word is something else.
+    package static func path(endingIn text: String, separator: UInt8) -> String? {
+        guard text.last != " ", var word = words(of: text).last else { return nil }
+        for label in ["!", ">", "key:"] where word.hasPrefix(label) { word.removeFirst(label.count) }
+        guard word.utf8.contains(separator), let first = word.first, !"=~.\"".contains(first) else { return nil }
+        return word.contains("*") ? nil : String(word)
+    }
+
+    /// Blanks separate words, except between quotes and after the name of a field, as in `="status": 0`.
+    private static func words(of text: String) -> [Substring] {
+        var (isQuoted, first, last) = (false, Character?.none, Character(" "))
+        return text.split { character in
+            if character == "\"" { isQuoted.toggle() }
+            let isEnd = character == " " && !isQuoted && !(first == "=" && (last == ":" || last == ","))
+            first = isEnd ? nil : first ?? (character == "!" ? nil : character)
+            last = character
+            return isEnd
+        }
+    }
+
+    private static func unquoted(_ text: Substring) -> Substring {
+        let isQuoted = text.first == "\"" && text.last == "\"" && text.count { $0 == "\"" } == 2
+        return isQuoted ? text.dropFirst().dropLast() : text
+    }
+
+    private func require(_ fact: Facts, _ what: String) throws {
+        if !facts.contains(fact) { throw Refusal("this list has no \(what); quotes search for the text") }
+    }
+
+    /// - Parameter scope: the place of a word without a label.
+    private func test(_ word: Substring, _ scope: Scope) throws -> Test {
+        func after(_ labels: String...) -> Substring? {
+            labels.first { word.hasPrefix($0) }.map { word.dropFirst($0.count) }
+        }
+        // Without changes, `.json` is a text.
+        if word.first == "." || word.hasPrefix("old."),
+            facts.contains(.changes) || word.contains(where: "=<>~".contains)
+        {
+            let isOld = word.first != "."
+            try require(isOld ? .changes : .values, isOld ? "old values" : "fields")
+            return try Self.field(word.dropFirst(isOld ? 3 : 0), isOld: isOld)
+        }
+        if word.first == "<" || word.first == ">" || word == "=" || word == "==" {
+            try require(.values, "values")
+            throw Refusal("a condition has no blanks, as in .lag>100")
+        }
+        if let name = after("is:", "kind:") {
+            try require(.kinds, "changes")
+            if name == "txn" {
+                try require(.changes, "transactions")
+                return .transaction
+            }
+            guard let known = Self.kinds.first(where: { $0.key == name.lowercased() }) else {
+                throw Refusal("the kinds are put, new, changed, same, del, expired and txn")
+            }
+            if known.key == "same" || known.key == "expired" { try require(.changes, "events") }
+            return .kinds(known.value, orKey: nil)
+        }
+        if let name = after("by:", "writer:").map(Self.unquoted) {
+            guard !name.isEmpty else { throw Refusal("the name of a program or a user is missing") }
+            try require(.changes, "writers")
+            guard facts.contains(.writers) else { throw Refusal("this cluster does not report who wrote a key") }
+            return .writer(TextSearch(Array(name.utf8)))
+        }
+        if facts.contains(.changes), word == "put" || word == "del",
+            let known = Self.kinds.first(where: { $0.key == word })
+        {
+            return .kinds(known.value, orKey: TextSearch(Array(word.utf8)))
+        }
+        if let rest = after("key:") {
+            try require(.keys, "keys")
+            return try Self.search(rest, .names)
+        }
+        guard let rest = after("=") else { return try Self.search(word, scope) }
+        try require(.values, "values")
+        return try Self.search(rest, .values)
+    }
+
+    private static func search(_ word: Substring, _ scope: Scope) throws -> Test {
+        let isExpression = word.first == "~"
+        let text = unquoted(word.dropFirst(isExpression ? 1 : 0))
+        guard !text.isEmpty else { throw Refusal("a text is missing after it") }
+        if isExpression { return .expression(try RegularExpression(Array(text.utf8)), scope) }
+        return .text(Wildcard(String(text), isQuoted: text.count < word.count), scope)
+    }
+
+    private static func field(_ word: Substring, isOld: Bool) throws -> Test {
+        var rest = word
+        guard let path = DocumentPath(takingFrom: &rest) else {
+            throw Refusal(#"write a field as .spec.ports[0].name or .labels["a.b"]"#)
+        }
+        if rest.isEmpty {
+            if isOld { throw Refusal("a condition is missing, as in old.role=primary") }
+            return .changed(path)
+        }
+        guard let sign = ["==", "!=", ">=", "<=", "=~", "=", ">", "<", "~"].first(where: rest.hasPrefix) else {
+            throw Refusal("the comparisons are = != < <= > >= and ~")
+        }
+        rest.removeFirst(sign.count)
+        guard !rest.isEmpty else { throw Refusal("a value is missing after \(sign)") }
+        let text = Array(unquoted(rest).utf8)
+        func order(_ signs: Int...) throws -> FieldCondition {
+            guard FieldCondition.number(text) != nil else { throw Refusal("\(sign) needs a number") }
+            return .order(text, signs: signs)
+        }
+        let condition: FieldCondition =
+            switch sign {
+            case "=", "==": .equal(text)
+            case "!=": .different(text)
+            case "<": try order(-1)
+            case "<=": try order(-1, 0)
+            case ">": try order(1)
+            case ">=": try order(0, 1)
+            default: .expression(try RegularExpression(text))
+            }
+        return .field(path, isOld: isOld, condition)
+    }
+}

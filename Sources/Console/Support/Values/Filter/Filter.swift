@@ -1,0 +1,113 @@
+import QuarterdeckModel
+
+/// The filter of a list. A row passes if it meets every term. `docs/filter.md` has the grammar.
+package struct Filter: Hashable, Sendable {
+    /// The facts that the rows of a list have, besides their texts. A word about any other fact is a mistake.
+    package struct Facts: OptionSet, Hashable, Sendable {
+        package let rawValue: Int
+
+        package init(rawValue: Int) { self.rawValue = rawValue }
+
+        package static let keys = Facts(rawValue: 1)
+        package static let values = Facts(rawValue: 2)
+        package static let kinds = Facts(rawValue: 4)
+        /// Old values and transactions.
+        package static let changes = Facts(rawValue: 8)
+        package static let writers = Facts(rawValue: 16)
+        /// The list can be ordered by the size of the values.
+        package static let sizes = Facts(rawValue: 32)
+
+        package static let search: Facts = [.keys, .values, .sizes]
+        package static let events: Facts = [.keys, .values, .kinds, .changes]
+    }
+
+    package struct Mistake: Error, Hashable, Sendable, CustomStringConvertible {
+        package var word: String
+        package var reason: String
+
+        package var description: String { "\(Format.fitted(Format.text(word.utf8), 30)): \(reason)" }
+    }
+
+    enum Scope: Sendable { case all, names, values }
+
+    enum Test: Sendable {
+        case text(Wildcard, Scope)
+        case expression(RegularExpression, Scope)
+        /// The words `put` and `del` also match in a key.
+        case kinds(Set<ChangeKind>, orKey: TextSearch?)
+        case transaction
+        case writer(TextSearch)
+        case changed(DocumentPath)
+        case field(DocumentPath, isOld: Bool, FieldCondition)
+    }
+
+    package struct Term: Sendable {
+        /// As it was typed.
+        package var word: String
+        var test: Test
+        var isNegated = false
+
+        /// It is a text without any sign of the grammar.
+        package var isPlain: Bool {
+            guard case .text(let wildcard, _) = test else { return false }
+            return !isNegated && wildcard.isLiteral && wildcard.source == word
+        }
+    }
+
+    package internal(set) var text = ""
+    package internal(set) var facts: Facts = []
+    /// The words without a mistake.
+    package internal(set) var terms: [Term] = []
+    /// The first word that is not applied.
+    package internal(set) var mistake: Mistake?
+    /// The prefix of a first word `>prefix`, which orders the keys below it by size.
+    package internal(set) var sizePrefix: [UInt8]?
+
+    /// Lets every row pass.
+    package init() {}
+
+    package static func == (a: Filter, b: Filter) -> Bool { a.text == b.text && a.facts == b.facts }
+    package func hash(into hasher: inout Hasher) { hasher.combine(text) }
+
+    /// It asks for some rows, and does not only exclude others.
+    package var selects: Bool { terms.contains { !$0.isNegated } }
+    package var needsWriter: Bool { terms.contains { if case .writer = $0.test { true } else { false } } }
+
+    package var needsValues: Bool {
+        terms.contains { term in
+            switch term.test {
+            case .text(_, let scope), .expression(_, let scope): scope != .names
+            case .changed, .field: true
+            case .kinds, .transaction, .writer: false
+            }
+        }
+    }
+
+    /// The first term up to its first `*`, if it asks for a text in the key.
+    package var leadingText: [UInt8]? {
+        guard let term = terms.first, !term.isNegated, case .text(let wildcard, .names) = term.test else { return nil }
+        return term.word.hasPrefix("key:") ? nil : wildcard.start
+    }
+
+    /// The first text of the filter that occurs in a drawn text, to highlight it. Empty if there is none.
+    package func match(in drawn: String) -> String {
+        let bytes = Array(drawn.utf8)
+        for term in terms where !term.isNegated {
+            guard case .text(let wildcard, let scope) = term.test, scope != .values else { continue }
+            if let part = wildcard.parts.first(where: { TextSearch(Array($0.utf8)).occurs(in: bytes) }) { return part }
+        }
+        return ""
+    }
+
+    /// - Parameter work: grows by the cost. One unit is about the search of one byte.
+    package func passes(_ row: FilterRow, work: inout Int) -> Bool {
+        var row = row
+        defer { work += row.work }
+        return terms.allSatisfy { row.meets($0.test) != $0.isNegated }
+    }
+
+    package func passes(_ row: @autoclosure () -> FilterRow) -> Bool {
+        var work = 0
+        return terms.isEmpty || passes(row(), work: &work)
+    }
+}
