@@ -52,6 +52,11 @@ extension Integration.ClientsTests {
         return console
     }
 
+    /// The receipt is above the keys. It comes when the fault is in effect.
+    private static func waitForReceipt(_ text: String, in terminal: PseudoTerminal) throws {
+        try terminal.wait("the receipt \(text)") { $0.lines.suffix(2).first?.contains(text) == true }
+    }
+
     @Test(arguments: ["embedded", "etcd"]) func faultsReachOneProgram(engine: String) async throws {
         let console = try playground(engine)
         let (terminal, etcdctl) = (console.terminal, try console.etcdctlOf("n1"))
@@ -67,7 +72,7 @@ extension Integration.ClientsTests {
 
         // `X` acts once its receipt is shown.
         terminal.send("X")
-        try terminal.wait("the receipt") { $0.text.contains("cut off from all nodes ·") }
+        try Self.waitForReceipt("cut off from all nodes", in: terminal)
         let waiting = try etcdctl.start([
             "get", "/orders/2", "--print-value-only", "--command-timeout=60s", "--dial-timeout=60s",
         ])
@@ -81,7 +86,7 @@ extension Integration.ClientsTests {
         terminal.send("F")
         try terminal.wait(for: "A fault for etcdctl")
         terminal.send("\r")
-        try terminal.wait("the receipt") { $0.text.contains("delayed by 200 ms ·") }
+        try Self.waitForReceipt("delayed by 200 ms", in: terminal)
         let start = ContinuousClock.now
         #expect(try console.finish(etcdctl.start(["get", "/orders/2"])) == 0)
         #expect(ContinuousClock.now - start >= .milliseconds(200))
@@ -143,7 +148,7 @@ extension Integration.ClientsTests {
         try terminal.wait("its put and its tab") { $0.text.contains("rev 2 ") && $0.text.contains("# Clients") }
         try console.select("n1")
         terminal.send("P")
-        try terminal.wait(for: "n1 paused ·")
+        try Self.waitForReceipt("n1 paused", in: terminal)
         writer.signal(SIGUSR1)
         #expect(try console.finish(writer) != 0)
         terminal.send("#")
@@ -161,7 +166,7 @@ extension Integration.ClientsTests {
 
         // The leader cannot commit the put before the client has given up.
         terminal.send(":delay all all 400ms\r")
-        try terminal.wait(for: "all links delay 400 ms ·")
+        try Self.waitForReceipt("all links delay 400 ms", in: terminal)
         let script = """
             import http.client, sys
             connection = http.client.HTTPConnection(sys.argv[1])

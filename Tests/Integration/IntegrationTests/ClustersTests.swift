@@ -59,7 +59,7 @@ extension Integration {
                     try terminal.wait("each with what is known of it", seconds: 30) { screen in
                         screen.lines.contains { $0.contains("one ") && $0.contains("♛ n1") && $0.contains("yes 1/1") }
                             && screen.line(with: "two-prod ")?.contains("yes 1/1") == true
-                            && screen.line(with: "dead ")?.contains("? unknown  no answer") == true
+                            && screen.line(with: "dead ")?.contains("? unknown   no answer") == true
                     }
                     terminal.send("gjj")
                     try terminal.wait("the second one selected") { $0.isSelected("two-prod") }
