@@ -83,7 +83,7 @@ extension Integration.ChangeSetTests {
     @Test func aLowerLimitIsAskedAboutOnlyIfOneTransactionWasShown() async throws {
         try await withConsole(extra: ["--max-txn-ops", "20"]) { bench, client in
             for (count, name) in [(30, "small"), (100, "large")] {
-                try await client.fill("/\(name)/", 0..<count)
+                for number in 0..<count { try await client.put("/\(name)/\(number)", "x") }
                 try await bench.type(":go /\(name)/\nR", until: "shows the changes")
                 bench.press(.control("u"))
                 try await bench.type("/new-\(name)/\n", until: "\(count) keys will be renamed")
