@@ -178,7 +178,7 @@ extension Integration.AdministrationTests {
             console.type("iweb\npw-of-web\n")
             try await console.wait("what web is told") { $0.screen.contains("You are web") && $0.screen.contains("do not show you: list of users, list of roles") }
             console.type("t/app/new\n")
-            try await console.wait("why it may read") { $0.screen.contains("yes   no    web-dev r /app/*") }
+            try await console.wait("why it may read") { $0.screen.contains("yes    no     web-dev r /app/*") }
 
             // Back to root, and a wrong password does no harm on the way.
             console.type("iroot\nwrong\n")

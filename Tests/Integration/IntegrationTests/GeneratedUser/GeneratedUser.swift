@@ -190,7 +190,7 @@ final class GeneratedUser {
         try await bench.wait("the answers") {
             switch bench.model.console.typeAhead?.wait {
             case nil, .escape: bench.model.console.pending.isEmpty
-            case .data, .answer, .pause: false
+            case .data, .answer, .pause, .completion: false
             }
         }
         try await judge.check(rival)
