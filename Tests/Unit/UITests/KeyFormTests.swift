@@ -64,7 +64,8 @@ import Testing
     @Test(arguments: keys) func theFilterFindsTheKey(key: Key) {
         var session = Self.at(key)
         session.press(KeyPress("/"))
-        session.act(.paste(KeyNotation.write(key.bytes)))
+        // A blank would begin another word of the filter, and `!` would negate that.
+        session.act(.paste(KeyNotation.write(key.bytes).replacing(" !", with: "\\x20!")))
         session.wait()
         #expect(session.model.keys.search?.results.contains { $0.key == key } == true)
         // What is found and selected is a key also where the tree has not been opened.
