@@ -105,6 +105,13 @@ extension LogState {
         }
     }
 
+    @Test func aFilterMatchesTheLevelThatARowShows() {
+        var log = LogState()
+        log.heard([Self.line(1, level: .info), Self.line(2, level: .warning)])
+        log.filter.words = Filter("warn", for: [])
+        #expect(log.lines.kept.map(\.level) == [.warning])
+    }
+
     @Test func holdingKeepsTheScreenWhileLinesCome() {
         var session = Self.open()
         session.press(KeyPress(" "))

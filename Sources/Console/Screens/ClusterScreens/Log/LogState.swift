@@ -31,7 +31,8 @@ struct LogFilter: Hashable, Sendable {
     }
 
     func matches(_ line: LogLine) -> Bool {
-        words.passes(FilterRow(texts: [Array(line.text.utf8), Array(line.part.utf8)]))
+        let origin = line.origin == .console ? "console" : line.source ?? ""
+        return words.passes(FilterRow(texts: [line.text, line.part, line.level.label, origin].map { Array($0.utf8) }))
     }
 }
 

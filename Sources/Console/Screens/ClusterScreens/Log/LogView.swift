@@ -136,7 +136,7 @@ extension LogScreen {
         ]
         if hasLevels { columns.insert(Column("", 5, rank: 2) { .text($0.level.label, Self.slot(of: $0.level)) }, at: 2) }
         if isWide { columns.insert(Column("", 9, rank: 4) { .text($0.part, .dim) }, at: 3) }
-        let isQuiet = cluster.kind == .attached
+        let isQuiet = cluster.kind == .attached && state.sources.isEmpty
         let empty = state.lines.count > 0 ? "no line passes the filters" : isQuiet ? "nothing in this console's journal yet, and no node's log is read" : "no line yet"
         return Table(lines, columns, empty: [[Span(empty, .faint)]])
     }

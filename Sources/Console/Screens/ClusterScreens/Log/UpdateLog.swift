@@ -64,7 +64,9 @@ extension LogScreen {
         case .clear:
             state.lines.clear()
             say("cleared · b brings the lines back")
-        case .restore: state.restoreCleared()
+        case .restore:
+            state.restoreCleared()
+            say("the cleared lines are back")
         }
     }
 
