@@ -233,7 +233,10 @@ extension Model {
         if rows.isEmpty { return canvas.put([Span("no key or word matches", .faint)], area.column + 2, area.row, width: area.columns - 3) }
         let capacity = area.rows * (isWide ? 2 : 1)
         let chosen = rows.firstIndex(where: \.isChosen) ?? 0
-        let first = max(0, min(chosen - capacity / 2, rows.count - capacity))
+        var first = max(0, min(chosen - capacity / 2, rows.count - capacity))
+        // The chosen line does not continue in the other column.
+        let end = rows.lastIndex(where: \.isChosen) ?? chosen
+        if isWide, rows.count > capacity, chosen < first + area.rows { first = max(first, end + 1 - area.rows) }
         let shown = rows[first..<min(rows.count, first + capacity)]
         let turn = isWide ? secondColumn(of: shown, height: area.rows, isAll: shown.count == rows.count) : rows.count
         for (index, row) in zip(shown.indices, shown) {
