@@ -133,7 +133,10 @@ final class GeneratedUser {
                 // Leave a search or a comparison, and take the marks off.
                 type("*")
                 bench.press(KeyPress(.escape))
-                return type("2")
+                type("2")
+                // After a search without results, the rest of the typed text has opened another view.
+                if bench.model.screens[KeysScreen.self].search != nil { bench.press(KeyPress(.escape)) }
+                return
             }
         }
         throw WriteJudge.Fault(description: "the task does not end")
