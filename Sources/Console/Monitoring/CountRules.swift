@@ -3,6 +3,7 @@ import QuarterdeckModel
 /// The rules for counters and sizes: refused calls, failed proposals, leader changes, and the growth of the database.
 struct CountRules {
     private static let recentMilliseconds: Int64 = 6_000
+    private static let missingRevisionSeconds: Int64 = 8
     /// The file grows in steps, so a shorter time shows no rate.
     private static let shortestGrowthMilliseconds: Int64 = 10 * 60_000
 
@@ -55,13 +56,16 @@ struct CountRules {
         let seconds = history.counts.filter { now - $0.at < 3 * Self.recentMilliseconds && $0.activity[metric] > 0 }
             .map(\.at.second)
         guard Set(seconds).count >= 3 else { return [] }
+        let lacksRevisions = noun == "reads" && 2 * rate(of: .missingRevisions) > refused
+        // After a compaction, a console's resuming watches read their old revisions for up to 5 s.
+        if lacksRevisions, seconds[seconds.count - 1] - seconds[0] < Self.missingRevisionSeconds { return [] }
         let share = "\(Format.count(refused)) of \(Format.count(all)) a second"
         var reason = "The members refuse \(2 * refused > all ? "most" : "many") \(noun) of clients (\(share))"
         var remedy = "Check the size and rate of the clients' requests, and their logins and roles."
         if noun == "writes", 2 * rate(of: .missingLeases) > refused {
             reason += ": their lease does not exist"
             remedy = "A client whose lease has ended must grant a new one. Restart it if it does not."
-        } else if noun == "reads", 2 * rate(of: .missingRevisions) > refused {
+        } else if lacksRevisions {
             reason += ": their revision is compacted, or in the future"
             remedy = "Keep more history at compactions, or let the clients read from the present revision."
         }

@@ -133,7 +133,10 @@ import Testing
         var script = Script()
         var activity = page(18).since(page(10), node: 1, at: script.now, spanMilliseconds: 1_000).activity
         activity?[.servedReads] = served
-        script.run(3) { $0.activity = activity }
+        script.run(5) { $0.activity = activity }
+        #expect(
+            script.rules.isEmpty == (method == "Range"), "a console's own watches cause such reads for some seconds")
+        script.run(5) { $0.activity = activity }
         #expect(script.rules == [.refusedCalls] && script.reason.contains(cause), "\(script.reason)")
     }
 
