@@ -202,6 +202,10 @@ extension Integration.SnapshotTests {
         }
         do {
             _ = try await client.get("x", options: CallOptions(timeout: .seconds(60)))
+            // A majority serves that read, and the last node may not listen yet.
+            for node in nodes {
+                try await eventually("\(node.name) listens") { (try? await client.status(of: node.endpoint)) != nil }
+            }
             let result = try await body(client, nodes)
             await end()
             return result
