@@ -164,12 +164,14 @@ extension KeyPress {
     /// What a terminal sends for it.
     fileprivate var typed: String {
         switch code {
+        case .character("/") where modifiers.contains(.control): "\u{1f}"
         case .character(let character) where modifiers.contains(.control): String(UnicodeScalar((character.asciiValue ?? 0) & 0x1f))
         case .character(let character): String(character)
         case .enter: "\r"
         case .tab: "\t"
         case .backTab: "\u{1b}[Z"
         case .escape: Tour.escape
+        case .function(8): "\u{1b}[19~"
         case .function(let number): ["\u{1b}OP", "\u{1b}OQ", "\u{1b}OR", "\u{1b}OS", "\u{1b}[15~"][number - 1]
         case .up: PseudoTerminal.Key.up.rawValue
         case .down: PseudoTerminal.Key.down.rawValue
