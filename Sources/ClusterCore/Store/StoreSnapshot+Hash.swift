@@ -16,7 +16,7 @@ extension StoreSnapshot {
     }
 
     /// - Parameter keepsBump: etcd loads the empty record of `--bump-revision` as a key without a name, so no compaction
-    ///   removes it from the hash. Our members leave it out, and must go on agreeing with their earlier versions.
+    ///   removes it from the hash. Our members leave it out, and must still agree with their earlier versions.
     package func hashKV(
         revision wanted: Revision, reader: any BackendReader, keepsBump: Bool
     ) throws(ServiceError) -> HashKVResult {

@@ -152,7 +152,7 @@ package final class ConsoleLoop {
         return min(now, max(model.now, now.advanced(byMilliseconds: -mailbox.backlogMilliseconds)))
     }
 
-    /// The model ticks each second. After a longer gap the whole process was stopped or starved, and has heard nothing.
+    /// The model ticks each second. After a longer gap the whole process was stopped or starved, and got no data.
     private func notePause(until time: Moment) {
         let gap = time - model.now - 1_000
         guard gap >= ConsoleLag.limitMilliseconds, isLive else { return }

@@ -18,7 +18,7 @@ package struct ConsoleLag: Sendable {
         milliseconds = lagMilliseconds
     }
 
-    /// The console is behind, or was so a moment ago. A program that seems silent may just not have been heard yet.
+    /// The console is behind, or was so a moment ago. The reports of a silent program may still be waiting.
     package func isCatchingUp(at now: Moment) -> Bool {
         isBehind || lastBehindAt.map { (0..<Self.recoveryMilliseconds).contains(now - $0) } ?? false
     }
