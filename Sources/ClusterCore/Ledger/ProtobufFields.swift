@@ -1,3 +1,5 @@
+import Base
+
 /// Iterates over the fields of a protobuf message. It stops at a malformed field, and accepts a message that is cut
 /// off: the ledger sees only the beginning of a large one.
 struct ProtobufFields: Sequence, IteratorProtocol {
@@ -11,78 +13,59 @@ struct ProtobufFields: Sequence, IteratorProtocol {
         var fields: ProtobufFields { ProtobufFields(bytes) }
     }
 
-    private let message: UnsafeRawBufferPointer
-    private var offset = 0
+    private var reader: ByteReader
 
-    init(_ message: UnsafeRawBufferPointer) { self.message = message }
+    init(_ message: UnsafeRawBufferPointer) { reader = ByteReader(message) }
 
     @inline(__always)
     mutating func next() -> Field? {
-        guard let tag = varint() else { return nil }
-        var field = Field(number: tag >> 3)
-        switch tag & 7 {
-        case 0:
-            guard let value = varint() else { return nil }
-            field.value = Int64(bitPattern: value)
-        case 1: offset += 8
-        case 5: offset += 4
-        case 2:
-            guard let length = varint() else { return nil }
-            let count = Int(Swift.min(length, UInt64(message.count - offset)))
-            field.bytes = UnsafeRawBufferPointer(start: message.baseAddress?.advanced(by: offset), count: count)
-            offset += count
-        default: return nil
+        do throws(DecodingFault) {
+            guard let (number, type) = try reader.readTag() else { return nil }
+            var field = Field(number: UInt64(number))
+            switch type {
+            case .varint: field.value = Int64(bitPattern: try reader.readVarint())
+            case .lengthDelimited:
+                let length = try reader.readVarint()
+                field.bytes = try reader.readSlice(Swift.min(Int(clamping: length), reader.remaining))
+            default: try reader.skip(type)
+            }
+            return field
+        } catch {
+            return nil
         }
-        return field
     }
 
     /// The first field with this number. A missing field is 0 and empty, as in proto3.
     @inline(__always)
     subscript(number: UInt64) -> Field {
         var rest = self
-        while rest.offset < message.count {
+        while !rest.reader.isAtEnd {
             // Every header begins with two IDs of ten bytes, which the ledger does not need.
-            let tag = UInt64(message[rest.offset])
-            if tag & 0x87 == 0, tag >> 3 != number, rest.skipShortTagAndVarint() { continue }
+            let tag = UInt64(reader.base[rest.reader.offset])
+            if tag & 0x87 == 0, tag >> 3 != number, rest.reader.skipShortTagAndVarint() { continue }
             guard let field = rest.next() else { break }
             if field.number == number { return field }
         }
         return Field(number: number)
     }
+}
 
+extension ByteReader {
     /// Returns false, and skips nothing, near the end of the message and for a malformed number.
     @inline(__always)
-    private mutating func skipShortTagAndVarint() -> Bool {
-        guard message.count &- offset >= 11 else { return false }
-        let word = UInt64(littleEndian: message.loadUnaligned(fromByteOffset: offset &+ 1, as: UInt64.self))
+    fileprivate mutating func skipShortTagAndVarint() -> Bool {
+        guard remaining >= 11 else { return false }
+        let word = UInt64(littleEndian: base.loadUnaligned(fromByteOffset: offset &+ 1, as: UInt64.self))
         let lastBytes = ~word & 0x8080_8080_8080_8080
         if lastBytes != 0 {
             offset &+= 2 &+ lastBytes.trailingZeroBitCount / 8
-        } else if message[offset &+ 9] < 0x80 {
+        } else if base[offset &+ 9] < 0x80 {
             offset &+= 10
-        } else if message[offset &+ 10] < 0x80 {
+        } else if base[offset &+ 10] < 0x80 {
             offset &+= 11
         } else {
             return false
         }
         return true
-    }
-
-    @inline(__always)
-    private mutating func varint() -> UInt64? {
-        if offset < message.count, case let byte = message[offset], byte < 0x80 {
-            offset &+= 1
-            return UInt64(byte)
-        }
-        var value: UInt64 = 0
-        var shift: UInt64 = 0
-        while offset < message.count, shift < 70 {
-            let byte = message[offset]
-            offset += 1
-            value |= UInt64(byte & 0x7f) &<< shift
-            if byte < 0x80 { return value }
-            shift += 7
-        }
-        return nil
     }
 }
