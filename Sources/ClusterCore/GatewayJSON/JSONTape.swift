@@ -1,3 +1,5 @@
+import Base
+
 /// A JSON text that was found valid, cut into its values: one pass, no copies, however deep it is.
 struct JSONTape {
     enum Kind: UInt8 { case object, array, string, number, `true`, `false`, null }
@@ -68,37 +70,7 @@ struct JSONTape {
         let raw = slice(node).dropFirst().dropLast()
         // Mostly there is nothing to do.
         if raw.allSatisfy({ $0 < 0x80 && $0 != UInt8(ascii: "\\") }) { return Array(raw) }
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(raw.count)
-        var at = raw.startIndex
-        func unit(_ at: Int) -> UInt32 { (0..<4).reduce(0) { $0 << 4 | (JSONScanner.hexDigit(raw[at + $1]) ?? 0) } }
-        while at < raw.endIndex {
-            guard raw[at] == UInt8(ascii: "\\") else {
-                bytes.append(raw[at])
-                at += 1
-                continue
-            }
-            let escape = raw[at + 1]
-            at += 2
-            switch escape {
-            case UInt8(ascii: "b"): bytes.append(8)
-            case UInt8(ascii: "f"): bytes.append(12)
-            case UInt8(ascii: "n"): bytes.append(10)
-            case UInt8(ascii: "r"): bytes.append(13)
-            case UInt8(ascii: "t"): bytes.append(9)
-            case UInt8(ascii: "u"):
-                var value = unit(at)
-                at += 4
-                // The second half of a pair; a lone half is no character.
-                if value & 0xfc00 == 0xd800, at + 6 <= raw.endIndex, raw[at] == UInt8(ascii: "\\"), raw[at + 1] == UInt8(ascii: "u"),
-                   unit(at + 2) & 0xfc00 == 0xdc00 {
-                    value = 0x10000 + (value & 0x3ff) << 10 + unit(at + 2) & 0x3ff
-                    at += 6
-                }
-                bytes.append(contentsOf: String(Character(Unicode.Scalar(value) ?? "\u{fffd}")).utf8)
-            default: bytes.append(escape)
-            }
-        }
+        let bytes = JSON.unescaped(raw).bytes
         if bytes.allSatisfy({ $0 < 0x80 }) { return bytes }
         return Array(String(decoding: bytes, as: UTF8.self).utf8)
     }
