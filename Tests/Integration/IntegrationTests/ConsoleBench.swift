@@ -1,5 +1,6 @@
 import Client
 import Foundation
+import QuarterdeckTestSession
 import QuarterdeckTestSupport
 @testable import QuarterdeckClusterScreens
 @testable import QuarterdeckConnections
@@ -12,7 +13,7 @@ import QuarterdeckTestSupport
 
 /// The console without a terminal: keys go in, the screen comes out as text, and the cluster behind it is real.
 final class ConsoleBench {
-    private let runner: any CommandRunner
+    let runner: any CommandRunner
     private let mailbox: Mailbox
     var model: Model
     private(set) var copied: [String] = []
@@ -79,12 +80,16 @@ final class ConsoleBench {
     var screen: String { view(model).lines.joined(separator: "\n") }
     var procedure: Procedure? { model.screens[MembersScreen.self].procedure }
 
+    /// Wakes for the session's events and the model's deadlines, as the real console does.
     func wait(_ what: String, seconds: Double = 60, _ condition: () -> Bool) async throws {
-        try await eventually("\(what):\n\(screen)", seconds: seconds) {
+        func nextTimer() -> Duration? { model.nextDeadline.map { .nanoseconds(runner.nanoseconds(until: $0)) } }
+        try await mailbox.wait("\(what):\n\(screen)", seconds: seconds, nextTimer: nextTimer) {
             pump()
             return condition()
         }
     }
+
+    func wait(for texts: String...) async throws { try await wait("\(texts)") { texts.allSatisfy(screen.contains) } }
 
     /// Returns when the console has handled the results of all commands, also of those that these results caused.
     func idle() async {

@@ -1,5 +1,6 @@
 import Client
 import Foundation
+import QuarterdeckTestSession
 import QuarterdeckTestSupport
 import Testing
 @testable import QuarterdeckConnections
@@ -44,7 +45,7 @@ private final class Session {
     }
 
     func wait(_ what: String, seconds: Double = 30, _ condition: () -> Bool) async throws {
-        try await eventually("\(what), with \(PlainConsole.summary(cluster))", seconds: seconds) {
+        try await mailbox.wait("\(what), with \(PlainConsole.summary(cluster))", seconds: seconds) {
             read()
             return condition()
         }

@@ -2,6 +2,7 @@ import Base
 import Client
 import Foundation
 import QuarterdeckSystem
+import QuarterdeckTestSession
 import QuarterdeckTestSupport
 import Testing
 @testable import QuarterdeckConnections
@@ -47,7 +48,7 @@ private final class Desk {
         session.perform(make(id))
         var result: CommandResult?
         defer { relay.heal() }
-        try await eventually("an end of \(make(id))") {
+        try await mailbox.wait("an end of \(make(id))") {
             for event in mailbox.take() {
                 switch event {
                 case .unanswered(id, _): relay.heal()

@@ -2,6 +2,7 @@ import Base
 import Client
 import Foundation
 import QuarterdeckSystem
+import QuarterdeckTestSession
 import QuarterdeckTestSupport
 import Synchronization
 import Testing
@@ -248,7 +249,7 @@ extension Integration.WorkloadTests {
         var events: [DataEvent] = []
         func outcome(_ id: UInt64) async throws -> CommandResult.Outcome {
             var found: CommandResult.Outcome?
-            try await eventually("answer \(id)") {
+            try await mailbox.wait("answer \(id)") {
                 events += mailbox.take()
                 for case .finished(let result) in events where result.request.number == id { found = result.outcome }
                 return found != nil
@@ -265,7 +266,7 @@ extension Integration.WorkloadTests {
         guard case .failed = try await outcome(2) else { Issue.record("overwritten"); return }
         // Metrics while they are wanted.
         session.perform(.scrapeMetrics(true))
-        try await eventually("figures of all three members") {
+        try await mailbox.wait("figures of all three members") {
             events += mailbox.take()
             for case .metrics(let samples) in events where samples.count == 3 && samples.allSatisfy({ $0.walFsync != nil }) { return true }
             return false
@@ -282,12 +283,12 @@ extension Integration.WorkloadTests {
             for case .workload(let sample) in events { all.append(sample) }
             return all
         }
-        try await eventually("a sample under the new settings") {
+        try await mailbox.wait("a sample under the new settings") {
             events += mailbox.take()
             return samples().contains { $0.settings.putsPerSecond == 20 && $0.put != nil }
         }
         session.perform(.setWorkload(RequestID(number: 6), settings: nil))
-        try await eventually("the last sample") {
+        try await mailbox.wait("the last sample") {
             events += mailbox.take()
             return samples().last?.isFinal == true
         }

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckTestSession
 import QuarterdeckTestSupport
 import Testing
 

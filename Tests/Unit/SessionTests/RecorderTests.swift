@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckTestSession
 import QuarterdeckTestSupport
 import Synchronization
 import Testing

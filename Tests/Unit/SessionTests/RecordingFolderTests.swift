@@ -1,5 +1,6 @@
 import Base
 import Foundation
+import QuarterdeckTestSession
 import QuarterdeckTestSupport
 import Testing
 

@@ -4,6 +4,7 @@ import Foundation
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckSession
+import QuarterdeckTestSession
 import QuarterdeckTestSupport
 import Testing
 
