@@ -1,4 +1,5 @@
 import Base
+import Client
 import Foundation
 import QuarterdeckTestSupport
 import Testing
@@ -19,12 +20,18 @@ extension Integration.PastTests {
         bench.type("go \(key)\n")
     }
 
+    private func put(_ numbers: Range<Int>, at endpoints: [String], _ pair: (Int) -> (String, String)) async throws {
+        let client = try EtcdClient(endpoints: endpoints)
+        for (key, value) in numbers.map(pair) { try await client.put(key, value) }
+        await client.close()
+    }
+
     private func value(_ bench: ConsoleBench) -> String? { bench.model.screens[KeysScreen.self].value.current.map { String(decoding: $0.value, as: UTF8.self) } }
 
     /// What was written, deleted and moved since comes back, from a revision and from a snapshot.
     @Test(arguments: EtcdRelease.allCases) func keysComeBackFromThePast(release: EtcdRelease) async throws {
         try await withEtcd(1, release) { cluster in
-            for number in 0..<150 { try await cluster.etcdctl("put", "/app/\(number)", "old \(number)") }
+            try await put(0..<150, at: cluster.endpoints) { ("/app/\($0)", "old \($0)") }
             let then = try #require(try await cluster.etcdctl.json("get", "/app/1")["header"]["revision"].number)
             let file = cluster.scratch.file("backup.db")
             _ = try await Etcdctl([cluster.endpoints[0]], cluster.scratch).run(["snapshot", "save", file])
@@ -95,7 +102,7 @@ extension Integration.PastTests {
 
     @Test func directoriesAreRenamedAndValuesFound() async throws {
         try await withEtcd(1, .v3_5) { cluster in
-            for number in 0..<120 { try await cluster.etcdctl("put", "/from/\(number)", number == 77 ? "the needle" : "hay") }
+            try await put(0..<120, at: cluster.endpoints) { ("/from/\($0)", $0 == 77 ? "the needle" : "hay") }
             try await cluster.etcdctl("put", "/to/5", "taken")
             let bench = try ConsoleBench(cluster.endpoints, mode: .readWrite)
             try await bench.wait("the cluster") { bench.model.cluster.revision != nil }
@@ -126,7 +133,7 @@ extension Integration.PastTests {
 
     @Test(arguments: EtcdRelease.allCases) func severalKeysAreEditedAsOneText(release: EtcdRelease) async throws {
         try await withEtcd(1, release) { cluster in
-            for number in 100..<250 { try await cluster.etcdctl("put", "/app/\(number)", "old \(number)") }
+            try await put(100..<250, at: cluster.endpoints) { ("/app/\($0)", "old \($0)") }
             let bench = try ConsoleBench(cluster.endpoints, mode: .readWrite)
             try await bench.wait("the cluster") { bench.model.cluster.revision != nil }
             bench.press(.init("2"))
