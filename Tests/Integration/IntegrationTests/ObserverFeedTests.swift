@@ -44,7 +44,7 @@ private final class Session {
         }
     }
 
-    func wait(_ what: String, seconds: Double = 30, _ condition: () -> Bool) async throws {
+    func wait(_ what: String, seconds: Double = defaultWaitSeconds, _ condition: () -> Bool) async throws {
         try await mailbox.wait("\(what), with \(PlainConsole.summary(cluster))", seconds: seconds) {
             read()
             return condition()

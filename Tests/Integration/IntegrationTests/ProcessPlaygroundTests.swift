@@ -51,7 +51,7 @@ extension PlaygroundConsole {
     var processes: [String: pid_t] { SystemProcesses.ofPlayground(in: temporary) }
 
     /// While the console is looked at, since it only goes on when what it writes is read.
-    func until(_ what: String, seconds: Double = 20, _ condition: () -> Bool) throws {
+    func until(_ what: String, seconds: Double = defaultWaitSeconds, _ condition: () -> Bool) throws {
         try terminal.wait(what, seconds: seconds) { _ in condition() }
     }
 

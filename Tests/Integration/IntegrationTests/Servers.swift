@@ -98,7 +98,7 @@ final class ServeCluster {
     }
 
     @discardableResult
-    func waitForLeader(seconds: Double = 30) async throws -> ServeNode {
+    func waitForLeader(seconds: Double = defaultWaitSeconds) async throws -> ServeNode {
         var found: ServeNode?
         try await eventually("a leader\n\(logs)", seconds: seconds) {
             found = await leader()

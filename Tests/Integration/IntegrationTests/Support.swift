@@ -101,7 +101,7 @@ final class ChildProcess: @unchecked Sendable {
 
     func signal(_ number: Int32) { if status == nil { kill(pid, number) } }
 
-    func exit(seconds: Double = 30) async throws -> Int32 {
+    func exit(seconds: Double = defaultWaitSeconds) async throws -> Int32 {
         try await eventually("end of process \(pid); it wrote:\n\(output)\(errors)", seconds: seconds) { status != nil }
         return status!
     }

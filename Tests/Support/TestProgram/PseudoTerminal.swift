@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckTestSupport
 
 /// A program in a terminal of its own: starts it, types, looks at the screen, measures what it writes. Used from one thread. Reads
 /// only while a `wait...` runs, so that a test decides what it waits for and never how long.
@@ -158,7 +159,7 @@ final class PseudoTerminal {
     }
 
     /// Until the condition holds for the screen. Throws with the screen in the message when it does not in time.
-    func wait(_ what: String, seconds: Double = 15, until condition: (VirtualScreen) -> Bool) throws {
+    func wait(_ what: String, seconds: Double = defaultWaitSeconds, until condition: (VirtualScreen) -> Bool) throws {
         let limit = ContinuousClock.now + .seconds(seconds)
         while !condition(screen) {
             if ContinuousClock.now > limit { throw Failure(description: "no \(what) after \(seconds) s; the screen:\n\(screen.text)") }
@@ -168,8 +169,12 @@ final class PseudoTerminal {
         }
     }
 
-    func wait(for text: String, seconds: Double = 15) throws { try wait("\"\(text)\"", seconds: seconds) { $0.text.contains(text) } }
-    func wait(untilGone text: String, seconds: Double = 15) throws { try wait("end of \"\(text)\"", seconds: seconds) { !$0.text.contains(text) } }
+    func wait(for text: String, seconds: Double = defaultWaitSeconds) throws {
+        try wait("\"\(text)\"", seconds: seconds) { $0.text.contains(text) }
+    }
+    func wait(untilGone text: String, seconds: Double = defaultWaitSeconds) throws {
+        try wait("end of \"\(text)\"", seconds: seconds) { !$0.text.contains(text) }
+    }
 
     /// Until nothing was written for a while: for measuring what an idle program writes afterwards.
     func waitForSilence(milliseconds: Int) { while pump(milliseconds: milliseconds) {} }
@@ -190,7 +195,7 @@ final class PseudoTerminal {
     }
 
     /// The exit status; 128 + the signal for a program that one ended. Takes in all output first.
-    func waitForExit(seconds: Double = 15) throws -> Int32 {
+    func waitForExit(seconds: Double = defaultWaitSeconds) throws -> Int32 {
         let limit = ContinuousClock.now + .seconds(seconds)
         while !hasExited {
             if ContinuousClock.now > limit { throw Failure(description: "still running after \(seconds) s; the screen:\n\(screen.text)") }
@@ -202,7 +207,7 @@ final class PseudoTerminal {
     }
 
     /// True while the program is stopped (^Z).
-    func waitUntilStopped(seconds: Double = 15) throws {
+    func waitUntilStopped(seconds: Double = defaultWaitSeconds) throws {
         let limit = ContinuousClock.now + .seconds(seconds)
         while true {
             var now: Int32 = 0

@@ -5,7 +5,9 @@ import Testing
 
 /// Awaits something that must not hang the run.
 @discardableResult
-func within<T: Sendable>(_ limit: Duration = .seconds(10), _ body: @escaping @Sendable () async throws -> T) async throws -> T {
+func within<T: Sendable>(
+    _ limit: Duration = .seconds(defaultWaitSeconds), _ body: @escaping @Sendable () async throws -> T
+) async throws -> T {
     try await withThrowingTaskGroup(of: T?.self) { group in
         group.addTask { try await body() }
         group.addTask {

@@ -4,11 +4,15 @@ public struct Late: Error, CustomStringConvertible {
     public init(description: String) { self.description = description }
 }
 
+/// The default limit of a wait. It ends a test that hangs, and a busy machine must not reach it. Tests give 50 s or
+/// more to a lease or a timer that must not run out, so the limit stays below that.
+public let defaultWaitSeconds = 45.0
+
 /// Checks the condition often until it holds. False when it still does not after `limit`.
 ///
 /// The time is taken before the check, so that a machine that stalls never turns a true condition into a failure.
 public func eventually(
-    within limit: Duration = .seconds(10), every interval: Duration = .milliseconds(5),
+    within limit: Duration = .seconds(defaultWaitSeconds), every interval: Duration = .milliseconds(5),
     isolation: isolated (any Actor)? = #isolation, _ condition: () async throws -> Bool
 ) async rethrows -> Bool {
     let end = ContinuousClock.now + limit
@@ -22,8 +26,9 @@ public func eventually(
 
 /// Waits until the condition holds. `what` is evaluated only for the message.
 public func eventually(
-    _ what: @autoclosure () -> String, seconds: Double = 30, every interval: Duration = .milliseconds(5),
-    isolation: isolated (any Actor)? = #isolation, _ condition: () async throws -> Bool
+    _ what: @autoclosure () -> String, seconds: Double = defaultWaitSeconds,
+    every interval: Duration = .milliseconds(5), isolation: isolated (any Actor)? = #isolation,
+    _ condition: () async throws -> Bool
 ) async throws {
     let holds = try await eventually(within: .seconds(seconds), every: interval) {
         // A test that was cancelled would wait no longer between two checks.

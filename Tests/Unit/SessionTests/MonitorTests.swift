@@ -42,7 +42,7 @@ private final class Watched {
         }
     }
 
-    func wait(_ what: String, seconds: Double = 30, _ condition: () -> Bool) async throws {
+    func wait(_ what: String, seconds: Double = defaultWaitSeconds, _ condition: () -> Bool) async throws {
         var state: String { "\(PlainConsole.summary(cluster)); \(events); \(cluster.metricsFailure ?? "")" }
         try await mailbox.wait("\(what); \(state)", seconds: seconds) {
             read()
