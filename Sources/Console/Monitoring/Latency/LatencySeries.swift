@@ -61,14 +61,25 @@ package struct LatencySeries: Hashable, Sendable {
 
     /// The slots that begin in a range of seconds. Those before the first fine one are coarse.
     package func slots(_ range: Range<Int64>) -> [Slot] {
+        let parts = parts(range)
+        return Array(parts.coarse) + parts.fine
+    }
+
+    /// Whether one of those slots has a record.
+    package func hasRecords(in range: Range<Int64>) -> Bool {
+        let parts = parts(range)
+        return parts.fine.contains { $0.histogram.total > 0 } || parts.coarse.contains { $0.histogram.total > 0 }
+    }
+
+    private func parts(_ range: Range<Int64>) -> (coarse: ArraySlice<Slot>, fine: ArraySlice<Slot>) {
         func part(_ list: [Slot], _ from: Int64, _ to: Int64) -> ArraySlice<Slot> {
             let start = list.partitioningIndex { $0.second >= from }
             return list[start..<max(start, list.partitioningIndex { $0.second >= to })]
         }
-        guard let first = fine.first?.second, let oldest = coarse.first?.second else { return [] }
-        guard first - oldest >= Self.coarseStep else { return Array(part(fine, range.lowerBound, range.upperBound)) }
+        guard let first = fine.first?.second, let oldest = coarse.first?.second else { return ([], []) }
+        guard first - oldest >= Self.coarseStep else { return ([], part(fine, range.lowerBound, range.upperBound)) }
         let border = first - first % Self.coarseStep + Self.coarseStep
-        return Array(part(coarse, range.lowerBound, min(border, range.upperBound)))
-            + part(fine, max(border, range.lowerBound), range.upperBound)
+        let older = part(coarse, range.lowerBound, min(border, range.upperBound))
+        return (older, part(fine, max(border, range.lowerBound), range.upperBound))
     }
 }

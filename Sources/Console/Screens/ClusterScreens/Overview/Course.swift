@@ -22,49 +22,68 @@ extension OverviewScreen {
     var curves: [Curve] {
         let writes = Curve(
             title: "writes/s", value: { rates.highest(from: Moment(microseconds: $0), to: Moment(microseconds: $1)) }, text: { Format.count($0) }, isLatency: false, isTime: false)
-        let calls = timedKinds.prefix(2).compactMap { kind in
-            curve("\(kind.rawValue) p99 ms", [latencyKeys(LatencyScope(.calls(kind)))], isLatency: true)
-        }
-        guard calls.isEmpty, cluster.kind == .attached, SizeClass(bodyRect) != .small else { return [writes] + calls }
-        let figures = [("log fsync ms", LatencySource.walFsync), ("commit ms", .backendCommit)]
-        let disks = figures.compactMap { title, figure in
-            curve(title, latencyKeys(LatencyScope(.members(figure))).map { [$0] }, isLatency: false)
-        }
-        return [writes] + disks
+        return [writes] + curveSources(for: timedKinds).map(curve)
     }
+
+    /// The metrics of a curve. It shows the slowest group.
+    struct CurveSource {
+        var title: String
+        var groups: [[LatencyKey]]
+        var isLatency: Bool
+    }
+
+    /// The curves below the writes that have data. The layout counts them after each event, so no value is computed.
+    func curveSources(for kinds: [CallKind]) -> [CurveSource] {
+        let (latency, range) = (latency, curveSeconds)
+        func hasData(_ source: CurveSource) -> Bool {
+            source.groups.contains { keys in keys.contains { latency.series[$0]?.hasRecords(in: range) == true } }
+        }
+        let calls = kinds.prefix(2).map { kind in
+            let keys = latencyKeys(LatencyScope(.calls(kind)))
+            return CurveSource(title: "\(kind.rawValue) p99 ms", groups: [keys], isLatency: true)
+        }.filter(hasData)
+        guard calls.isEmpty, cluster.kind == .attached, SizeClass(bodyRect) != .small else { return calls }
+        let metrics = [("log fsync ms", LatencySource.walFsync), ("commit ms", .backendCommit)]
+        return metrics.map { title, metric in
+            let keys = latencyKeys(LatencyScope(.members(metric)))
+            return CurveSource(title: title, groups: keys.map { [$0] }, isLatency: false)
+        }.filter(hasData)
+    }
+
+    private var curveSeconds: Range<Int64> { now.second - Int64(courseSeconds) - 5..<now.second + 1 }
 
     /// The kinds of calls whose whole time is known, and that were made in the last ten minutes.
     var timedKinds: [CallKind] {
-        guard latency.source(of: LatencyScope(.calls(.put)), at: now.second) != .store else { return [] }
+        let (latency, second, members) = (latency, now.second, cluster.members.map(\.id))
+        guard !latency.series.isEmpty else { return [] }
+        guard latency.source(of: LatencyScope(.calls(.put)), at: second) != .store else { return [] }
         return [CallKind.put, .get, .txn, .del].filter { kind in
-            latencyKeys(LatencyScope(.calls(kind))).contains {
-                latency.series[$0]?.fine.last?.second ?? 0 > now.second - 600
+            latency.keys(LatencyScope(.calls(kind)), members: members, at: second).contains {
+                latency.series[$0]?.fine.last?.second ?? 0 > second - 600
             }
         }
     }
 
     /// The 99th percentile of the slowest group of series.
-    private func curve(_ title: String, _ groups: [[LatencyKey]], isLatency: Bool) -> Curve? {
-        let range = now.second - Int64(courseSeconds) - 5..<now.second + 1
+    private func curve(_ source: CurveSource) -> Curve {
         var slowest: [Int64: Int] = [:]
-        for slot in groups.flatMap({ latency.slots($0, range) }) {
+        for slot in source.groups.flatMap({ latency.slots($0, curveSeconds) }) {
             guard let value = slot.percentile(0.99) else { continue }
             // A page of metrics has the figures since the one before.
             for second in slot.second - min(slot.span, Self.longestPageGap) + 1...slot.second {
                 slowest[second] = max(value, slowest[second] ?? 0)
             }
         }
-        guard !slowest.isEmpty else { return nil }
         let (newest, present) = (slowest.keys.max() ?? 0, now.second)
         // The figures of the last seconds are still on their way.
         let patience = cluster.kind == .attached ? LatencySeries.coarseStep + 1 : 2
         return Curve(
-            title: title,
+            title: source.title,
             value: { from, to in
                 let seconds = from / 1_000_000...max(from, to - 1) / 1_000_000
                 let isAwaited = seconds.lowerBound > newest && present - newest <= patience
                 return isAwaited ? slowest[newest] : seconds.compactMap { slowest[$0] }.max()
-            }, text: { Format.milliseconds($0) }, isLatency: isLatency)
+            }, text: { Format.milliseconds($0) }, isLatency: source.isLatency)
     }
 
     /// In seconds. After that, nothing was measured.

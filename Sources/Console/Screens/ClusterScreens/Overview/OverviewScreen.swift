@@ -76,7 +76,8 @@ struct OverviewScreen: Screen {
         var content = OverviewLayout.Content(members: cluster.members.count)
         content.limits = cluster.kind == .attached ? limits.count : 0
         content.lanes = cluster.kind == .attached ? 1 : max(1, cluster.members.count)
-        content.curves = curves.count
+        let timedKinds = timedKinds
+        content.curves = 1 + curveSources(for: timedKinds).count
         content.hasGuide = state.showsGuide
         content.hasRaft = !samples.isEmpty
         content.hasWatch = others[WatchScreen.self].selected?.hasEvents == true
