@@ -129,7 +129,7 @@ public struct BoltMeta: Hashable, Sendable {
         writer.write(pageCount)
         writer.write(transaction)
         writer.write(writer.bytes.withUnsafeBytes { BoltFormat.checksum(UnsafeRawBufferPointer(rebasing: $0[BoltFormat.headerSize...])) })
-        writer.bytes.append(contentsOf: repeatElement(0, count: pageSize - writer.bytes.count))
+        writer.bytes += [UInt8](repeating: 0, count: pageSize - writer.bytes.count)
         return writer.bytes
     }
 }

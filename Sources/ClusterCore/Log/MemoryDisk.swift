@@ -116,7 +116,7 @@ public final class MemoryDisk: Disk, @unchecked Sendable {
             }
         }
         static func grow(_ image: inout [UInt8], to size: Int) {
-            if size > image.count { image.append(contentsOf: repeatElement(0, count: size - image.count)) }
+            if size > image.count { image += [UInt8](repeating: 0, count: size - image.count) }
         }
         /// Brings what is pending to the medium, whole sectors as they are in memory.
         func sync() {

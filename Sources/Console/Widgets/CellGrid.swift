@@ -190,9 +190,9 @@ public struct CellGrid: Sendable {
 
     public var lines: [String] {
         (0..<size.rows).map { row in
-            var line = Substring(text(row: row))
-            while line.last == " " { line.removeLast() }
-            return String(line)
+            var end = size.columns
+            while end > 0, case let cell = self[end - 1, row], cell.scalar == 0x20, cell.cluster == 0 { end -= 1 }
+            return text(row: row, to: end)
         }
     }
 

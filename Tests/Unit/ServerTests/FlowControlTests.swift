@@ -201,12 +201,13 @@ import Testing
     func listsWaitForRoomAndLeaveSomeToOthers(method: MethodID) async throws {
         try await TestBed.run(bounds: small) { bed in
             // Each list counts with more than 1 MB, and is longer than the window of its stream.
+            let leases = (1...200_000).map { LeaseID($0) }
+            let keys = (0..<25_000).map { Array("key \($0) of the lease 7".utf8) }
             try await bed.member.setScript { event, member in
                 switch event {
                 case .request(let token, .leases, _, _):
-                    member.answer(token, .leases((1...200_000).map { LeaseID($0) }))
+                    member.answer(token, .leases(leases))
                 case .request(let token, .leaseTimeToLive(let lease, true), _, _):
-                    let keys = (0..<25_000).map { Array("key \($0) of the lease \(lease.rawValue)".utf8) }
                     member.answer(token, .leaseState(lease, remainingSeconds: 5, grantedSeconds: 9, keys: keys))
                 default: return false
                 }

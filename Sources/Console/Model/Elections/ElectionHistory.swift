@@ -421,9 +421,12 @@ package struct ElectionHistory: Hashable, Sendable {
         let end = election.committedAt ?? electedAt
         let window = writes[writes(from: election.lostAt - 5_000_000, to: end + 3_000_000)]
         guard window.contains(where: { $0.dueMicroseconds <= end && $0.dueMicroseconds + $0.tookMicroseconds >= election.lostAt }) else { return nil }
-        let answers = window.filter { $0.outcome != .failed }.map { $0.dueMicroseconds + $0.tookMicroseconds }.sorted()
+        let answers: [Int64] = window.compactMap { write in
+            let answeredAt = write.dueMicroseconds + write.tookMicroseconds
+            return answeredAt >= electedAt && write.outcome != .failed ? answeredAt : nil
+        }
         // The number of affected writes is known once one is acknowledged again.
-        guard let back = answers.first(where: { $0 >= electedAt }) else { return nil }
+        guard let back = answers.min() else { return nil }
         let hit = window.filter { $0.dueMicroseconds + $0.tookMicroseconds >= election.lostAt && $0.dueMicroseconds <= max(end, back) }
         return Election.ClientCost(firstAcknowledged: back, failed: hit.count { $0.outcome == .failed }, retried: hit.count { $0.outcome == .retried }, writes: hit.count)
     }
