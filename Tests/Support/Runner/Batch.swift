@@ -1,8 +1,10 @@
+import Foundation
+
 /// Tests of one module that have the same need. They run in one process, one after another.
 struct Batch {
     /// A process takes half a second to find its tests, which is longer than most suites take.
     /// So suites that need nothing share a process, up to this many tests.
-    static let sharedLimit = 40
+    static let sharedLimit = 150
 
     var suites: [String]
     var need: Needs.Need
@@ -30,7 +32,18 @@ struct Batch {
         }
     }
 
-    static func module(of test: String) -> String { String(test.prefix { $0 != "." }) }
+    /// A regular expression for exactly these tests of one module. Each name of a module or a suite is in it once,
+    /// because every test of the bundle is compared with it.
+    static func filter(for tests: [String]) -> String {
+        let escaped = NSRegularExpression.escapedPattern
+        let suites = Dictionary(grouping: tests, by: suite).map { suite, tests in
+            let names = tests.map { escaped(String($0.dropFirst(suite.count))) }
+            return "\(escaped(suite))(?:\(names.joined(separator: "|")))"
+        }
+        return "^(?=\(module(of: tests[0])))(?:\(suites.joined(separator: "|")))(?:/|$)"
+    }
+
+    private static func module(of test: String) -> String { String(test.prefix { $0 != "." }) }
 
     /// A test outside of a suite belongs to its module.
     private static func suite(of test: String) -> String {

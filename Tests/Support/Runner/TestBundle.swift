@@ -22,10 +22,7 @@ struct TestBundle {
         var output = ""
         var remaining = batch.tests
         while !remaining.isEmpty {
-            let names = remaining.map(NSRegularExpression.escapedPattern).joined(separator: "|")
-            // The lookahead spares the tests of other modules a comparison with each name.
-            let filter = "^(?=\(Batch.module(of: batch.suites[0])))(\(names))(/|$)"
-            let end = try await execute(["--no-parallel", "--filter", filter], name: batch.name)
+            let end = try await execute(["--no-parallel", "--filter", Batch.filter(for: remaining)], name: batch.name)
             results += TestResult.read(events: end.events, of: remaining, failure: end.failure)
             output += end.output
             remaining.removeAll(where: Set(results.map(\.test)).contains)

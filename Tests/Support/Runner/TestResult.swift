@@ -38,10 +38,12 @@ extension TestResult {
         var results: [TestResult] = []
         var starts: [String: Double] = [:]
         var issues: [String: String] = [:]
+        let names = Set(tests)
         for line in events.components(separatedBy: .init(charactersIn: "\n")) {
             // Other records describe tests, suites and the whole run. An event's ID ends with the place in the source.
             guard let event = try? JSONDecoder().decode(Record.self, from: Data(line.utf8)).payload,
-                let test = tests.first(where: { event.testID.hasPrefix($0 + "/") })
+                let slash = event.testID.lastIndex(of: "/"), case let test = String(event.testID[..<slash]),
+                names.contains(test)
             else { continue }
             let text = event.messages.first?.text ?? ""
             switch event.kind {

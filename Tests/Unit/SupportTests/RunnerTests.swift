@@ -20,6 +20,13 @@ import Testing
         #expect(batches.map(\.tests) == [large, Array(tests[..<3]), [tests[3]]])
     }
 
+    @Test func aFilterMatchesOnlyItsTests() throws {
+        let chosen = ["A.S/one()", "A.T/two(_:)", "A.free()"]
+        let others = ["A.S/two(_:)", "A.T/one()", "A.S/oneMore()", "A.S", "AB.S/one()", "B.free()"]
+        let filter = try Regex(Batch.filter(for: chosen))
+        #expect((chosen + others).filter { ($0 + "/File.swift:1:2").contains(filter) } == chosen)
+    }
+
     @Test func eachLongTestStartsFirstInItsOwnProcess() throws {
         let batches = Batch.divide(tests, by: try Needs("process: long\n  A.S/", tests: tests))
         #expect(batches.prefix(2).map(\.tests) == [[tests[0]], [tests[1]]])
