@@ -1,5 +1,6 @@
 import ArgumentParser
 import Base
+import QuarterdeckConsoleCommands
 import QuarterdeckCtl
 import QuarterdeckServe
 import QuarterdeckSystem

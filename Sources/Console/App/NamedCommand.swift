@@ -1,4 +1,5 @@
 import ArgumentParser
+import QuarterdeckConsoleCommands
 
 /// The program with only the subcommand that the command line names. ArgumentParser inspects every subcommand before it reads an argument, which takes a
 /// quarter of the time to the console's first frame.

@@ -1,11 +1,14 @@
 import ArgumentParser
 import Base
 import CQuarterdeckOpenSSL
+import QuarterdeckCommandKit
+import QuarterdeckConsoleCommands
 import QuarterdeckCtl
 import QuarterdeckPlatform
 import QuarterdeckServe
 import QuarterdeckSession
 import QuarterdeckSystem
+import QuarterdeckToolCommands
 
 /// The program's entry point.
 package func runQuarterdeck() -> Never { Quarterdeck.start() }
@@ -69,7 +72,7 @@ struct Quarterdeck: ParsableCommand {
         CtlCommand.runIfMeant(by: arguments)
         let root: any ParsableCommand.Type = Synopsis.isAsked(by: arguments) ? Synopsis.self : NamedCommand.suffices(for: arguments) ? NamedCommand.self : self
         if let line = CommandLineFault.ofHelp(arguments, in: self) {
-            complain(line)
+            Say.complain(line)
             StandardStream.exit(EX_USAGE)
         }
         var runsNodes = false
@@ -82,7 +85,7 @@ struct Quarterdeck: ParsableCommand {
         } catch let failure as CommandFailure {
             // Whoever read the output has gone, and wants to hear nothing.
             if !failure.description.isEmpty {
-                complain(runsNodes ? PermissionAdvice.added(to: failure.description) : failure.description)
+                Say.complain(runsNodes ? PermissionAdvice.added(to: failure.description) : failure.description)
             }
             StandardStream.exit(failure.status)
         } catch let code as ExitCode {
@@ -95,7 +98,7 @@ struct Quarterdeck: ParsableCommand {
                 StandardStream.exit(0)
             }
             let line = message(for: error).split(separator: "\n", omittingEmptySubsequences: true).joined(separator: " ")
-            complain(CommandLineFault(arguments, in: self).line(line.isEmpty ? "\(error)" : line))
+            Say.complain(CommandLineFault(arguments, in: self).line(line.isEmpty ? "\(error)" : line))
             StandardStream.exit(exitCode(for: error).rawValue)
         }
     }
@@ -105,32 +108,5 @@ struct Quarterdeck: ParsableCommand {
         let words = Array(line.dropFirst())
         guard line.first?.fileName == "etcd" else { return words }
         return configuration.subcommands.contains { $0._commandName == words.first } ? words : ["serve"] + words
-    }
-
-    static func complain(_ line: String) { StandardStream.error.say("quarterdeck: " + line) }
-}
-
-/// How the console looks; the same for every command that opens it.
-struct ConsoleFlags: ParsableArguments {
-    @Flag(name: .customLong("read-only"), help: "Disable everything that changes the cluster.")
-    var isReadOnly = false
-    @Option(help: "Colour theme: a file NAME.yaml in the themes folder of the configuration, or an included one.", completion: Offers.themes)
-    var theme: String?
-    @Flag(help: "Draw with ASCII characters only.")
-    var ascii = false
-    @Flag(name: .customLong("no-mouse"), help: "Leave the mouse to the terminal.")
-    var noMouse = false
-    @Flag(help: "No full screen: one line of text for each thing that happens.")
-    var plain = false
-    @Option(name: .customLong("escape-delay"), help: ArgumentHelp("How long a lone Escape waits for the rest of a key, in ms: 10 to 100.", valueName: "ms"))
-    // A network can tear the bytes of one key apart.
-    var escapeDelay: Int = ProcessInfo.processInfo.environment["SSH_CONNECTION"] == nil ? 25 : 100
-    @Flag(name: .customLong("no-sync"), help: "Do not bracket frames with synchronized output (mode 2026).")
-    var noSynchronizedOutput = false
-    @Option(help: ArgumentHelp("Record the session to this new file, for `quarterdeck replay`.", valueName: "file"), completion: .file())
-    var record: String?
-
-    func validate() throws {
-        guard (10...100).contains(escapeDelay) else { throw ValidationError("--escape-delay \(escapeDelay): give 10 to 100 (milliseconds)") }
     }
 }

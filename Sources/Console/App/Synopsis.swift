@@ -1,4 +1,5 @@
 import ArgumentParser
+import QuarterdeckConsoleCommands
 import QuarterdeckServe
 
 /// The program as shells and the manual see it: `Quarterdeck`, and what ArgumentParser cannot see there. `serve` has its flags, and the top has

@@ -3,6 +3,7 @@ import Foundation
 import Testing
 
 @testable import QuarterdeckApp
+@testable import QuarterdeckConsoleCommands
 
 /// Each flag in a message or a help text exists in the commands that can print it. The test reads the texts in the
 /// source, so it also covers messages that no test provokes. `serve`, `ctl` and `utl` have etcd's flags and tests.
@@ -15,23 +16,25 @@ import Testing
     ].map { "Tools/Transfer/" + $0 }
     private static let writers = ["KeyCensus", "KeyWord", "KeyMapping", "ClusterWriter"].map { "Tools/Transfer/" + $0 }
     private static let playground = [
-        "App/PlaygroundFlags", "App/PlaygroundSeed", "App/PlaygroundSetup", "App/KeyInput",
+        "Commands/PlaygroundFlags", "Commands/PlaygroundSeed", "Commands/PlaygroundSetup", "Commands/KeyInput",
         "Playground/PlaygroundLauncher", "Playground/Kept/", "Playground/Nodes/", "Playground/Access/",
     ]
 
-    /// The beginnings of the paths of the files whose texts a command prints, beside `App/NameCommand`.
+    /// The beginnings of the paths of the files whose texts a command prints, beside `Commands/NameCommand`.
+    /// `Commands/` is any module in that folder.
     private static let shared: [String: [String]] = [
-        "playground": ["App/Playground"] + playground + readers + writers,
-        "test": playground + readers + writers + ["App/Tester", "Tools/ProgramTest/"],
-        "load": ["App/TransferRun", "App/KeyInput"] + readers + writers,
-        "copy": ["App/TransferRun"] + writers,
+        "playground": ["Commands/Playground"] + playground + readers + writers,
+        "test": playground + readers + writers + ["Commands/Tester", "Tools/ProgramTest/"],
+        "load": ["Commands/TransferRun", "Commands/KeyFlags", "Commands/KeyInput"] + readers + writers,
+        "copy": ["Commands/TransferRun", "Commands/KeyFlags", "Commands/SourceFlags"] + writers,
+        "attach": ["Commands/ConnectionFlags"],
         "dump": ["ClusterDump", "Dump", "TreeSink", "KeyWord", "KeySelection"].map { "Tools/Transfer/" + $0 },
-        "backup": ["App/BackupFlags", "Tools/Backup/"],
+        "backup": ["Commands/BackupFlags", "Tools/Backup/"],
         "apply": ["Tools/Apply/"],
-        "run": ["App/ServiceRun", "Tools/Procfile/"],
+        "run": ["Commands/ProcfileInput", "Commands/ServiceRun", "Tools/Procfile/"],
         "exporter": ["Tools/Exporter/"],
-        "clusters": ["App/ClusterImport"],
-        "clients": ["App/ClientListing"],
+        "clusters": ["Commands/ClusterImport"],
+        "clients": ["Commands/ClientListing"],
     ]
 
     /// Flags that a text names for another program, or only in a case that the command cannot reach.
@@ -45,7 +48,7 @@ import Testing
         "PlaygroundFlags.swift --max-txn-ops", "PlaygroundFlags.swift --config-file",
         // Arguments, and not messages.
         "UnitSandbox.swift --init-groups", "UnitSandbox.swift --reuid", "UnitSandbox.swift --regid",
-        "ServiceGroup.swift --tree", "CopyCommand.swift --endpoints", "CommandTarget.swift --files-only",
+        "ServiceGroup.swift --tree", "CommandTarget.swift --files-only",
     ]
     /// Their texts are scripts for a shell.
     private static let scripts = ["HostScript.swift", "SystemdUnit.swift"]
@@ -72,15 +75,23 @@ import Testing
         $0.configuration.shouldDisplay && !["serve", "ctl", "utl"].contains($0._commandName)
     }
 
+    private static let optionsByCommand = Dictionary(
+        uniqueKeysWithValues: commands.map { ($0._commandName, options(of: $0)) })
+
+    private static func withoutModule(_ path: String) -> String {
+        path.hasPrefix("Commands/") ? "Commands/" + URL(fileURLWithPath: path).lastPathComponent : path
+    }
+
     @Test(arguments: commands.map { $0._commandName })
     func eachAdvisedFlagExists(in name: String) throws {
-        let all = Dictionary(uniqueKeysWithValues: Self.commands.map { ($0._commandName, Self.options(of: $0)) })
+        let all = Self.optionsByCommand
         let type = try #require(Self.commands.first { $0._commandName == name })
-        let starts = ["App/\(type)"] + Self.shared[name, default: []]
+        let starts = ["Commands/\(type)"] + Self.shared[name, default: []]
         let paths = try FileManager.default.subpathsOfDirectory(atPath: Self.sources).filter { $0.hasSuffix(".swift") }
-        for start in starts { #expect(paths.contains { $0.hasPrefix(start) }, "no file begins with \(start)") }
+        let names = paths.map(Self.withoutModule)
+        for start in starts { #expect(names.contains { $0.hasPrefix(start) }, "no file begins with \(start)") }
         var strangers: Set<String> = []
-        for path in paths where starts.contains(where: path.hasPrefix) {
+        for (path, short) in zip(paths, names) where starts.contains(where: short.hasPrefix) {
             let file = String(path.split(separator: "/").last ?? "")
             if Self.scripts.contains(file) { continue }
             for text in try Self.texts(inFile: path) {

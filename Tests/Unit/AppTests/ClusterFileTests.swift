@@ -3,7 +3,9 @@ import Client
 import Foundation
 import Testing
 @testable import QuarterdeckApp
+@testable import QuarterdeckCommandKit
 @testable import QuarterdeckConnections
+@testable import QuarterdeckConsoleCommands
 @testable import QuarterdeckModel
 @testable import QuarterdeckSystem
 

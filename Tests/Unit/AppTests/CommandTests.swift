@@ -4,7 +4,9 @@ import Foundation
 import Server
 import Testing
 @testable import QuarterdeckApp
+@testable import QuarterdeckCommandKit
 @testable import QuarterdeckConnections
+@testable import QuarterdeckConsoleCommands
 @testable import QuarterdeckModel
 @testable import QuarterdeckServe
 @testable import QuarterdeckSession
@@ -209,7 +211,7 @@ import Testing
 
     @Test func endpointsAreTakenAsPeopleWriteThem() throws {
         #expect(try options([" HTTP://a:1/ ", ":2379", "a", "unix:/run/etcd.sock"]).endpoints == ["HTTP://a:1/", ":2379", "a", "unix:/run/etcd.sock"])
-        #expect(AttachCommand.clusterName(["https://a:1/"]) == "a:1")
+        #expect(ConnectionFlags.clusterName(["https://a:1/"]) == "a:1")
         for (text, cause) in [("a:b", "bad port"), ("ftp://a:1", "unknown scheme"), ("::1:2379", "write [::1]:2379")] {
             let refusal = #expect(throws: (any Error).self) { try options([text]) }
             #expect(refusal.map { "\($0)" }?.contains(cause) == true, "\(text)")

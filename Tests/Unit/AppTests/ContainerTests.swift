@@ -3,6 +3,7 @@ import QuarterdeckServe
 import Testing
 
 @testable import QuarterdeckApp
+@testable import QuarterdeckConsoleCommands
 
 /// The command lines and variables of the container image.
 @Suite struct ContainerTests {

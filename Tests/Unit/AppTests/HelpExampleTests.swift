@@ -3,6 +3,7 @@ import Testing
 
 @testable import QuarterdeckApp
 @testable import QuarterdeckServe
+@testable import QuarterdeckToolCommands
 
 /// The groups and examples of `--help`.
 @Suite struct HelpExampleTests {

@@ -4,6 +4,8 @@ import CQuarterdeckNcurses
 import Foundation
 import QuarterdeckTestSupport
 @testable import QuarterdeckApp
+@testable import QuarterdeckCommandKit
+@testable import QuarterdeckConsoleCommands
 @testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
 @testable import QuarterdeckScreenKit
@@ -72,7 +74,7 @@ private enum CommandImages {
             environment["ETCDCTL_PASSWORD"] = environment["ETCDCTL_PASSWORD"].flatMap { $0.isEmpty ? nil : $0 } ?? "x"
             guard let options = try? attach.connectionOptions(environment: environment) else { return }
             _ = try? options.configuration()
-            _ = AttachCommand.clusterName(options.endpoints)
+            _ = ConnectionFlags.clusterName(options.endpoints)
         default: break
         }
     }

@@ -1,0 +1,93 @@
+import ArgumentParser
+import CQuarterdeckProcesses
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+import Synchronization
+
+/// Long work of a command without a console, in the background, while the main thread waits for signals: ^C cancels it, and it may clean up. A second ^C
+/// does not wait for that.
+package struct CommandTask {
+    /// Taken before any thread exists.
+    let signals: SignalInbox
+
+    package init(signals: SignalInbox) { self.signals = signals }
+
+    /// - Throws: what `body` throws. After a signal the status says which one.
+    package func run<T: Sendable>(_ body: @escaping @Sendable () async throws -> T) throws -> T {
+        let outcome = Mutex<Result<T, any Error>?>(nil), flag = Completion()
+        let task = Task.detached {
+            let result: Result<T, any Error>
+            do { result = .success(try await body()) } catch { result = .failure(error) }
+            outcome.withLock { $0 = result }
+            flag.complete()
+        }
+        var ending: ProcessSignal?
+        while !flag.isComplete {
+            _ = qd_wait([flag.descriptor, signals.descriptor], 2, -1)
+            for signal in signals.take() {
+                if signal == .stop { qd_stop_job() }
+                guard signal.asksToEnd else { continue }
+                if let ending { throw ExitCode(ending.status) }
+                ending = signal
+                task.cancel()
+            }
+        }
+        do { return try outcome.withLock { $0! }.get() } catch {
+            guard let ending else { throw error is CommandFailure ? error : CommandFailure(description: "\(error)") }
+            throw CommandFailure(description: (error as? CommandFailure)?.description ?? "stopped", status: ending.status)
+        }
+    }
+
+    /// A line that a person types. nil: nobody is there to ask.
+    package func ask(_ question: String) throws -> String? {
+        guard isatty(STDERR_FILENO) == 1 else { return nil }
+        let terminal = open("/dev/tty", O_RDWR | O_CLOEXEC)
+        guard terminal >= 0 else { return nil }
+        defer { close(terminal) }
+        _ = Descriptor.write(Array(TerminalText.visible(question).utf8), to: terminal)
+        var line: [UInt8] = []
+        while true {
+            let ready = qd_wait([terminal, signals.descriptor], 2, -1)
+            for signal in signals.take() {
+                if signal == .stop { qd_stop_job() }
+                if signal.asksToEnd { throw CommandFailure(description: "stopped: nothing was written", status: signal.status) }
+            }
+            guard ready & 1 != 0 || ready >> QD_HUNG_UP_SHIFT & 1 != 0 else { continue }
+            var byte: UInt8 = 0
+            guard read(terminal, &byte, 1) == 1, byte != 10 else { return String(decoding: line, as: UTF8.self).trimmedOfBlanks }
+            line.append(byte)
+        }
+    }
+}
+
+extension ProcessSignal {
+    /// As shells tell it.
+    package var status: Int32 {
+        switch self {
+        case .hangUp: 128 + SIGHUP
+        case .terminate: 128 + SIGTERM
+        case .quit: 128 + SIGQUIT
+        default: 128 + SIGINT
+        }
+    }
+}
+
+/// Standard output and standard error of commands, a line at a time.
+package enum Say {
+    package static func out(_ line: String) { StandardStream.output.say(line) }
+    package static func error(_ line: String) { StandardStream.error.say(line) }
+    package static func complain(_ line: String) { error("quarterdeck: " + line) }
+
+    /// Rows with the same number of cells, in columns.
+    package static func table(_ rows: [[String]]) {
+        let widths = (rows.first ?? []).indices.map { column in rows.map { $0[column].cellWidth }.max() ?? 0 }
+        for row in rows { out(String(zip(row, widths).map { $0.padded($1) }.joined(separator: "   ").reversed().drop { $0 == " " }.reversed())) }
+    }
+
+    package static func json(_ value: some Encodable) throws {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+        out(String(decoding: try encoder.encode(value), as: UTF8.self))
+    }
+}

@@ -1,0 +1,157 @@
+import ArgumentParser
+import Base
+import Client
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+import QuarterdeckTransfer
+import Synchronization
+
+/// How a file is read. The same for `load` and `--from`.
+package struct ReadFlags: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "The form of the file with the keys: json, yaml, files, pairs (etcdctl get --prefix) or map (each name is "
+                + "a key). (default: detected from the content)"))
+    package var format: ReadFormat?
+    @Option(
+        help: ArgumentHelp(
+            "Of a tree of files: what its keys begin with, such as /app/. (default: as the dump says)",
+            valueName: "prefix"))
+    package var below: String?
+    @Option(
+        help: ArgumentHelp(
+            "How keys and values are written where the file does not say it: text, base64, base64-values (the keys "
+                + "are text) or hex (\\xNN). (default: as the format has it)", valueName: "encoding"))
+    package var encoding: TextEncoding?
+    @Flag(name: .customLong("incomplete"), help: "Also load a dump that was cut off: --accept incomplete.")
+    package var takesIncomplete = false
+
+    package init() {}
+
+    package func base() throws -> [UInt8]? {
+        guard let below else { return nil }
+        do { return try KeyNotation.read(below) } catch { throw ValidationError("--below \(below): \(error)") }
+    }
+
+    package func safeguard(_ keys: KeyFlags) throws -> Safeguard {
+        var safeguard = try keys.safeguard()
+        if takesIncomplete { safeguard.accepted.insert(.incomplete) }
+        return safeguard
+    }
+}
+
+extension [KeyWord] {
+    package init(parsing keys: [String]) throws {
+        do { self = try keys.map { try KeyWord($0) } } catch { throw ValidationError("\(error)") }
+    }
+}
+
+/// The chosen keys of a file that has been read once and has no mistake. `load` and `--from` write them.
+package struct FileInput: Sendable {
+    package let file: TransferFile
+    package let reading: TransferFile.Reading
+    private let words: [KeyWord]
+    private let mapping: KeyMapping
+
+    /// Prints the notes about the file.
+    /// - Parameter path: `-` for standard input.
+    package init(_ path: String, _ flags: ReadFlags, words: [KeyWord], mapping: KeyMapping) throws {
+        let file = try TransferFile(
+            path == "-" ? path : Paths.expanded(path), format: flags.format?.format, base: flags.base(),
+            encoding: flags.encoding)
+        let meter = ProgressLine()
+        do {
+            defer { meter.clear() }
+            reading = try file.reading(words, mapping) { meter.show("\(file.name): \(Format.count($0)) keys read") }
+        }
+        (self.file, self.words, self.mapping) = (file, words, mapping)
+        for note in reading.notes { Say.complain("\(file.name): \(note)") }
+        if reading.chosen == 0, !words.isEmpty, reading.keys > 0 {
+            let reason = reading.doubts.first { $0.kind == .slash }.map { ": \($0.text)" } ?? ""
+            let count = Format.plural(Int64(reading.keys), "key")
+            throw CommandFailure(description: "\(file.name) has \(count), and none of those\(reason)")
+        }
+    }
+
+    package func feed(_ writer: ClusterWriter) async throws {
+        let selection = KeySelection.chosen(words)
+        do {
+            let records = try file.records()
+            while var record = try records.next() {
+                guard selection?.contains(record.key) ?? true else { continue }
+                record.key = mapping(record.key)
+                try await writer.take(record)
+            }
+        } catch let fault as RecordFault {
+            throw CommandFailure(description: fault.described(in: file.name))
+        }
+    }
+}
+
+/// The chosen keys of a cluster. `copy` and `--from` write them.
+package final class ClusterInput: Sendable {
+    private let reader: EtcdClient
+    private let name: String
+    private let words: [KeyWord]
+    private let mapping: KeyMapping
+    private let order: ClusterWriter.Order
+    /// A second pass reads the revision of the first, which the person has seen.
+    private let state = Mutex((revision: Revision.zero, hasTurned: false))
+
+    package init(_ reader: EtcdClient, name: String, words: [KeyWord], mapping: KeyMapping, order: ClusterWriter.Order)
+    {
+        self.reader = reader
+        self.name = name
+        self.words = words
+        self.mapping = mapping
+        self.order = order
+    }
+
+    private var ranges: [KeyBounds] { KeySelection.bounds(words.map(\.range)) }
+
+    /// nil: all keys are of one revision.
+    package var note: String? {
+        guard state.withLock(\.hasTurned) else { return nil }
+        return "\(name) was compacted while it was read: not all keys are as they were at one moment"
+    }
+
+    package func doubts() async throws -> [Doubt] {
+        let doubts = try await KeyWord.doubts(words, in: reader)
+        if mapping.isEmpty { return doubts }
+        let census = try await KeyCensus.take(ranges, in: reader, revision: .zero, mapping)
+        guard order.removesIn.isEmpty || census.isOrdered else {
+            throw CommandFailure(
+                description: "--delete: the rules of --map change the order of the keys: copy one folder at a time")
+        }
+        return doubts + census.doubts
+    }
+
+    package func feed(_ writer: ClusterWriter) async throws {
+        var pages = KeyPages(reader, ranges, revision: state.withLock(\.revision))
+        var leases = LeaseTerms(reader)
+        while true {
+            let page: [KeyValue]
+            do {
+                guard let next = try await pages.next() else { break }
+                page = next
+            } catch let error as EtcdError where error.isService(.compacted) && pages.revision != .zero {
+                state.withLock { $0.hasTurned = true }
+                pages.turn()
+                continue
+            }
+            state.withLock { [revision = pages.revision] in if $0.revision == .zero { $0.revision = revision } }
+            let terms = order.grantsLeases ? try await leases.seconds(of: page) : [:]
+            for pair in page {
+                var record = TransferRecord(mapping(pair.key), pair.value)
+                record.lease = pair.lease
+                record.leaseSeconds = terms[pair.lease]
+                try await writer.take(record)
+            }
+        }
+        if !order.removesIn.isEmpty, writer.tally.arrived == 0, pages.counted == 0 {
+            throw CommandFailure(
+                description: "\(name) has none of these keys: with --delete everything would be removed")
+        }
+    }
+}

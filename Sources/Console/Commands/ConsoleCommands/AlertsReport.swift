@@ -1,0 +1,161 @@
+import ArgumentParser
+import CQuarterdeckProcesses
+import QuarterdeckCommandKit
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckMonitoring
+import QuarterdeckPlatform
+import QuarterdeckSession
+import QuarterdeckSystem
+
+/// What happens when an alert begins and ends.
+struct AlertHookFlags: ParsableArguments {
+    @Option(
+        name: .customLong("alert-command"), help: ArgumentHelp("Run when an alert begins and when it ends, with QUARTERDECK_ALERT_STATE, _REASON and more.", valueName: "command"))
+    var command: String?
+    @Flag(name: .customLong("alert-bell"), help: "Ring the terminal's bell then.")
+    var ringsBell = false
+
+    func over(_ settings: AlertSettings) -> AlertSettings { AlertSettings(command: command ?? settings.command, ringsBell: ringsBell || settings.ringsBell) }
+}
+
+/// `attach --alerts`.
+struct AlertFlags: ParsableArguments {
+    @Flag(name: .customLong("alerts"), help: "No console: look for some seconds and print a line for each alert. Ends with 0 (none), 1 (warnings), 2 (critical) or 3 (not known).")
+    var isReport = false
+    @Option(
+        name: .customLong("for"),
+        help: ArgumentHelp(
+            "With --alerts: how long to look, such as 5m. (default: 10s, and up to 20s while a claim is open)",
+            valueName: "time"))
+    var span: GoDuration?
+    @Flag(help: "With --alerts: one JSON document.")
+    var json = false
+
+    func validate() throws {
+        if !isReport, json || span != nil { throw ValidationError("--json and --for belong to --alerts") }
+        if let span, !(1_000_000_000...3_600_000_000_000).contains(span.nanoseconds) { throw ValidationError("--for: give 1s to 1h") }
+    }
+}
+
+/// Looks at a cluster for a while, says what is wrong, and goes: for cron and CI.
+struct AlertsReport {
+    let opened: OpenedCluster
+    let signals: SignalInbox
+    let flags: AlertFlags
+
+    /// For a cluster that does not answer, or cannot be asked.
+    static let unknownStatus: Int32 = 3
+    private static let standardNanoseconds: Int64 = 10_000_000_000
+
+    private struct Document: Encodable {
+        struct Line: Encodable {
+            var rule: String
+            var severity: String
+            var subject: String?
+            var since: String
+            var reason: String
+            var remedy: String
+        }
+        var cluster: String
+        /// `ok`, `warning`, `critical` or `unknown`.
+        var status: String
+        var alerts: [Line]
+        /// Facts that are good to know, and no reason for an alert.
+        var notes: [String]
+        /// Why something could not be looked at.
+        var unknown: [String]
+        var claims: [Health.ClaimLine]
+        /// The voters of which each may fail alone.
+        var mayFail: [String]
+    }
+
+    func run() throws {
+        let session = opened.runner
+        session.start()
+        var timer = AlertTimer()
+        let (cluster, signal) = watch(&timer)
+        let (health, silent) = (cluster.health(at: Clock.now()), session.silentEndpoints)
+        let flag = Completion.after { await session.stop() }
+        while !flag.isComplete {
+            _ = qd_wait([flag.descriptor, signals.descriptor], 2, -1)
+            if signals.take().contains(where: \.asksToEnd) { throw ExitCode(130) }
+        }
+        if let signal { throw ExitCode(signal == .terminate ? 143 : 130) }
+        try tell(timer.alerts(at: health.at, isOnce: true) ?? [], cluster, health, silent: silent)
+    }
+
+    /// From the first answer on, for the time that was asked for. A cluster that gives none gets that time, too.
+    /// Without `--for` it looks longer while a claim is open.
+    private func watch(_ timer: inout AlertTimer) -> (ClusterState, ProcessSignal?) {
+        let span = flags.span?.nanoseconds ?? AlertsReport.standardNanoseconds
+        let limit = flags.span?.nanoseconds ?? OneTimeCheck.limitMilliseconds * 1_000_000
+        var cluster = opened.cluster
+        var start = Clock.monotonicNanoseconds()
+        var hasAnswered = false
+        var check = OneTimeCheck()
+        while true {
+            let isDecided = check.isDecided(cluster, at: Clock.now()) || !hasAnswered
+            let left = start + (isDecided ? span : limit) - Clock.monotonicNanoseconds()
+            guard left > 0 else { return (cluster, nil) }
+            _ = qd_wait([opened.mailbox.descriptor, signals.descriptor], 2, min(left, 250_000_000))
+            if let signal = signals.take().first(where: \.asksToEnd) { return (cluster, signal) }
+            for case .cluster(let state) in opened.mailbox.take() {
+                cluster = state
+                timer.receive(.cluster(state), at: Clock.now())
+            }
+            if !hasAnswered, cluster.isSeen {
+                hasAnswered = true
+                start = Clock.monotonicNanoseconds()
+            }
+        }
+    }
+
+    private func tell(_ alerts: [Alert], _ cluster: ClusterState, _ health: Health, silent: [String]) throws {
+        var unknown: [String] = []
+        switch cluster.connection {
+        case .connected: if let failure = cluster.metricsFailure { unknown.append("disks, quota and proposals: /metrics cannot be read: \(failure)") }
+        case .connecting: unknown.append("the cluster: no answer yet")
+        case .lost(_, let reason): unknown.append("the cluster: \(ConnectionState.silence(reason))")
+        case .refused(_, let reason): unknown.append("the cluster: it does not accept the login: \(reason)")
+        }
+        // Without a login, a cluster can be found broken, and cannot be found healthy.
+        let isKnown = cluster.connection == .connected || cluster.isSeen && alerts.first?.severity == .critical
+        let notes = health.problems.filter { isKnown && $0.severity == .note }.map { "\($0.cause) \($0.remedy)" }
+        var isUndecided = false
+        if isKnown, alerts.isEmpty {
+            let hasClaim = health.claims.contains { $0.state != .notChecked } || !health.isOpen
+            unknown += silent + (hasClaim ? [] : ["any claim: no check has ended in time"])
+            isUndecided = !silent.isEmpty || !hasClaim
+        }
+        let status = !isKnown || isUndecided ? "unknown" : alerts.first?.severity.rawValue ?? "ok"
+        if flags.json {
+            let lines = alerts.map {
+                Document.Line(rule: $0.rule.rawValue, severity: $0.severity.rawValue, subject: $0.subject, since: Format.iso($0.since), reason: $0.reason, remedy: $0.remedy)
+            }
+            let encoder = JSONEncoder()
+            encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+            let document = Document(
+                cluster: cluster.name, status: status, alerts: lines, notes: notes, unknown: unknown,
+                claims: health.claimLines, mayFail: health.mayFail)
+            AlertsReport.say(String(decoding: try encoder.encode(document), as: UTF8.self))
+        } else {
+            for alert in alerts { AlertsReport.say("\(alert.severity.rawValue.padded(8))  \(alert.rule.rawValue)  \(alert.reason) \(alert.remedy)") }
+            for note in notes { Say.complain("note: \(note)") }
+            for reason in unknown { Say.complain("not known: \(reason)") }
+            for (label, isOpen) in [("not checked", false), ("left open", true)] where isKnown {
+                for clause in Gap.clauses(health.gaps.filter { $0.isOpen == isOpen }) {
+                    Say.complain("\(label): \(clause)")
+                }
+            }
+        }
+        if !isKnown || isUndecided { throw ExitCode(AlertsReport.unknownStatus) }
+        switch alerts.first?.severity {
+        case .critical?: throw ExitCode(2)
+        case .warning?: throw ExitCode(1)
+        case nil: return
+        }
+    }
+
+    private static func say(_ line: String) { StandardStream.output.say(line) }
+}

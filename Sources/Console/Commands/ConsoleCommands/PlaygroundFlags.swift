@@ -1,0 +1,139 @@
+import ArgumentParser
+import QuarterdeckPlatform
+import QuarterdeckPlayground
+import QuarterdeckSession
+import QuarterdeckSystem
+
+/// The cluster that `playground` and `test` start.
+package struct PlaygroundFlags: ParsableArguments {
+    @Option(
+        name: .customLong("engine"),
+        help: ArgumentHelp(
+            "The engine: embedded (in this process), process (quarterdeck serve, one each), or etcd (the one in PATH). "
+                + "(default: embedded)", valueName: "engine"))
+    var givenEngine: PlaygroundOptions.Engine?
+    @Option(name: .customLong("nodes"), help: "How many nodes: 1, 3, 5 or 7. (default: 3)")
+    var givenNodes: Int?
+    @Option(
+        name: .customLong("data-dir"),
+        help: ArgumentHelp(
+            "Keep the data here. The directory remembers size, engine, ports, TLS, login and etcd's flags. "
+                + "(default: a temporary directory, removed at exit)", valueName: "dir"),
+        completion: .directory)
+    var dataDirectory: String?
+    @Option(
+        name: .customLong("base-port"),
+        help: ArgumentHelp(
+            "Client ports N, N+10, N+20 ..., peers one higher. "
+                + "(default: 2379, 22379, 32379 ..., or the next free ones)", valueName: "n"))
+    var basePort: Int?
+    @Option(
+        help: ArgumentHelp(
+            "Run the services of this Procfile beside the nodes, with their addresses in ETCDCTL_ENDPOINTS. "
+                + "View 0 and --plain show their output.", valueName: "file"), completion: .file())
+    var procfile: String?
+    @Flag(help: "Clients need TLS and a certificate. The playground makes both.")
+    var tls = false
+    @Flag(help: "Clients must log in. The playground makes the users root and app.")
+    var auth = false
+    @Flag(help: "Do not hide a failover from clients: have etcd's delays and errors. Use it for test suites.")
+    var failLikeEtcd = false
+    @Option(
+        parsing: .unconditionalSingleValue,
+        help: ArgumentHelp(
+            "Flags of etcd for all nodes, in quotes, such as '--max-txn-ops=4096' or '--config-file etcd.yml'. "
+                + "Names, directories, URLs and TLS belong to the playground.", valueName: "flags"))
+    var etcdFlags: [String] = []
+    @Option(
+        name: .customLong("max-request-bytes"),
+        help: ArgumentHelp("The largest request that the nodes take. (default: 1572864)", valueName: "n"))
+    var maxRequestBytes: Int?
+    @Option(
+        help: ArgumentHelp(
+            "Begin with the keys of a file that `load` reads, of a snapshot, or of a cluster (its name or endpoints). "
+                + "A --data-dir that has data keeps them.", valueName: "source"), completion: .file())
+    var from: String?
+    @OptionGroup var seed: SeedFlags
+
+    var engine: PlaygroundOptions.Engine { givenEngine ?? .embedded }
+    var nodes: Int { givenNodes ?? 3 }
+
+    package init() {}
+
+    package func validate() throws {
+        guard [1, 3, 5, 7].contains(nodes) else { throw ValidationError("--nodes \(nodes): give 1, 3, 5 or 7") }
+        if let basePort, !(1...65_535).contains(basePort) || basePort + (nodes - 1) * 10 + 1 > 65_535 {
+            throw ValidationError("--base-port \(basePort): the ports of \(nodes) nodes must lie between 1 and 65535")
+        }
+        if let maxRequestBytes, !(1_024...512 << 20).contains(maxRequestBytes) {
+            throw ValidationError("--max-request-bytes \(maxRequestBytes): give 1024 to \(512 << 20)")
+        }
+    }
+
+    var options: PlaygroundOptions {
+        var options = PlaygroundOptions(engine: engine, nodeCount: nodes, basePort: basePort)
+        options.dataDirectory = dataDirectory.map(Paths.expanded)
+        (options.usesTLS, options.usesAuth) = (tls, auth)
+        options.failsLikeEtcd = failLikeEtcd
+        (options.maxRequestBytes, options.skipsHashCheck) = (maxRequestBytes, seed.skipsHashCheck)
+        return options
+    }
+
+    /// Opens the data directory, and reads or reaches the source of `--from` if the directory is empty. It may ask for
+    /// a password, so call it before signals are taken.
+    /// - Parameter variables: those that stand for flags which were not typed.
+    func setup(variables: [String: String] = [:]) throws -> PlaygroundSetup {
+        if from == nil { try self.seed.refuseWithoutSource() }
+        var options = options
+        let directory: PlaygroundDirectory
+        do {
+            directory = try PlaygroundDirectory(options.dataDirectory, basePort: basePort)
+        } catch {
+            throw CommandFailure(description: "\(error)")
+        }
+        options.directory = directory
+        let name = Paths.abbreviated(directory.path ?? "")
+        if let kept = directory.kept {
+            try refuseContradictions(to: kept, in: name, variables: variables)
+            options.adopt(kept, engine: givenEngine)
+        }
+        let notes = try setEtcdFlags(of: &options, variables: variables)
+        if let kept = directory.kept {
+            let unread = from == nil ? [] : ["\(name) has data, so the playground opens them and does not read --from"]
+            let undone = directory.hasUndoneRestore ? ["a restore did not finish, so \(name) has its earlier data"] : []
+            return PlaygroundSetup(options: options, seed: nil, notes: undone + kept.notes + unread + notes)
+        }
+        guard let from else {
+            guard directory.isUnfinished else { return PlaygroundSetup(options: options, seed: nil, notes: notes) }
+            throw CommandFailure(
+                description: "\(name) has only a part of its keys, because --from failed or was interrupted. "
+                    + "Give --from again, or choose another --data-dir")
+        }
+        let seed = try PlaygroundSeed(from, self.seed)
+        directory.expectSeed(snapshot: seed.snapshot)
+        let again =
+            "the last --from did not finish, so it begins again. "
+            + "The earlier data move to \(name.joined(path: PlaygroundDirectory.unfinishedFolder))"
+        return PlaygroundSetup(options: options, seed: seed, notes: (directory.isUnfinished ? [again] : []) + notes)
+    }
+
+    /// - Parameter action: begins the message.
+    func refuseKeptData(to action: String) throws {
+        guard let directory = options.dataDirectory,
+            (1...7).contains(where: { access("\(directory)/n\($0)", F_OK) == 0 })
+        else { return }
+        throw CommandFailure(description: "\(action) the data in \(directory): choose an empty --data-dir")
+    }
+
+    func services(extra: [String: String] = [:], _ mailbox: Mailbox, echo: @escaping PlaygroundServices.Echo) throws
+        -> [any PlaygroundCompanion]
+    {
+        guard let procfile else { return [] }
+        return [
+            try PlaygroundServices(
+                procfile: Paths.expanded(procfile), extra: extra, logs: LogFunnel(mailbox), echo: echo)
+        ]
+    }
+}
+
+extension PlaygroundOptions.Engine: ExpressibleByArgument {}

@@ -1,0 +1,152 @@
+import ArgumentParser
+import Base
+import Client
+import QuarterdeckCommandKit
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+import QuarterdeckTransfer
+import Server
+
+/// The options of `--from`. They are those of `load` and `copy`, so that the advice in their messages applies.
+struct SeedFlags: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Only these keys of --from: KEY, FOLDER/ or BEGINNING*. Several are possible. (default: all)",
+            valueName: "key"))
+    var keys: [String] = []
+    @OptionGroup var read: ReadFlags
+    @Option(name: .customLong("from-format"), help: "The same as --format.")
+    var fromFormat: ReadFormat?
+    @OptionGroup var changes: KeyFlags
+    @Flag(
+        name: .customLong("skip-hash-check"),
+        help: "Take a snapshot without a checksum, such as a database from etcd's data directory.")
+    var skipsHashCheck = false
+    @OptionGroup var source: SourceFlags
+
+    /// The flags that were given, by the kind of source that they need.
+    fileprivate var forFiles: [String] {
+        Self.given([
+            "--format": read.format != nil, "--below": read.below != nil, "--encoding": read.encoding != nil,
+            "--incomplete": read.takesIncomplete,
+        ])
+    }
+    fileprivate var forKeys: [String] {
+        Self.given(["--keys": !keys.isEmpty, "--map": !changes.mappings.isEmpty, "--accept": !changes.accepted.isEmpty])
+    }
+    fileprivate var forSnapshots: [String] { Self.given(["--skip-hash-check": skipsHashCheck]) }
+
+    private static func given(_ flags: KeyValuePairs<String, Bool>) -> [String] { flags.filter(\.value).map(\.key) }
+
+    func refuseWithoutSource() throws {
+        guard let flag = (forFiles + forKeys + forSnapshots + Self.given(["--leases": changes.leases])).first
+        else { return }
+        throw ValidationError("\(flag) is an option of --from: name a source with it")
+    }
+}
+
+/// The source of `--from`.
+struct PlaygroundSeed: Sendable {
+    private enum Source {
+        case snapshot(path: String)
+        case file(FileInput)
+        case cluster(ReachedCluster)
+    }
+
+    private let name: String
+    private let source: Source
+    private let words: [KeyWord]
+    private let mapping: KeyMapping
+    private let safeguard: Safeguard
+    private let grantsLeases: Bool
+
+    /// Reads a file once. A cluster is not asked yet.
+    /// - Throws: `CommandFailure` for a source that cannot be used.
+    init(_ given: String, _ flags: SeedFlags) throws {
+        func refuse(_ others: [String], for kind: String) throws {
+            guard let flag = others.first else { return }
+            throw ValidationError("--from \(given) is \(kind), and \(flag) does not apply to that")
+        }
+        (words, mapping) = (try [KeyWord](parsing: flags.keys), try flags.changes.mapping())
+        (safeguard, grantsLeases) = (try flags.read.safeguard(flags.changes), flags.changes.leases)
+        let path = Paths.expanded(given)
+        if TransferFile.isSnapshot(path) {
+            try refuse(flags.forFiles + flags.forKeys, for: "a snapshot")
+            (name, source) = (given, .snapshot(path: path))
+            if let warning = SnapshotAlarms(path).warning { Say.complain(warning) }
+        } else if given == "-" || access(path, F_OK) == 0 {
+            try refuse(flags.forSnapshots, for: "not a snapshot")
+            var read = flags.read
+            read.format = read.format ?? flags.fromFormat
+            do {
+                let input = try FileInput(given, read, words: words, mapping: mapping)
+                (name, source) = (input.file.name, .file(input))
+            } catch let failure as CommandFailure {
+                let reason = failure.description.replacing(
+                    "| quarterdeck load -", with: "| quarterdeck playground --from -")
+                throw CommandFailure(description: "--from \(reason)")
+            }
+        } else {
+            guard try ClusterNames().cluster(in: [given]) != nil || given.contains(":") else {
+                throw CommandFailure(description: "--from \(given): there is no such file, and no cluster of this name")
+            }
+            try refuse(flags.forFiles + flags.forSnapshots, for: "a cluster")
+            let cluster = try ReachedCluster.find(flags.source.flags(given), environment: [:])
+            (name, source) = (cluster.name, .cluster(cluster))
+        }
+        guard case .file(let input) = source else { return }
+        // An empty cluster has no keys that a wrong guess could replace.
+        let doubts = input.reading.doubts.filter { $0 != TransferFile.guessedMap }
+        if let reason = refusal(doubts) { throw CommandFailure(description: "--from \(name): \(reason)") }
+    }
+
+    var snapshot: String? { if case .snapshot(let path) = source { path } else { nil } }
+
+    /// nil: the keys may be written. The doubts are printed then.
+    private func refusal(_ doubts: [Doubt]) -> String? {
+        if let refusal = safeguard.refusal(of: WriteEffect(added: 1), doubts) { return refusal }
+        for doubt in doubts { Say.complain("\(name): \(doubt.text)") }
+        return nil
+    }
+
+    /// Writes the keys. The nodes have begun with those of a snapshot.
+    /// - Returns: a warning if keys have lost their leases.
+    func fill(_ client: EtcdClient) async throws -> String? {
+        var order = ClusterWriter.Order()
+        (order.pace, order.grantsLeases, order.canResume) = (Pace(isHurried: true), grantsLeases, false)
+        let writer = ClusterWriter(client, order)
+        do {
+            switch source {
+            case .snapshot: return nil
+            case .file(let input): try await input.feed(writer)
+            case .cluster(let cluster): try await copy(cluster, to: writer, order)
+            }
+            try await writer.finish()
+        } catch let error as EtcdError where error.isService(.permissionDenied) && words.isEmpty {
+            throw CommandFailure(
+                description: "--from \(name): \(error). Name the keys that this user may read, such as --keys /app/")
+        } catch let error as EtcdError where error.isService(.userEmpty) {
+            throw CommandFailure(description: "--from \(name): \(error). It needs a login: give --from-user")
+        } catch let error where !(error is CancellationError) {
+            throw CommandFailure(description: "--from \(name): \(error)")
+        }
+        guard writer.tally.unleased > 0 else { return nil }
+        let remedy = grantsLeases ? "The source does not have the leases' times" : "--leases grants the leases again"
+        return "--from: \(Format.plural(Int64(writer.tally.unleased), "key")) with a lease became permanent. \(remedy)"
+    }
+
+    private func copy(_ cluster: ReachedCluster, to writer: ClusterWriter, _ order: ClusterWriter.Order) async throws {
+        let reader = try cluster.client()
+        let input = ClusterInput(reader, name: name, words: words, mapping: mapping, order: order)
+        let result = await Result.awaiting {
+            _ = try await reader.requireOneCluster()
+            if let reason = refusal(try await input.doubts()) { throw CommandFailure(description: reason) }
+            try await input.feed(writer)
+        }
+        await reader.close()
+        try result.get()
+        if let note = input.note { Say.complain(note) }
+    }
+}

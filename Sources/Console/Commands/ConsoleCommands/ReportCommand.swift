@@ -1,0 +1,84 @@
+import ArgumentParser
+import QuarterdeckCommandKit
+import QuarterdeckConnections
+import QuarterdeckIncidents
+import QuarterdeckModel
+import QuarterdeckSession
+import QuarterdeckSystem
+
+package struct ReportCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
+        commandName: "report",
+        abstract: "Explain an incident in a recording.",
+        discussion: """
+            It writes a page in Markdown. Without --at it is about the last incident, and with --space about the space \
+            in the database. ! in the console shows the same pages.
+
+            Example:
+              quarterdeck report night --at 03:12
+            """
+    )
+
+    @Argument(help: ArgumentHelp("The directory of a recorder, the file of a console, or @NAME for the recorder of that cluster.", valueName: "recording"), completion: .file())
+    var recording: String
+    @Option(help: ArgumentHelp("The incident at or near this time: 03:12, \"yesterday 03:12\", \"20 minutes ago\".", valueName: "time")) var at: String?
+    @Flag(help: "When the quota will be full, how much of the database is history, and who writes.") var space = false
+    @Flag(help: "List the incidents, a line each.") var list = false
+    @Flag(help: "One JSON document instead of Markdown.") var json = false
+
+    package init() {}
+
+    package func validate() throws {
+        if [at != nil, space, list].count(where: { $0 }) > 1 { throw ValidationError("give one of --at, --space and --list") }
+    }
+
+    package func run() throws {
+        let folder = try RecordingArgument.folder(recording)
+        let zone = Clock.timeZoneOffsetSeconds()
+        func read(near moment: Moment?) throws -> RecordedHistory {
+            try folder?.history(near: moment) ?? RecordingScan(path: recording).history(near: moment)
+        }
+        defer { for line in folder?.damage ?? [] { Say.complain("left out: \(line)") } }
+        // The end of a single file is known only after it has been read.
+        let known = try folder?.end.flatMap { end in try at.map { try RecordingArgument.moment($0, end: end) } }
+        var history = try read(near: known)
+        let end = history.span.upperBound
+        let moment = try known ?? at.map { try RecordingArgument.moment($0, end: end) } ?? history.lastIncident ?? end
+        if known == nil, history.hasOmission(at: moment) { history = try read(near: moment) }
+        for line in history.omissions(zone: zone) { Say.complain(Format.oneLine(line)) }
+        if list { return try printIncidents(of: history, zone: zone) }
+        if json, !space { return try Say.json(ReportDocument(history, around: moment, zone: zone)) }
+        let report = history.report(space ? .space : .moment(moment), zone: zone)
+        if json { return try Say.json(ReportDocument(report)) }
+        StandardStream.output.write(TerminalText.visible(report.markdown))
+    }
+
+    private func printIncidents(of history: RecordedHistory, zone: Int) throws {
+        if json {
+            let rows = history.rows.map {
+                ["at": Format.iso($0.span.lowerBound), "until": Format.iso($0.span.upperBound), "title": $0.title]
+            }
+            return try Say.json(rows)
+        }
+        for row in history.rows {
+            Say.out("\(Format.dayAndClock(row.span.lowerBound, zone: zone))  \(Format.oneLine(row.title))")
+        }
+    }
+}
+
+/// The arguments that `replay` and `report` share.
+enum RecordingArgument {
+    /// nil: the word names a file.
+    static func folder(_ word: String) throws -> RecordingFolder? {
+        if RecordingFolder.isFolder(word) { return try RecordingFolder(path: word) }
+        guard word.hasPrefix("@") else { return nil }
+        guard let folder = RecordingPlaces.find(ClusterState(name: String(word.dropFirst()), kind: .attached)) else {
+            throw CommandFailure(description: "\(word): no recording of that cluster was found on this machine. Give its directory, or start quarterdeck record")
+        }
+        return folder
+    }
+
+    static func moment(_ text: String, end: Moment) throws -> Moment {
+        do { return try PastPhrase.moment(text, now: Clock.now(), end: end, zone: Clock.timeZoneOffsetSeconds()) } catch { throw ValidationError("--at \(text): \(error)") }
+    }
+}

@@ -1,0 +1,152 @@
+import ArgumentParser
+import QuarterdeckBackup
+import QuarterdeckCommandKit
+import QuarterdeckConnections
+import QuarterdeckCtl
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+import Server
+
+extension BackupCommand {
+    struct Restore: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: """
+                Write a snapshot file of exactly one revision or moment, or a data directory for `quarterdeck serve`.
+                """,
+            discussion: """
+                The file has etcd's format: etcdutl snapshot restore, quarterdeck snapshot restore and quarterdeck \
+                open read it.
+
+                Example:
+                  quarterdeck backup restore --from /var/backups/etcd --at 20m --output old.db
+                """
+        )
+        @OptionGroup var place: BackupPlaceFlags
+        @Option(help: ArgumentHelp("Everything up to this revision, and nothing that followed. (default: the newest)", valueName: "revision")) var revision: Int64?
+        @Option(name: .customLong("at"), help: ArgumentHelp("As it was then: '2026-12-23 06:20', 'yesterday 14:05', 14:05, 20m (ago), or a revision.", valueName: "time"))
+        var moment: String?
+        @Option(name: [.customLong("output"), .customShort("o")], help: ArgumentHelp("The new snapshot file.", valueName: "file"), completion: .file()) var output: String?
+        @Option(
+            name: .customLong("data-dir"),
+            help: ArgumentHelp(
+                "Instead: a new data directory for one node, `quarterdeck serve --data-dir`. For more, restore the file with `quarterdeck snapshot restore`.",
+                valueName: "directory"),
+            completion: .directory)
+        var dataDirectory: String?
+        @Option(help: ArgumentHelp("Which history, where there are several: its name or the beginning of it, as `backup list` shows it.", valueName: "name")) var timeline: String?
+        @Flag(help: "Replace the output if it is there.") var replace = false
+        @Flag(name: .customLong("incomplete"), help: "With --replace: also by a restore that lacks damaged parts of the backup, or ends before --at.") var takesIncomplete = false
+        @Flag(help: "One JSON document.") var json = false
+
+        private struct Summary: Encodable {
+            var revision: Int64
+            var output: String
+            var bytes: UInt64
+            var lastChange: String?
+            var nextChange: String?
+            var nextChangeAfter: String?
+            var unknownLeases: Int
+        }
+
+        func validate() throws {
+            if (output == nil) == (dataDirectory == nil) { throw ValidationError("give either --output or --data-dir") }
+            if revision != nil, moment != nil { throw ValidationError("give either --revision or --at") }
+            if let revision, revision < 1 { throw ValidationError("--revision \(revision): the first one is 1") }
+        }
+
+        private func point() throws -> RestorePoint {
+            if let revision { return .revision(revision) }
+            guard let moment else { return .newest }
+            let now = Clock.now()
+            switch PastPhrase(moment, now: now, zone: Clock.timeZoneOffsetSeconds()) {
+            case .now?: return .newest
+            case .revision(let revision)?: return .revision(revision.rawValue)
+            case .time(let time)?:
+                guard time <= now else { throw ValidationError("--at \(moment): that is in the future") }
+                return .time(time)
+            case .back?, nil:
+                if let question = PastPhrase.question(moment) { throw ValidationError("--at \(moment): \(question)") }
+                throw ValidationError("--at \(moment): not a moment: '2026-12-23 06:20', 'yesterday 14:05', 14:05 or 20m")
+            }
+        }
+
+        func run() throws {
+            let (target, coding, point, timeline) = (place.target, try place.coding(), try point(), timeline)
+            let path = output.map { URL(fileURLWithPath: Paths.expanded($0)).standardizedFileURL.path }
+            if let path, !replace, access(path, F_OK) == 0 { throw CommandFailure(description: "\(Paths.abbreviated(path)) exists already (--replace replaces it)") }
+            let directory = dataDirectory.map { URL(fileURLWithPath: Paths.expanded($0)).standardizedFileURL.path }
+            let work = CommandTask(signals: SignalInbox.install())
+            let replaces = replace
+            let safeguard = Safeguard(accepted: takesIncomplete ? [.damaged, .incomplete] : [])
+            let (plan, outcome, broken) = try work.run {
+                try await BlockingWork.run { stop in
+                    let meter = ProgressLine()
+                    defer { meter.clear() }
+                    let folder = try directory.map { _ in try WorkFolder() }
+                    let file = path ?? folder!.file("snapshot.db")
+                    let result = try QuarterdeckBackup.Restore.run(
+                        point, timeline: timeline, from: target, coding: coding, to: file, stop
+                    ) {
+                        meter.show($0)
+                    } mayReplace: { plan, outcome, broken in
+                        guard replaces else {
+                            throw CommandFailure(description: "\(Paths.abbreviated(file)) exists already")
+                        }
+                        // A file that is there stays until it is certain that the new one is not less.
+                        let doubts = Restore.doubts(plan, outcome, broken)
+                        if let refusal = safeguard.refusal(of: WriteEffect(overwritten: 1, of: "file"), doubts, flag: nil) {
+                            throw CommandFailure(description: "\(refusal): choose another --output, or add --incomplete")
+                        }
+                    }
+                    if let directory {
+                        var configuration = NodeConfiguration()
+                        configuration.name = "default"
+                        configuration.dataDirectory = directory
+                        configuration.initialCluster = try NodeConfiguration.parseInitialCluster("default=http://localhost:2380")
+                        configuration.initialAdvertisePeerURLs = try NodeURL.list(parsing: "http://localhost:2380")
+                        _ = try SnapshotRestore(path: file, configuration: configuration).run { meter.show($0) }
+                    }
+                    meter.clear()
+                    if let warning = SnapshotAlarms(file).warning { Say.complain(warning) }
+                    return result
+                }
+            }
+            for fault in broken { Say.complain("\(fault): restored without it") }
+            try tell(plan, outcome, Paths.abbreviated(path ?? directory!))
+        }
+
+        /// Why the new file may have less than the person expects.
+        private static func doubts(_ plan: Catalogue.Plan, _ outcome: QuarterdeckBackup.Restore.Outcome, _ broken: [BrokenFile]) -> [Doubt] {
+            var doubts = broken.map { Doubt(.damaged, stops: .losses, "\($0)") }
+            if outcome.nextChange == nil, case .time(let moment) = plan.point, moment > outcome.until {
+                doubts.append(Doubt(.incomplete, stops: .losses, "the backup ends at \(LocalTime.text(outcome.until)), before \(LocalTime.text(moment))"))
+            }
+            return doubts
+        }
+
+        private func tell(_ plan: Catalogue.Plan, _ outcome: QuarterdeckBackup.Restore.Outcome, _ place: String) throws {
+            if json {
+                return try Say.json(
+                    Summary(
+                        revision: outcome.revision, output: place, bytes: outcome.bytes, lastChange: outcome.lastChange.map(Format.iso),
+                        nextChange: outcome.nextChange.map { Format.iso($0.at) },
+                        nextChangeAfter: outcome.nextChange.map { Format.iso($0.since) }, unknownLeases: outcome.unknownLeases))
+            }
+            Say.out("revision \(outcome.revision) restored to \(place) (\(Format.bytes(Int(outcome.bytes))))")
+            if let last = outcome.lastChange { Say.out("its last change was seen at \(LocalTime.text(last))") }
+            if let next = outcome.nextChange {
+                let blur = next.at - next.since
+                Say.out(
+                    "the next one, left out, was seen at \(LocalTime.text(next.at))"
+                        + (blur > 5_000 ? ", and may have happened up to \(Format.age(milliseconds: blur)) before" : ""))
+            } else if case .time(let moment) = plan.point, moment > outcome.until {
+                Say.complain("the backup ends at \(LocalTime.text(outcome.until)): what happened between then and \(LocalTime.text(moment)), if anything, is not in it")
+            }
+            if outcome.unknownLeases > 0 {
+                Say.complain(
+                    "\(Format.plural(Int64(outcome.unknownLeases), "lease")) had ended before anybody could ask how long it was granted for: 60 s from the start of the cluster on")
+            }
+        }
+    }
+}

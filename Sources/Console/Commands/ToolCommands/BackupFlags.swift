@@ -1,0 +1,99 @@
+import ArgumentParser
+import Base
+import QuarterdeckBackup
+import QuarterdeckCommandKit
+import QuarterdeckConnections
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+
+/// Where backups lie, and what they are encrypted with.
+struct BackupPlaceFlags: ParsableArguments {
+    @Option(
+        name: [.customLong("to"), .customLong("from")],
+        help: ArgumentHelp("Where the backups are: a directory, or rclone:REMOTE:PATH for all that rclone reaches.", valueName: "place"), completion: .directory)
+    var place: String?
+    @Option(
+        name: .customLong("put"),
+        help: ArgumentHelp("In place of --to, with the next three: writes standard input to the file {name}. Such as: aws s3 cp - s3://bucket/{name}", valueName: "command"))
+    var put: String?
+    @Option(name: .customLong("get"), help: ArgumentHelp("Prints the file {name}. Such as: aws s3 cp s3://bucket/{name} -", valueName: "command"))
+    var get: String?
+    @Option(name: .customLong("list"), help: ArgumentHelp("Prints the names of all files. Such as: aws s3 ls s3://bucket/", valueName: "command"))
+    var list: String?
+    @Option(name: .customLong("delete"), help: ArgumentHelp("Deletes the file {name}. Such as: aws s3 rm s3://bucket/{name}", valueName: "command"))
+    var delete: String?
+    @Option(
+        name: .customLong("key-file"),
+        help: ArgumentHelp("Encrypt with the key in this file: openssl rand -hex 32 > NEW-FILE makes one. Without the key no backup can be read.", valueName: "file"),
+        completion: .file())
+    var keyFile: String?
+
+    private static let rclone = "rclone:"
+
+    func validate() throws {
+        let commands = [put, get, list, delete].compactMap(\.self)
+        guard commands.isEmpty else {
+            if place != nil { throw ValidationError("--to and --put exclude each other") }
+            guard commands.count == 4 else { throw ValidationError("--put, --get, --list and --delete belong together") }
+            for (flag, command) in [("put", put), ("get", get), ("delete", delete)] where command?.contains(CommandTarget.placeholder) != true {
+                throw ValidationError("--\(flag): {name} has to be in it, where the file's name goes")
+            }
+            return
+        }
+        guard let place, !place.isEmpty else { throw ValidationError("where are the backups? --to DIRECTORY, --to rclone:REMOTE:PATH, or --put with its three companions") }
+        if place.hasPrefix(BackupPlaceFlags.rclone), !place.dropFirst(BackupPlaceFlags.rclone.count).contains(":") {
+            throw ValidationError("--to \(place): rclone wants REMOTE:PATH behind rclone:")
+        }
+        if !place.hasPrefix(BackupPlaceFlags.rclone), let colon = place.firstRange(of: "://") {
+            throw ValidationError("--to \(place): \(place[..<colon.lowerBound]) is reached by rclone:REMOTE:PATH, or by your own commands: --put, --get, --list, --delete")
+        }
+    }
+
+    var target: any BackupTarget {
+        if let put, let get, let list, let delete { return CommandTarget("the target", CommandTarget.Commands(put: put, get: get, list: list, delete: delete)) }
+        let place = place ?? "."
+        return place.hasPrefix(BackupPlaceFlags.rclone) ? CommandTarget(rclone: String(place.dropFirst(BackupPlaceFlags.rclone.count))) : DirectoryTarget(place)
+    }
+
+    func coding() throws -> FileCoding {
+        guard let keyFile else { return FileCoding() }
+        let path = Paths.expanded(keyFile), key = try BackupKey(path: path)
+        if BackupKey.isExposed(path) { Say.complain("others may read the key \(Paths.abbreviated(path)): chmod 600 it") }
+        return FileCoding(key: key)
+    }
+}
+
+struct RetentionFlags: ParsableArguments {
+    @Option(help: ArgumentHelp("Keep what is needed to restore any moment of this last span, such as 7d; older backups are deleted.", valueName: "time")) var keep: LongSpan?
+    @Option(name: .customLong("keep-full"), help: ArgumentHelp("Keep so many full backups with their deltas. With --keep: whatever either of them keeps.", valueName: "count"))
+    var keepFull: Int?
+
+    func validate() throws { if let keepFull, keepFull < 1 { throw ValidationError("--keep-full \(keepFull): one has to stay") } }
+    var retention: Retention { Retention(milliseconds: keep?.milliseconds, fulls: keepFull) }
+}
+
+/// `10s`, `24h`, `7d`.
+struct LongSpan: ExpressibleByArgument, Hashable, Sendable {
+    var milliseconds: Int64
+
+    init(milliseconds: Int64) { self.milliseconds = milliseconds }
+    init?(argument: String) {
+        guard let span = Written.milliseconds(argument), span > 0 else { return nil }
+        milliseconds = span
+    }
+
+    var defaultValueDescription: String {
+        let seconds = milliseconds / 1_000
+        return seconds % 3_600 == 0 ? "\(seconds / 3_600)h" : seconds % 60 == 0 ? "\(seconds / 60)m" : "\(seconds)s"
+    }
+}
+
+/// Times as the person's clock shows them.
+enum LocalTime {
+    /// `2026-12-23 06:20:01`.
+    static func text(_ moment: Moment) -> String {
+        let words = Format.iso(moment.advanced(byMilliseconds: Int64(Clock.timeZoneOffsetSeconds()) * 1_000))
+        return String(words.prefix(19)).replacing("T", with: " ")
+    }
+}

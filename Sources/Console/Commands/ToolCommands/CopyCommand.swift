@@ -1,0 +1,85 @@
+import ArgumentParser
+import Base
+import Client
+import QuarterdeckCommandKit
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+import QuarterdeckTransfer
+
+/// Brings keys from one cluster into another.
+package struct CopyCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
+        commandName: "copy",
+        abstract: "Copy keys to another cluster or folder.",
+        discussion: """
+            It says what will be added, changed and left alone, and asks. Equal keys are not written again, so an \
+            interrupted copy continues where it stopped. The variables of etcdctl are ignored, since they describe one \
+            cluster.
+
+            Example:
+              quarterdeck copy staging production /app/ --dry-run
+            """
+    )
+
+    @Argument(help: ArgumentHelp("Where the keys are: the name of a cluster, or endpoints separated by commas.", valueName: "from"), completion: Offers.clusters) var source: String
+    @Argument(help: ArgumentHelp("Where they go. It may be the same cluster, with --map.", valueName: "to"), completion: Offers.clusters) var destination: String
+    @Argument(help: ArgumentHelp("Which keys: KEY, FOLDER/ with all that is in it, or BEGINNING*. (default: all)", valueName: "key")) var keys: [String] = []
+    @OptionGroup var write: WriteFlags
+    @OptionGroup var sourceFlags: SourceFlags
+    @OptionGroup var destinationFlags: DestinationFlags
+
+    package init() {}
+
+    package func run() throws {
+        let words = try [KeyWord](parsing: keys)
+        let ranges = KeySelection.bounds(words.map(\.range))
+        let mapping = try write.keys.mapping(), safeguard = try write.keys.safeguard()
+        let order = try write.order(ranges)
+        let from = try ReachedCluster.find(try sourceFlags.flags(source), environment: [:]), to = try ReachedCluster.find(try destinationFlags.flags(destination), environment: [:])
+        let work = CommandTask(signals: SignalInbox.install())
+        let (reader, client) = (try from.checkedClient(work), try to.checkedClient(work))
+        let key = Key(ranges.first.flatMap { $0.start.isEmpty ? nil : $0.start } ?? [0])
+        if try work.run({ try await Self.mayBeOneCluster(reader, client, readable: key) }) {
+            if mapping.isEmpty {
+                let reason =
+                    "\(from.name) and \(to.name) are one cluster: to copy a folder in it, say --map OLD=NEW. "
+                    + "If they only have the same ID, use dump and load"
+                throw CommandFailure(description: reason, status: 64)
+            }
+            if order.removesIn.contains(where: { new in ranges.contains { $0.overlaps(new) } }) {
+                throw CommandFailure(description: "--delete would remove keys that are being copied: the new place overlaps the old one", status: 64)
+            }
+        }
+        let input = ClusterInput(reader, name: from.name, words: words, mapping: mapping, order: order)
+        var run = TransferRun(
+            work: work, client: client, cluster: to, flags: write, source: from.name, order: order, feed: input.feed)
+        (run.doubts, run.safeguard) = (try work.run(input.doubts), safeguard)
+        try run.run()
+        if let note = input.note { Say.complain(note) }
+    }
+
+    /// Clusters that were started or restored with the same flags have the same ID. They are two for certain if the
+    /// revision falls between linearizable reads.
+    private static func mayBeOneCluster(_ one: EtcdClient, _ other: EtcdClient, readable key: Key) async throws -> Bool {
+        let id = try await one.status().header.clusterID
+        guard try await other.status().header.clusterID == id else { return false }
+        var revisions: [Revision] = []
+        for client in [one, other, one] {
+            // With --map, the second user may lack the permission for this key.
+            guard let answer = try? await client.range(RangeQuery(.single(key), countOnly: true)) else { return true }
+            revisions.append(answer.header.revision)
+        }
+        return revisions == revisions.sorted()
+    }
+}
+
+/// How to reach the cluster that is written to.
+struct DestinationFlags: ParsableArguments {
+    @Option(name: .customLong("to-user"), help: ArgumentHelp("User there; asks for the password if none is given.", valueName: "name[:password]")) var user: String?
+    @Option(name: .customLong("to-cacert"), help: ArgumentHelp("Verify its servers with this CA bundle.", valueName: "file"), completion: .file()) var cacert: String?
+    @Option(name: .customLong("to-cert"), help: ArgumentHelp("Identify there with this TLS certificate.", valueName: "file"), completion: .file()) var cert: String?
+    @Option(name: .customLong("to-key"), help: ArgumentHelp("The key of --to-cert.", valueName: "file"), completion: .file()) var key: String?
+
+    func flags(_ endpoints: String) throws -> ConnectionFlags { try ConnectionFlags(endpoints, user: user, cacert: cacert, cert: cert, key: key) }
+}

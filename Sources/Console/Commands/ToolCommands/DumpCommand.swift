@@ -1,0 +1,134 @@
+import ArgumentParser
+import Base
+import Client
+import QuarterdeckCommandKit
+import QuarterdeckModel
+import QuarterdeckPlatform
+import QuarterdeckSystem
+import QuarterdeckTransfer
+
+/// Writes keys to a file.
+package struct DumpCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
+        commandName: "dump",
+        abstract: "Write keys and values to a file.",
+        discussion: """
+            The formats are JSON lines, YAML, etcdctl lines and a tree of files. All keys are read at one revision. \
+            The file gets its name only when it is complete. `quarterdeck load` reads it back, except for etcdctl \
+            lines, which a shell runs. JSON and YAML also have leases and revisions.
+
+            Example:
+              quarterdeck dump /app/ -o app.yaml
+            """
+    )
+
+    @Argument(help: ArgumentHelp("Which keys: KEY, FOLDER/ with all that is in it, or BEGINNING*. (default: all)", valueName: "key"))
+    var keys: [String] = []
+    @Option(help: ArgumentHelp("Also the keys from this one on.", valueName: "key")) var from: String?
+    @Option(help: ArgumentHelp("The end of --from: the first key that does not belong to it.", valueName: "key")) var before: String?
+    @Option(
+        name: [.customLong("output"), .customShort("o")], help: ArgumentHelp("The new file, or the new folder for a tree of files. (default: standard output)", valueName: "path"),
+        completion: .file())
+    var output: String?
+    @Option(help: "json, yaml, etcdctl or files. (default: what the name of the output says; json)") var format: WrittenFormat?
+    @Flag(help: "Replace the output if it is there.") var replace = false
+    @Option(help: ArgumentHelp("The keys as they were at this revision, unless it was compacted. (default: now)", valueName: "revision")) var revision: Int64?
+    @Flag(name: .customLong("one-revision"), help: "Rather fail than go on at a newer revision, when a compaction takes the rest of the keys away.") var oneRevision = false
+    @Flag(help: "Print a summary as JSON; the keys go to --output.") var json = false
+    @OptionGroup var target: ClusterFlags
+
+    private struct Summary: Encodable {
+        var cluster: String
+        var output: String?
+        var keys: Int
+        var bytes: Int
+        var revision: Int64
+        /// One for all keys.
+        var consistent: Bool
+        var leased: Int
+    }
+
+    package init() {}
+
+    package func validate() throws {
+        if json, output == nil { throw ValidationError("--json needs --output: standard output has the keys") }
+        if before != nil, from == nil { throw ValidationError("--before needs --from") }
+        if let revision, revision < 1 { throw ValidationError("--revision \(revision): the first one is 1") }
+        if chosenFormat == .files, output == nil { throw ValidationError("a tree of files needs --output, the new folder") }
+        if chosenFormat == .files, replace { throw ValidationError("--replace is for files: a tree goes to a new folder") }
+    }
+
+    private var chosenFormat: TransferFormat { format?.format ?? output.flatMap(TransferFormat.named) ?? .json }
+
+    private func selection() throws -> (words: [KeyWord], ranges: [KeyBounds]) {
+        do throws(RecordFault) {
+            let words = try keys.map { (word) throws(RecordFault) in try KeyWord(word) }
+            let span = try from.map { (from) throws(RecordFault) in try KeySelection.span(from, before) }
+            return (words, KeySelection.bounds(words.map(\.range) + (span.map { [$0] } ?? [])))
+        } catch { throw ValidationError(error.reason) }
+    }
+
+    package func run() throws {
+        let (words, ranges) = try selection()
+        guard !ranges.isEmpty else { throw ValidationError("--from and --before: no key is between them") }
+        let cluster = try target.reach()
+        let work = CommandTask(signals: SignalInbox.install())
+        let client = try cluster.checkedClient(work)
+        var dump = ClusterDump(ranges: ranges)
+        dump.needsOneRevision = oneRevision
+        if let revision { dump.revision = Revision(revision) }
+        let (order, format, path, replaces) = (dump, chosenFormat, output.map(Paths.expanded), replace)
+        let report = try work.run {
+            let doubts = try await KeyWord.doubts(words, in: client, revision: order.revision)
+            if !doubts.isEmpty { throw CommandFailure(description: doubts.map(\.text).joined(separator: "; ") + ". Nothing was written") }
+            let sink: any DumpSink
+            if format == .files {
+                let base = try await order.folder(client)
+                sink = try TreeSink(path!, base: base)
+            } else {
+                sink = TextSink(format, try path.map { (path) throws(CommandFailure) in try DumpOutput(path, replaces: replaces) } ?? DumpOutput())
+            }
+            let meter = ProgressLine()
+            defer { meter.clear() }
+            let report = try await order.run(client, into: sink) { meter.show("\(Format.count($0.keys)) of \(Format.count($0.total)) keys, \(Format.bytes($0.bytes))") }
+            await client.close()
+            return report
+        }
+        tell(report, cluster.name)
+        if json {
+            try Say.json(
+                Summary(
+                    cluster: cluster.name, output: output, keys: report.keys, bytes: report.bytes, revision: report.revision, consistent: report.turns.isEmpty,
+                    leased: report.leased))
+        }
+    }
+
+    private func tell(_ report: ClusterDump.Report, _ name: String) {
+        if let output, !json {
+            let keys = "\(Format.plural(Int64(report.keys), "key")) of \(name) at revision \(report.revision)"
+            Say.error("\(keys) written to \(output) (\(Format.bytes(report.bytes)) of keys and values)")
+        }
+        for turn in report.turns {
+            Say.complain(
+                "a compaction took revision \(report.revision) away while it was read: from \(KeyNotation.drawn(turn.key)) on, the keys are as they were at revision \(turn.revision)"
+            )
+        }
+        if report.leased > 0, chosenFormat == .etcdctl || chosenFormat == .files {
+            Say.complain(
+                "\(Format.plural(Int64(report.leased), "key")) with a lease: this form does not note leases, and the keys will stay where they are loaded. --format json does")
+        }
+    }
+}
+
+/// Forms that are written.
+struct WrittenFormat: ExpressibleByArgument {
+    var format: TransferFormat
+
+    init?(argument: String) {
+        guard let format = TransferFormat(rawValue: argument.lowercased() == "jsonl" ? "json" : argument.lowercased()), TransferFormat.written.contains(format) else { return nil }
+        self.format = format
+    }
+
+    static var allValueStrings: [String] { TransferFormat.written.map(\.rawValue) }
+    var defaultValueDescription: String { format.rawValue }
+}

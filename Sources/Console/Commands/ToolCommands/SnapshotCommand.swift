@@ -1,0 +1,198 @@
+import ArgumentParser
+import Base
+import Client
+import QuarterdeckCommandKit
+import QuarterdeckConnections
+import QuarterdeckCtl
+import QuarterdeckPlatform
+import QuarterdeckRescue
+import QuarterdeckSystem
+import Server
+
+/// Snapshots in etcd's format, with the names and meanings of etcdctl and etcdutl.
+package struct SnapshotCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
+        commandName: "snapshot",
+        abstract: "Save, describe, restore and rescue snapshots.",
+        discussion: """
+            The files have etcd's format, so they move data between etcd and Quarterdeck in both directions.
+
+            Example:
+              quarterdeck snapshot save backup.db
+            """,
+        subcommands: [Save.self, Status.self, Restore.self, RescueKeys.self]
+    )
+
+    package init() {}
+}
+
+extension SnapshotCommand {
+    struct Save: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Save the database of one member to a file, as etcdctl snapshot save does.",
+            discussion: """
+                Works with etcd and with quarterdeck's own nodes. The file appears under its name when it is whole and \
+                its checksum is right.
+
+                Example:
+                  quarterdeck snapshot save backup.db --endpoints host1:2379
+                """
+        )
+        @Argument(help: ArgumentHelp("The new file.", valueName: "file"), completion: .file()) var file: String
+        @OptionGroup var connection: ConnectionFlags
+
+        func run() throws {
+            let options = try connection.options(environment: ProcessInfo.processInfo.environment)
+            let configuration: ClientConfiguration
+            let client: EtcdClient
+            do {
+                configuration = try options.configuration()
+                client = try EtcdClient(configuration: configuration)
+            } catch { throw CommandFailure(description: "\(error)") }
+            // One endpoint may be a load balancer in front of two clusters.
+            _ = try blocking { try await client.requireOneCluster() }
+            guard options.endpoints.count == 1 else {
+                let endpoints = options.endpoints.joined(separator: ", ")
+                let reason = "snapshot must be requested to one selected node, not multiple: \(endpoints)"
+                throw CommandFailure(description: reason, status: 64)
+            }
+            // As etcdctl: no end to the time that it may take, unless it was given.
+            let hasTimeout = connection.commandTimeout != nil || ProcessInfo.processInfo.environment["ETCDCTL_COMMAND_TIMEOUT"]?.isEmpty == false
+            let timeout = hasTimeout ? configuration.requestTimeout : nil
+            let path = file
+            let size = try blocking {
+                do {
+                    let meter = ProgressLine()
+                    defer { meter.clear() }
+                    let size = try await SnapshotSave.run(client, to: path, replaces: true, timeout: timeout) { meter.show(SnapshotProgress(step: "saving", doneBytes: $0, totalBytes: $1)) }
+                    await client.close()
+                    return size
+                } catch {
+                    await client.close()
+                    throw error
+                }
+            }
+            Say.out("Snapshot saved at \(path) (\(DecimalBytes.text(size)))")
+        }
+    }
+
+    struct Status: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Describe a snapshot file: hash, revision, keys and size.",
+            discussion: """
+                Reads snapshots of etcd and of quarterdeck, and checks their structure; restore checks the checksum \
+                too. "Total keys" counts all records, with the history, as etcd 3.5 does. "Live keys" counts the \
+                keys at the newest revision.
+
+                Example:
+                  quarterdeck snapshot status backup.db -w table
+                """
+        )
+        enum Format: String, ExpressibleByArgument, CaseIterable { case simple, json, fields, table }
+
+        @Argument(help: ArgumentHelp("The snapshot.", valueName: "file"), completion: .file()) var file: String
+        @Option(name: [.customLong("write-out"), .customShort("w")], help: "Output format: simple, json, fields or table.") var format = Format.simple
+
+        func run() throws {
+            let meter = ProgressLine()
+            let status: SnapshotStatus
+            do { status = try SnapshotStatus.read(file) { meter.show($0) } } catch {
+                meter.clear()
+                throw CommandFailure(description: "\(error)")
+            }
+            let keys = Result { try SnapshotKeys(file) { meter.show($0) }.keyCount }
+            meter.clear()
+            Say.out(Self.text(status, liveKeys: try? keys.get(), format))
+            switch keys {
+            case .failure(let error): Say.complain("the keys were not counted: \(error)")
+            // Scripts read that line by position, so it keeps its four fields.
+            case .success(let count) where format == .simple:
+                Say.error("Live keys: \(count). The third field counts all records, with the history.")
+            case .success: break
+            }
+        }
+
+        static func text(_ status: SnapshotStatus, liveKeys: Int?, _ format: Format) -> String {
+            var row = [String(status.hash, radix: 16), "\(status.revision)", "\(status.totalKeys)", DecimalBytes.text(status.totalBytes)]
+            switch format {
+            case .simple: return row.joined(separator: ", ")
+            case .json:
+                return "{\"hash\":\(status.hash),\"revision\":\(status.revision),\"totalKey\":\(status.totalKeys),\"totalSize\":\(status.totalBytes)"
+                    + (liveKeys.map { ",\"liveKeys\":\($0)}" } ?? "}")
+            case .fields:
+                return "\"Hash\" : \(status.hash)\n\"Revision\" : \(status.revision)\n\"Keys\" : \(status.totalKeys)\n\"Size\" : \(status.totalBytes)"
+                    + (liveKeys.map { "\n\"Live\" : \($0)" } ?? "")
+            case .table:
+                let heads = ["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE", "LIVE KEYS"]
+                row.append(liveKeys.map { "\($0)" } ?? "")
+                let widths = zip(heads, row).map { max($0.count, $1.count) }
+                let rule = "+" + widths.map { String(repeating: "-", count: $0 + 2) }.joined(separator: "+") + "+"
+                func line(_ cells: [String], _ pad: (String, Int) -> String) -> String { "| " + zip(cells, widths).map(pad).joined(separator: " | ") + " |" }
+                func right(_ text: String, _ width: Int) -> String { String(repeating: " ", count: width - text.count) + text }
+                func centre(_ text: String, _ width: Int) -> String {
+                    let left = (width - text.count) / 2
+                    return String(repeating: " ", count: left) + text + String(repeating: " ", count: width - text.count - left)
+                }
+                return [rule, line(heads, centre), rule, line(row, right), rule].joined(separator: "\n")
+            }
+        }
+    }
+
+    struct Restore: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Build a member's data directory from a snapshot of etcd or of quarterdeck.",
+            discussion: """
+                Members of the new cluster are each restored from the same file, with their own --name, and then \
+                started with `quarterdeck serve` and the same --initial-cluster and --initial-cluster-token.
+
+                Example:
+                  quarterdeck snapshot restore backup.db --data-dir restored
+                """
+        )
+        @Argument(help: ArgumentHelp("The snapshot.", valueName: "file"), completion: .file()) var file: String
+        @Option(name: .customLong("data-dir"), help: "Where the data go; must be empty or not exist. (default: NAME.etcd)", completion: .directory) var dataDir: String?
+        @Option(name: .customLong("wal-dir"), help: "Where the log goes; must be empty or not exist. (default: below the data directory)", completion: .directory) var walDir: String?
+        @Option(help: "Name of this member.") var name = "default"
+        @Option(name: .customLong("initial-cluster"), help: "All members of the new cluster, name=url separated by commas. (default: NAME=http://localhost:2380)") var initialCluster: String?
+        @Option(name: .customLong("initial-cluster-token"), help: "Distinguishes the new cluster from others.") var initialClusterToken = "etcd-cluster"
+        @Option(name: .customLong("initial-advertise-peer-urls"), help: "Where peers find this member.") var initialAdvertisePeerURLs = "http://localhost:2380"
+        @Flag(name: .customLong("skip-hash-check"), help: "Do not compare the file's checksum (one that was copied from a data directory has none).") var skipHashCheck = false
+        @Option(name: .customLong("bump-revision"), help: "How far to raise the revision, so that it is not below what clients have seen.") var bumpRevision: UInt64 = 0
+        @Option(name: .customLong("initial-memory-map-size"),
+                help: "Understood for etcdutl's sake, and of no effect: the store grows as it is filled.")
+        var initialMemoryMapSize: UInt64 = 0
+        @Flag(name: .customLong("mark-compacted"), help: "All before the raised revision counts as compacted. Needed with --bump-revision, and only with it.") var markCompacted = false
+
+        func run() throws {
+            guard (bumpRevision > 0) == markCompacted else { throw CommandFailure(description: "--mark-compacted required if --bump-revision > 0", status: 64) }
+            var configuration = NodeConfiguration()
+            configuration.name = name
+            configuration.dataDirectory = dataDir ?? ""
+            if let walDir, !walDir.isEmpty { configuration.logDirectory = URL(fileURLWithPath: walDir).standardizedFileURL.path }
+            configuration.initialClusterToken = initialClusterToken
+            do {
+                configuration.initialAdvertisePeerURLs = try NodeURL.list(parsing: initialAdvertisePeerURLs)
+                configuration.initialCluster = try NodeConfiguration.parseInitialCluster(initialCluster ?? "\(name)=http://localhost:2380")
+            } catch { throw CommandFailure(description: "\(error)", status: 64) }
+            guard configuration.initialCluster.contains(where: { $0.name == name }) else {
+                throw CommandFailure(description: "couldn't find local name \"\(name)\" in the initial cluster configuration", status: 64)
+            }
+            if skipHashCheck, let objection = Rescue.objection(toRestoring: file) {
+                throw CommandFailure(description: objection)
+            }
+            var restore = SnapshotRestore(path: file, configuration: configuration)
+            restore.skipsHashCheck = skipHashCheck
+            restore.bumpRevision = bumpRevision
+            let meter = ProgressLine()
+            let outcome: SnapshotRestore.Outcome
+            do { outcome = try restore.run { meter.show($0) } } catch {
+                meter.clear()
+                throw CommandFailure(description: "\(error)")
+            }
+            meter.clear()
+            for bucket in outcome.unknownBuckets { Say.complain("bucket \"\(bucket)\" is none of etcd's and was left out") }
+            Say.out("Restored \(outcome.entries) entries up to revision \(outcome.revision) as member \(outcome.member) of cluster \(outcome.cluster) in \(dataDir ?? "\(name).etcd")")
+            if let warning = SnapshotAlarms(file).warning { Say.complain(warning) }
+        }
+    }
+}
