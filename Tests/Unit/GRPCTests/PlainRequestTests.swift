@@ -117,7 +117,8 @@ private final class RecordingEndpoint: PlainRequestDelegate {
             try client.widen(by: window)
             rounds += 1
         }
-        #expect(client.answer.body.suffix(11) == [5] + [UInt8](repeating: 6, count: 10))
+        let lastBytes: [UInt8] = [5] + [UInt8](repeating: 6, count: 10)
+        #expect(Array(client.answer.body.suffix(11)) == lastBytes)
         #expect(endpoint.events.filter { $0 == .drained }.count == 1 && !client.answer.isClosed)
         client.server.session.finishBody(client.last)
         try client.exchange()

@@ -318,7 +318,7 @@ import Testing
             try await bed.wait("its election timeout") {
                 plan[clock: victim.rawValue].leapMilliseconds += 1_900
                 bed.cluster.obey(plan)
-                return try await eventually(within: .milliseconds(500)) { bed.hasTimedOut(victim, since: from) }
+                return await eventually(within: .milliseconds(500)) { bed.hasTimedOut(victim, since: from) }
             }
             let stamp = bed.notes(victim, since: from).last!.at.milliseconds
             #expect(abs(stamp - SystemClock().wall().milliseconds - 3_600_000) < 60_000)

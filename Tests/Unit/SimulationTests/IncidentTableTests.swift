@@ -28,7 +28,8 @@ import Testing
 
     @Test func everyRowNamesTestsThatExist() throws {
         let rows = try Self.text("docs/internals/incidents.md").split(separator: "\n").filter { $0.wholeMatch(of: #/\| \d+ \|.*/#) != nil }
-        #expect(rows.map { $0.split(separator: "|")[0].trimmingCharacters(in: .whitespaces) } == (1...52).map(String.init))
+        let numbers: [String] = rows.map { $0.split(separator: "|")[0].trimmingCharacters(in: .whitespaces) }
+        #expect(numbers == (1...52).map { "\($0)" })
         let tests = try Self.tests()
         for row in rows {
             let named = row.matches(of: #/`([A-Za-z0-9_.]+)`/#).map { String($0.1) }

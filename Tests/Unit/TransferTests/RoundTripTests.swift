@@ -89,7 +89,8 @@ private func expect(_ found: [TransferRecord], _ wanted: [TransferRecord], _ see
             let isPlain = seed % 2 == 0
             let wanted = fragments.records(5, below: "/app/") { $0 == 13 || isPlain && $0 == 10 }.filter { !$0.key.contains(10) && !$0.value.contains(UInt8(ascii: "/")) }
             if wanted.isEmpty { continue }
-            let scratch = try Scratch(), path = try scratch.file("pairs", wanted.flatMap { $0.key + [10] + $0.value + [10] })
+            let lines: [[UInt8]] = wanted.flatMap { record -> [[UInt8]] in [record.key, [10], record.value, [10]] }
+            let scratch = try Scratch(), path = try scratch.file("pairs", [UInt8](lines.joined()))
             guard let found = try? records(path, .pairs), !found.account.doubts.contains(where: { $0.reach == .writes }) else { continue }
             expect(found.records, wanted, seed)
             read += 1
