@@ -29,10 +29,18 @@ import Testing
         #expect(Set(warnings.unexplained.keys) == ["✕ No quorum", "! nN is down.", "▲ keys have stopped"])
     }
 
-    @Test func tourAt80By24OnThreeNodes() throws { try Tourist(columns: 80, rows: 24, nodes: 3).walk() }
-    @Test func tourAt80By24OnFiveNodes() throws { try Tourist(columns: 80, rows: 24, nodes: 5).walk() }
-    @Test func tourAt120By36OnThreeNodes() throws { try Tourist(columns: 120, rows: 36, nodes: 3).walk() }
-    @Test func tourAt120By36OnFiveNodes() throws { try Tourist(columns: 120, rows: 36, nodes: 5).walk() }
+    /// A plain `swift test` has only a debug build of the program. A busy machine then causes warnings.
+    private static let chosenProgram = ConditionTrait.enabled(
+        if: ProcessInfo.processInfo.environment["QUARTERDECK_BINARY"]?.isEmpty == false, "Tests/run --all runs these")
+
+    @Test(chosenProgram)
+    func tourAt80By24OnThreeNodes() throws { try Tourist(columns: 80, rows: 24, nodes: 3).walk() }
+    @Test(chosenProgram)
+    func tourAt80By24OnFiveNodes() throws { try Tourist(columns: 80, rows: 24, nodes: 5).walk() }
+    @Test(chosenProgram)
+    func tourAt120By36OnThreeNodes() throws { try Tourist(columns: 120, rows: 36, nodes: 3).walk() }
+    @Test(chosenProgram)
+    func tourAt120By36OnFiveNodes() throws { try Tourist(columns: 120, rows: 36, nodes: 5).walk() }
 }
 
 /// Plays the script on one playground, and looks at every frame.
