@@ -119,7 +119,7 @@ package struct ConnectionFlags: ParsableArguments {
         return String(name)
     }
 
-    /// The endpoint without blanks around it. Throws when it is none.
+    /// The endpoint without blanks around it. Throws if it is not a valid endpoint.
     private static func check(_ endpoint: String) throws -> String {
         do {
             return try ConnectionOptions.checked(endpoint: endpoint)
