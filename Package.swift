@@ -280,25 +280,32 @@ let console = [
             "Session", "System", "UI", "Widgets", "YAML",
         ]),
     module(
-"Console/Commands/CommandKit",
-[
-"Base", "CProcesses", "Client", "Connections", "Model", "Monitoring", "Platform", "Procfile", "System", "Transfer", "ArgumentParser",
-]),
+        "Console/Commands/CommandKit",
+        [
+            "Base", "CProcesses", "Client", "Connections", "Model", "Monitoring", "Platform", "Procfile", "System",
+            "Transfer", "ArgumentParser",
+        ]),
     module(
-"Console/Commands/ToolCommands",
-[
-"Apply", "Backup", "Base", "CProcesses", "Client", "CommandKit", "Connections", "Ctl", "Exporter", "HTTP", "Model", "Platform", "Playground", "Processes", "Procfile", "Replica", "Rescue", "Serve", "Server", "System", "Transfer", "ArgumentParser",
-]),
+        "Console/Commands/ToolCommands",
+        [
+            "Apply", "Backup", "Base", "CProcesses", "Client", "CommandKit", "Connections", "Ctl", "Exporter", "HTTP",
+            "Model", "Platform", "Playground", "Processes", "Procfile", "Replica", "Rescue", "Serve", "Server",
+            "System", "Transfer", "ArgumentParser",
+        ]),
     module(
-"Console/Commands/ConsoleCommands",
-[
-"Base", "CProcesses", "Client", "CommandKit", "Connections", "HTTP", "Incidents", "KeyScreens", "Ledger", "Model", "Monitoring", "Platform", "Playground", "Processes", "Procfile", "ProgramTest", "Rescue", "ScreenKit", "Serve", "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "Tunnels", "UI", "Widgets", "YAML", "ArgumentParser",
-]),
+        "Console/Commands/ConsoleCommands",
+        [
+            "Base", "CProcesses", "Client", "CommandKit", "Connections", "HTTP", "Incidents", "KeyScreens", "Ledger",
+            "Model", "Monitoring", "Platform", "Playground", "Processes", "Procfile", "ProgramTest", "Rescue",
+            "ScreenKit", "Serve", "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "Tunnels", "UI",
+            "Widgets", "YAML", "ArgumentParser",
+        ]),
     module(
-"Console/App",
-[
-"Base", "COpenSSL", "CommandKit", "ConsoleCommands", "Ctl", "Platform", "Serve", "Session", "System", "ToolCommands", "ArgumentParser", "CAllocator",
-], linker: allocator),
+        "Console/App",
+        [
+            "Base", "COpenSSL", "CommandKit", "ConsoleCommands", "Ctl", "Platform", "Serve", "Session", "System",
+            "ToolCommands", "ArgumentParser", "CAllocator",
+        ], linker: allocator),
     .executableTarget(
         name: "quarterdeck", dependencies: [dependency("App")], path: "Sources/Console/Main", linkerSettings: standalone
     ),
@@ -381,8 +388,8 @@ let suites = [
             "App", "Auth", "Base", "CNcurses", "Client", "ClusterScreens", "Connections", "Crypto", "GRPC",
             "GatewayJSON", "KeyScreens", "Kubernetes", "Log", "Model", "Monitoring", "Playground", "Raft", "Replica",
             "ScreenKit", "Serve", "Server", "Session", "Store", "TLS", "Terminal", "TestCertificates", "UI", "Widgets",
-            "CommandKit", "ConsoleCommands", "Values", "Wire",
- "ArgumentParser", "Logging", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix",
+            "CommandKit", "ConsoleCommands", "Values", "Wire", "ArgumentParser", "Logging", "NIOCore", "NIOEmbedded",
+            "NIOHTTP1", "NIOPosix",
         ], exclude: ["README.md", "Corpus"]),
     tests("GRPCTests", ["Base", "CNghttp2", "GRPC", "RawHTTP2", "Wire"]),
     tests("IncidentsTests", ["Base", "Incidents", "Model", "Monitoring"]),
