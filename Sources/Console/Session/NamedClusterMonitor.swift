@@ -88,20 +88,19 @@ package final class NamedClusterMonitor: Sendable {
         }
         var probe: ClusterProbe
         do { probe = try ClusterProbe(file, name: name, password: nil) } catch { return update(name, round) { $0.fault = "\(error)" } }
-        var hasLoggedIn = false
+        var unusedCommand = file.user == nil ? nil : file.passwordCommand
         var passwordFailure: String?
         while !Task.isCancelled {
-            var view = await probe.look(within: lookMilliseconds)
             // Try without a login first: many clusters answer everything, and the command may ask the person for input.
-            if !hasLoggedIn, probe.lacksRights, file.user != nil, let command = file.passwordCommand {
-                hasLoggedIn = true
+            var view = await probe.look(within: lookMilliseconds, canLogIn: unusedCommand != nil)
+            if probe.lacksRights, let command = unusedCommand.take() {
                 do {
                     let password = try await PasswordCommand.run(command)
                     let other = try ClusterProbe(file, name: name, password: password)
                     await probe.close()
                     probe = other
-                    view = await probe.look(within: lookMilliseconds)
                 } catch { passwordFailure = "\(error)" }
+                view = await probe.look(within: lookMilliseconds)
             }
             if let passwordFailure, case .success(var sight) = view {
                 sight.refusal = sight.refusal.map { _ in passwordFailure }

@@ -1,3 +1,4 @@
+import Client
 import Foundation
 import QuarterdeckTestSupport
 import Testing
@@ -11,6 +12,37 @@ extension Integration {
             let folder = scratch.file("config/quarterdeck/clusters")
             try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
             try Data(text.utf8).write(to: URL(fileURLWithPath: folder + "/\(name).yaml"))
+        }
+
+        private func alerts(in scratch: Scratch) async throws -> (status: Int32, output: String) {
+            let environment = [
+                "HOME": scratch.path, "XDG_CONFIG_HOME": scratch.file("config"),
+                "XDG_STATE_HOME": scratch.file("state"),
+            ]
+            let process = try ChildProcess([quarterdeck, "clusters", "--alerts"], environment: environment, in: scratch)
+            let status = try await process.exit(seconds: 120)
+            return (status, process.output)
+        }
+
+        /// A check of this cluster uses all of its time, with or without a login. Two such checks exceed the limit.
+        @Test func aLostQuorumIsCriticalAlsoBehindALogin() async throws {
+            try await withServers(3) { cluster in
+                try await cluster.client.addUser("root", password: "secret")
+                try await cluster.client.addRole("root")
+                try await cluster.client.grantRole("root", to: "root")
+                try await cluster.client.enableAuth()
+                let scratch = try Scratch()
+                let endpoints = cluster.endpoints.joined(separator: ",")
+                let file = "endpoints: \(endpoints)\nuser: root\npassword-command: echo secret\n"
+                try write("locked", file, in: scratch)
+                #expect(try await alerts(in: scratch).status == 0)
+                try await cluster.nodes[0].kill()
+                cluster.nodes[1].process?.signal(SIGSTOP)
+                // The default level. With the runner's, a commit that times out does not keep the check open.
+                try write("locked", file + "alert-levels: call=100ms\n", in: scratch)
+                let result = try await alerts(in: scratch)
+                #expect(result.status == 2 && result.output.contains("No quorum"), "\(result)")
+            }
         }
 
         /// Of a hundred clusters, 97 accept connections and never answer.

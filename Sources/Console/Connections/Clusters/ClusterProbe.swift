@@ -30,9 +30,11 @@ package final class ClusterProbe: Sendable {
         await client.close()
     }
 
-    /// - Parameter milliseconds: the time for deciding all claims.
-    package func look(within milliseconds: Int64) async -> Result<ClusterSight, Silence> {
-        let result = await observer.inspect(.verdict(withinMilliseconds: milliseconds))
+    /// - Parameters:
+    ///   - milliseconds: the time for deciding all claims.
+    ///   - canLogIn: returns an incomplete result as soon as `lacksRights` is true.
+    package func look(within milliseconds: Int64, canLogIn: Bool = false) async -> Result<ClusterSight, Silence> {
+        let result = await observer.inspect(.verdict(withinMilliseconds: milliseconds), returnsWithoutRights: canLogIn)
         guard result.hasResponse else {
             let reasons = result.endpoints.filter { client.configuration.endpoints.contains($0.endpoint) }.map {
                 "\($0.endpoint.text): \($0.silence?.reason ?? "no answer")"

@@ -106,16 +106,19 @@ package final class LiveObserver: Sendable {
         await latch { $0.hasResponses(to: probes, after: mark) }.wait()
     }
 
-    /// - Parameter timeout: returns what is known after this time. The inspection continues for other callers.
-    package func inspect(_ goal: Observer.Goal, returningAfter timeout: Duration? = nil) async
-        -> Observer.InspectionResult
-    {
+    /// If it returns early, the inspection continues for other callers.
+    /// - Parameters:
+    ///   - timeout: returns what is known after this time.
+    ///   - returnsWithoutRights: returns what is known as soon as `Observer.lacksRights` is true.
+    package func inspect(
+        _ goal: Observer.Goal, returningAfter timeout: Duration? = nil, returnsWithoutRights: Bool = false
+    ) async -> Observer.InspectionResult {
         send(.inspect(goal))
         // Another caller may begin the next inspection before this one wakes up.
         let result = Mutex<Observer.InspectionResult?>(nil)
         let latch = latch { observer in
             if !observer.isInspecting { result.withLock { $0 = observer.inspectionResult(at: Clock.now()) } }
-            return !observer.isInspecting
+            return !observer.isInspecting || returnsWithoutRights && observer.lacksRights
         }
         if let timeout { await latch.wait(within: timeout) } else { await latch.wait() }
         return result.withLock { $0 } ?? read { $0.inspectionResult(at: Clock.now()) }
