@@ -44,6 +44,10 @@ package struct ClusterHealth: Hashable, Sendable {
     /// Stays the same while the trouble does, whatever its figures are.
     package var identity: String
 
+    package init(status: Status, text: String, identity: String) {
+        (self.status, self.text, self.identity) = (status, text, identity)
+    }
+
     package var rank: Int { Status.allCases.firstIndex(of: status) ?? 0 }
 }
 
@@ -96,6 +100,8 @@ public struct ClusterSight: Hashable, Sendable {
     package var worst: Problem?
     /// nil: the members are not known.
     package var health: Health?
+    /// The endpoints of its file that did not respond, each with the reason.
+    package var silentEndpoints: [String] = []
     /// Whether clients notice the most urgent problem.
     public var isUrgent = false
     /// The reason why the members answer but do not report everything: the user lacks a permission, or has not logged in.

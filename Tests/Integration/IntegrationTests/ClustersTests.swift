@@ -45,6 +45,16 @@ extension Integration {
             }
         }
 
+        @Test func aSilentEndpointIsNeverGood() async throws {
+            try await withServers(3) { cluster in
+                let scratch = try Scratch()
+                let silent = "127.0.0.1:\(try TestPorts.free()[0])"
+                try write("partly", "endpoints: \(cluster.endpoints[0]),\(silent)\n", in: scratch)
+                let result = try await alerts(in: scratch)
+                #expect(result.status == 3 && result.output.contains("Not known: \(silent)"), "\(result)")
+            }
+        }
+
         /// Of a hundred clusters, 97 accept connections and never answer.
         @Test func oneStatusJudgesAHundredClustersAtOnce() async throws {
             try await withServers(3) { cluster in

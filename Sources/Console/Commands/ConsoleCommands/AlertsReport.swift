@@ -122,12 +122,9 @@ struct AlertsReport {
         // Without a login, a cluster can be found broken, and cannot be found healthy.
         let isKnown = cluster.connection == .connected || cluster.isSeen && alerts.first?.severity == .critical
         let notes = health.problems.filter { isKnown && $0.severity == .note }.map { "\($0.cause) \($0.remedy)" }
-        var isUndecided = false
-        if isKnown, alerts.isEmpty {
-            let hasClaim = health.claims.contains { $0.state != .notChecked } || !health.isOpen
-            unknown += silent + (hasClaim ? [] : ["any claim: no check has ended in time"])
-            isUndecided = !silent.isEmpty || !hasClaim
-        }
+        let undecided = isKnown && alerts.isEmpty ? OneTimeCheck.unknowns(in: health, silentEndpoints: silent) : []
+        let isUndecided = !undecided.isEmpty
+        unknown += undecided
         let status = !isKnown || isUndecided ? "unknown" : alerts.first?.severity.rawValue ?? "ok"
         if flags.json {
             let lines = alerts.map {

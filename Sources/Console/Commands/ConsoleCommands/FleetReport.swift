@@ -32,7 +32,7 @@ struct FleetReport {
     func run() throws {
         let clusters = try poll()
         // The worst first.
-        let judged = clusters.compactMap { cluster in cluster.health.map { (cluster: cluster, health: $0) } }.sorted {
+        let judged = clusters.map { (cluster: $0, health: FleetReport.verdict(on: $0)) }.sorted {
             ($1.health.rank, $0.cluster.name) < ($0.health.rank, $1.cluster.name)
         }
         if json {
@@ -53,6 +53,20 @@ struct FleetReport {
         }
     }
 
+    /// The verdict of the page of all clusters, with the stricter "ok" of `attach --alerts`.
+    private static func verdict(on cluster: NamedCluster) -> ClusterHealth {
+        guard let verdict = cluster.health else {
+            let text = "The check did not end within \(limitNanoseconds / 1_000_000_000) s."
+            let remedy = "Run quarterdeck attach @\(cluster.name) to see what it waits for."
+            return ClusterHealth(status: .unknown, text: "\(text) \(remedy)", identity: "timeout")
+        }
+        guard verdict.status == .ok, let sight = cluster.sight, let health = sight.health else { return verdict }
+        let unknowns = OneTimeCheck.unknowns(in: health, silentEndpoints: sight.silentEndpoints)
+        guard !unknowns.isEmpty else { return verdict }
+        let text = "Not known: \(unknowns.joined(separator: "; "))."
+        return ClusterHealth(status: .unknown, text: text, identity: "undecided")
+    }
+
     private static func line(_ cluster: NamedCluster, _ health: ClusterHealth) -> Line {
         let known = cluster.silence == nil ? cluster.sight?.health : nil
         return Line(
@@ -63,7 +77,7 @@ struct FleetReport {
             claims: known?.claimLines ?? [], mayFail: known?.mayFail ?? [])
     }
 
-    /// Each cluster of the result has its `health`.
+    /// Returns when each cluster has its `health`, or at the limit.
     private func poll() throws -> [NamedCluster] {
         let signals = SignalInbox.install()
         let monitor = NamedClusterMonitor(lookMilliseconds: OneTimeCheck.limitMilliseconds)
@@ -84,10 +98,6 @@ struct FleetReport {
         guard let clusters, !clusters.isEmpty else {
             throw CommandFailure(description: "no cluster has a name yet: quarterdeck clusters add NAME HOST:2379", status: AlertsReport.unknownStatus)
         }
-        return clusters.map { cluster in
-            var cluster = cluster
-            if cluster.health == nil { cluster.silence = ClusterSilence(since: Clock.now(), reason: "nothing within \(FleetReport.limitNanoseconds / 1_000_000_000) s") }
-            return cluster
-        }
+        return clusters
     }
 }

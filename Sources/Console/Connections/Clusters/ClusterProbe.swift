@@ -46,6 +46,7 @@ package final class ClusterProbe: Sendable {
         }
         var sight = result.members.isEmpty ? ClusterSight(at: result.at) : ClusterSight(result.cluster, at: result.at)
         if case .refused(_, let reason) = result.cluster.connection { sight.refusal = reason }
+        sight.silentEndpoints = observer.read(\.silentEndpoints)
         return .success(sight)
     }
 }

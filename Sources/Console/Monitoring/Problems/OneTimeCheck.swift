@@ -11,6 +11,14 @@ package struct OneTimeCheck: Sendable {
 
     package init() {}
 
+    /// The reasons why a check without an alert must report "unknown". Empty: it reports "ok".
+    ///
+    /// A screen can show "Healthy" beside a list of what was not checked. An exit status cannot.
+    package static func unknowns(in health: Health, silentEndpoints: [String]) -> [String] {
+        let hasClaim = health.claims.contains { $0.state != .notChecked } || !health.isOpen
+        return silentEndpoints + (hasClaim ? [] : ["any claim: no check has ended in time"])
+    }
+
     /// Takes each new state of the cluster.
     package mutating func isDecided(_ cluster: ClusterState, at now: Moment) -> Bool {
         guard cluster.isSeen else { return cluster.connection != .connecting && cluster.connection != .connected }
