@@ -1,12 +1,16 @@
 """Compares the outlets' answers with the judge's findings and with each other."""
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import combinations
 
 from .answers import BROKEN, PROBLEM, Answer
 from .cases import Case
 from .judge import Finding, Judgement
+
+# The verdict of these outlets is an exit status, which cannot name what was not checked. So they must say "unknown"
+# where the others are green beside a silent endpoint.
+STRICT_OUTLETS = ("attach", "clusters")
 
 
 @dataclass
@@ -51,6 +55,12 @@ def score(
     saw_changes: bool,
 ) -> Score:
     """`may_fail` tries a promise. That takes seconds, so an outlet's other promises are skipped once it is wrong."""
+    too_green: list[str] = []
+    if has_silent_endpoint(case):
+        # The ignored rule is an alert, so the exit status beside it was not 0.
+        green = [answer.outlet for answer in answers if answer.is_green and not answer.rules]
+        too_green = [outlet for outlet in green if outlet in STRICT_OUTLETS]
+        answers = with_lenient_status(answers)
     result = Score(disagreement=disagreement(answers, judgement, saw_changes))
     for answer in answers:
         against = list(judgement.findings) if answer.is_green else []
@@ -58,7 +68,7 @@ def score(
             if not all(is_excused(answer, finding, case) for finding in against):
                 break
             against += filter(None, [may_fail(victims)])
-        if not all(is_excused(answer, finding, case) for finding in against):
+        if answer.outlet in too_green or not all(is_excused(answer, finding, case) for finding in against):
             result.wrong.append(answer.outlet)
         elif against:
             result.excused.append(answer.outlet)
@@ -67,10 +77,29 @@ def score(
     return result
 
 
+def with_lenient_status(answers: list[Answer]) -> list[Answer]:
+    """If another outlet is green, a strict outlet's "unknown" counts as green, and is judged like it."""
+    if not any(answer.is_green for answer in answers):
+        return answers
+    return [
+        replace(answer, status="ok") if answer.outlet in STRICT_OUTLETS and answer.status == "unknown" else answer
+        for answer in answers
+    ]
+
+
+def given_members(case: Case) -> set[int]:
+    """The members whose own addresses the operator gives as endpoints."""
+    return {"all": set(range(case.size)), "one": {0}, "balancer": set()}[case.endpoints]
+
+
+def has_silent_endpoint(case: Case) -> bool:
+    return bool(given_members(case) & case.members_with("unreachable"))
+
+
 def some_voter_answers(case: Case) -> bool:
     # A learner refuses the list of members and every read. With only a learner in reach, "unknown" is the truth.
-    given = {0} if case.endpoints == "one" else set(range(case.voters))
-    return case.endpoints == "balancer" or bool(given - case.members_with("unreachable"))
+    reached = given_members(case) - case.members_with("unreachable")
+    return case.endpoints == "balancer" or any(member < case.voters for member in reached)
 
 
 def disagreement(answers: list[Answer], judgement: Judgement, saw_changes: bool) -> str:
