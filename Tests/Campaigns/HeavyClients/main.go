@@ -23,13 +23,11 @@ import (
 	"google.golang.org/grpc/grpclog"
 )
 
-// The slice for CI. A slow machine starts fewer of its seeds.
+// The slice for .ci/release.
 var (
 	ciCases = numbers{1, 2, 3, 5}
 	ciSeeds = numbers{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12}
 )
-
-const ciTimeLimit = 75 * time.Second
 
 // The targets for the small writer's p99, as a share of etcd's.
 const (
@@ -101,7 +99,7 @@ func runModes(o options) (int, error) {
 	b := benches[0]
 
 	if o.ci {
-		o.cases, o.seeds, o.timeLimit = ciCases, ciSeeds, ciTimeLimit
+		o.cases, o.seeds = ciCases, ciSeeds
 	}
 	r := &reporter{bench: b, options: o, start: time.Now(), faults: map[fault]int{}}
 	for _, number := range o.cases {
