@@ -116,4 +116,4 @@ steps:
       simulator, which runs the same code. Press `'` for each next event, and `;` to go back. Each candidate waits for a new random time, and a later term has a winner.
       The table shows the votes of each term. In a playground, `e` in this view guides you to a split vote of your own.
     view: elections
-    simulate: {find: split-vote, seed: 212}
+    simulate: {find: split-vote, seed: 227}

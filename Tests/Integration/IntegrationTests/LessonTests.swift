@@ -138,10 +138,16 @@ extension Integration.LessonTests {
         try quit(terminal)
     }
 
+    /// The seed at which lesson 3 begins its search for a split vote.
+    private func splitVoteSeed() throws -> String {
+        let lesson = try String(contentsOfFile: Checkout.root + "/lessons/3-quorum.yaml", encoding: .utf8)
+        return String(try #require(lesson.firstMatch(of: /find: split-vote, seed: (\d+)/)).1)
+    }
+
     @Test func aLessonShowsARecordingAndReturnsFromIt() throws {
-        let scratch = try Scratch(), path = scratch.file("own.yaml")
+        let scratch = try Scratch(), path = scratch.file("own.yaml"), seed = try splitVoteSeed()
         let steps =
-            "  - say: past\n    view: elections\n    simulate: {find: split-vote, seed: 212}\n  - say: now\n    task: t\n    until: /a exists\n    solution: [{put: /a b}]\n"
+            "  - say: past\n    view: elections\n    simulate: {find: split-vote, seed: \(seed)}\n  - say: now\n    task: t\n    until: /a exists\n    solution: [{put: /a b}]\n"
         try ("title: Mine\nnodes: 1\nsteps:\n" + steps).write(toFile: path, atomically: false, encoding: .utf8)
         let terminal = try open(["learn", path], port: TestPorts.base(1), in: scratch)
         try terminal.wait("the recording", seconds: 90) { $0.text.contains("REPLAY") && $0.text.contains("^n next") }
@@ -153,10 +159,13 @@ extension Integration.LessonTests {
     @Test(arguments: [("split-vote", "4", "split vote"), ("lost-write", "1", "starts without")])
     func aSimulationIsRecordedAndReplayed(moment: String, view: String, text: String) async throws {
         let scratch = try Scratch(), path = scratch.file("run.jsonl")
-        // These seeds have the moments. A search for a split vote can take minutes.
-        let arguments = ["simulate", "--profile", "ambush", "--seed", moment == "split-vote" ? "212" : "1", "--find", moment, "--record"]
+        let seed = moment == "split-vote" ? try splitVoteSeed() : "1"
+        let arguments = ["simulate", "--profile", "ambush", "--seed", seed, "--find", moment, "--record"]
         let first = try await run(arguments + [path], in: scratch)
         #expect(first.status == 0 && first.text.contains("has a \(moment) after"), "\(first.text)")
+        // A change of the engine can move the split vote to a later seed. A learner then waits minutes for the search.
+        let isFirstSeed = first.text.hasPrefix("seed \(seed) has")
+        #expect(isFirstSeed || moment != "split-vote", "put this seed into lesson 3 and its manual: \(first.text)")
         _ = try await run(arguments + [path + "2"], in: scratch)
         #expect(try Data(contentsOf: URL(fileURLWithPath: path)).count == Data(contentsOf: URL(fileURLWithPath: path + "2")).count)
         #expect(try await run(arguments + [path], in: scratch).text.contains("file exists"))
