@@ -18,6 +18,10 @@ struct VirtualScreen {
     private(set) var columns: Int
     private(set) var rows: Int
     private(set) var cells: [[Cell]]
+    /// Each row's text without its trailing blanks. It is stored, because a wait reads it fifty times a second.
+    private(set) var lines: [String] = []
+    /// The cells from which `lines` was made.
+    private var cellsOfLines: [[Cell]] = []
     private(set) var cursor = (column: 0, row: 0)
     private(set) var isCursorVisible = true
     /// Private modes that are on (1049 alternate screen, 2004 paste, 1006 mouse ...).
@@ -43,14 +47,18 @@ struct VirtualScreen {
         self.rows = rows
         cells = Array(repeating: Array(repeating: Cell(), count: columns), count: rows)
         region = (0, rows - 1)
+        updateLines()
     }
 
-    var lines: [String] {
-        cells.map { row in
-            var line = row.map(\.text).joined()
+    private mutating func updateLines() {
+        lines = cells.indices.map { row in
+            if row < cellsOfLines.count, cells[row] == cellsOfLines[row] { return lines[row] }
+            var line = ""
+            for cell in cells[row] { line += cell.text }
             while line.hasSuffix(" ") { line.removeLast() }
             return line
         }
+        cellsOfLines = cells
     }
 
     var text: String { lines.joined(separator: "\n") }
@@ -64,6 +72,7 @@ struct VirtualScreen {
         (self.columns, self.rows) = (columns, rows)
         region = (0, rows - 1)
         cursor = (min(cursor.column, columns - 1), min(cursor.row, rows - 1))
+        updateLines()
     }
 
     mutating func feed(_ bytes: some Sequence<UInt8>) {
@@ -71,6 +80,7 @@ struct VirtualScreen {
         var at = 0
         while at < pending.count, let used = step(from: at) { at += used }
         pending.removeFirst(at)
+        updateLines()
     }
 
     // MARK: One thing at a time
