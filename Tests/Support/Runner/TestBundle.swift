@@ -54,7 +54,7 @@ struct TestBundle {
         command += ["--event-stream-version", "0", "--event-stream-output-path", folder + "/events"]
         let process = try await ChildProcess.start(
             command, environment: environment, takesInput: false, line: { print($0) }, ended: { _, _ in })
-        func file(_ name: String) -> String {
+        @Sendable func file(_ name: String) -> String {
             String(decoding: FileManager.default.contents(atPath: "\(folder)/\(name)") ?? Data(), as: UTF8.self)
         }
         let failure = await wait(for: process) { file("events").components(separatedBy: #""testStarted""#).count }
@@ -62,17 +62,24 @@ struct TestBundle {
     }
 
     /// Returns how the process ended, unless with status 0.
-    private func wait(for process: ChildProcess, progress: () -> Int) async -> String? {
-        var before: Int?
-        while true {
-            if let end = await process.ended(withinMilliseconds: limitSeconds * 1_000) {
-                return end.status == 0 ? nil : end.text
-            }
-            if exchange(&before, with: progress()) == before { break }
+    private func wait(for process: ChildProcess, progress: @escaping @Sendable () -> Int) async -> String? {
+        await withTaskGroup(of: Bool.self) { group in
+            group.addTask { await killIfStuck(process, progress: progress) }
+            let end = await process.ended()
+            group.cancelAll()
+            if await group.next() == true { return "killed after \(limitSeconds) s without progress" }
+            return end.status == 0 ? nil : end.text
         }
+    }
+
+    /// Returns false when its task is cancelled.
+    private func killIfStuck(_ process: ChildProcess, progress: () -> Int) async -> Bool {
+        var before: Int?
+        repeat {
+            do { try await Task.sleep(for: .seconds(limitSeconds)) } catch { return false }
+        } while exchange(&before, with: progress()) != before
         process.killTree()
-        _ = await process.ended()
-        return "killed after \(limitSeconds) s without progress"
+        return true
     }
 
     /// Variables that change what the program or a peer does.
