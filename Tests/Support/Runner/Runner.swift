@@ -12,6 +12,7 @@ struct Runner: AsyncParsableCommand {
     @Option(help: "The table of needs.") var needs = "Tests/needs"
     @Option(help: "The folder of a module that the bundle may lack. Its tests are counted.") var optional: String?
     @Flag(help: "Also run the tests that need more than the build.") var all = false
+    @Flag(help: "With --all: leave out the tests that need a quiet machine.") var busy = false
     @Flag(help: "Also run the tests that have a command of their own.") var manual = false
     @Flag(help: "Print each test with its need, and run none.") var list = false
     @Flag(help: "Print each test with its time.") var verbose = false
@@ -37,7 +38,7 @@ struct Runner: AsyncParsableCommand {
         let isCI = ProcessInfo.processInfo.environment["CI"]?.isEmpty == false
         var summary = Summary(results: results, leftOut: groups[false] ?? [], needs: needs, refusesSkips: isCI)
         if patterns.isEmpty { summary.unbuilt = unbuilt }
-        summary.isVerbose = verbose
+        (summary.isVerbose, summary.isAll) = (verbose, all)
         summary.lines.forEach { print($0) }
         if results.isEmpty || !summary.isGreen { throw ExitCode.failure }
     }
@@ -45,7 +46,8 @@ struct Runner: AsyncParsableCommand {
     private func offers(_ need: Needs.Need) -> Bool {
         switch need {
         case .process, .nothing: true
-        case .optimized, .peer, .timers, .core, .stopwatch: all
+        case .optimized, .peer, .timers, .core: all
+        case .stopwatch: all && !busy
         case .manual: manual
         }
     }

@@ -10,6 +10,8 @@ struct Summary {
     var refusesSkips: Bool
     var unbuilt: UnbuiltModule?
     var isVerbose = false
+    /// The run had `--all`, so only `--busy` has left out tests that are not manual.
+    var isAll = false
 
     private var skips: [String] {
         results.compactMap { if case .skipped(let why) = $0.verdict { "\($0.test): \(why)" } else { nil } }
@@ -49,7 +51,9 @@ struct Summary {
         let rows: [(count: Int, text: String)] = [
             (
                 leftOut.count - manual + (unbuilt?.testCount ?? 0),
-                "for `Tests/run --all`, which adds real etcd, real timers and the optimized program"
+                isAll
+                    ? "for a quiet machine, which `Tests/run --all` runs without --busy"
+                    : "for `Tests/run --all`, which adds real etcd, real timers and the optimized program"
             ),
             (manual, "for other commands, which Tests/needs names"),
         ]

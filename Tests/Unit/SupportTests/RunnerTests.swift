@@ -52,6 +52,12 @@ import Testing
         #expect(!summary.isGreen && summary.lines.last == "1 passed, 1 failed, 0 skipped")
     }
 
+    @Test func theTestsThatABusyRunLeavesOutAreCounted() throws {
+        let needs = try Needs("stopwatch: a limit\n  A.S", tests: tests)
+        let summary = Summary(results: [], leftOut: Array(tests[..<2]), needs: needs, refusesSkips: true, isAll: true)
+        #expect(summary.lines.contains { $0.hasPrefix("  2 tests for a quiet machine") })
+    }
+
     @Test(arguments: [nil, "exit 1"]) func aProcessThatReportsNothingFailsAllItsTests(failure: String?) {
         #expect(TestResult.read(events: "", of: tests, failure: failure).filter(\.hasFailed).map(\.test) == tests)
     }
