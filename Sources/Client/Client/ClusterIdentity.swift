@@ -134,16 +134,32 @@ extension EtcdClient {
     /// The other members that new connections to the same endpoint reach.
     package func others(behind known: EndpointIdentity, timeout: TimeSpan) async -> [EndpointIdentity] {
         guard !known.isAdvertised else { return [] }
-        var settings = configuration
-        // A login would cost each member a password hash.
-        (settings.endpoints, settings.user, settings.password) = ([known.endpoint], nil, nil)
-        var found = [known]
-        for _ in 0..<EtcdClient.maxWaves {
-            let wave = await Array(0..<EtcdClient.samplesInWave).concurrentMap { [settings] _ -> EndpointIdentity? in
-                guard let client = try? EtcdClient(configuration: settings) else { return nil }
-                let identity = try? await client.identity(at: known.endpoint, timeout: timeout)
+        let presentToken: String? = await withCheckedContinuation { continuation in
+            core.loop.execute { [core] in
+                continuation.resume(returning: core.presentToken.map { String(decoding: $0.value, as: UTF8.self) })
+            }
+        }
+        @Sendable func sample(token: String?) async -> EndpointIdentity? {
+            var settings = configuration
+            // A login would cost each member a password hash.
+            (settings.endpoints, settings.user, settings.password, settings.token) = ([known.endpoint], nil, nil, token)
+            guard let client = try? EtcdClient(configuration: settings) else { return nil }
+            do {
+                let identity = try await client.identity(at: known.endpoint, timeout: timeout)
                 await client.close()
                 return identity
+            } catch {
+                await client.close()
+                // Newer releases name their member only to a user. Another cluster could reject our token, so it comes
+                // second.
+                guard token != presentToken, (error as? EtcdError)?.isService(.userEmpty) == true else { return nil }
+                return await sample(token: presentToken)
+            }
+        }
+        var found = [known]
+        for _ in 0..<EtcdClient.maxWaves {
+            let wave = await Array(0..<EtcdClient.samplesInWave).concurrentMap { [configuration] _ in
+                await sample(token: configuration.token)
             }
             for case let identity? in wave
             where !found.contains(where: { $0.memberID == identity.memberID && $0.clusterID == identity.clusterID }) {

@@ -63,6 +63,28 @@ extension Integration {
             }
         }
 
+        @Test func theMembersBehindABalancerAreFoundAlsoIfTheyDemandALogin() async throws {
+            try await withServers(3) { cluster in
+                try await cluster.client.addUser("root", password: "secret")
+                try await cluster.client.addRole("root")
+                try await cluster.client.grantRole("root", to: "root")
+                try await cluster.client.enableAuth()
+                let (port, ports) = (try TestPorts.free()[0], cluster.nodes.map(\.clientPort))
+                let balancer = try Relay(from: port, to: ports[0], ports[1], ports[2])
+                defer { balancer.close() }
+                let endpoint = try Endpoint("127.0.0.1:\(port)")
+                let client = try EtcdClient(endpoints: [endpoint.text])
+                client.logIn(as: "root", password: "secret")
+                let options = CallOptions(timeout: .seconds(30), endpoint: endpoint)
+                let status = try await client.status(options: options)
+                let list = try await client.members(options: options)
+                let known = try #require(EndpointIdentity(endpoint, status: status, list: list))
+                let others = await client.others(behind: known, timeout: .seconds(30))
+                await client.close()
+                #expect(!others.isEmpty)
+            }
+        }
+
         @Test func aProgramContinuesAfterItsClusterWasReplaced() async throws {
             try await withServers { cluster in
                 let node = cluster.nodes[0]

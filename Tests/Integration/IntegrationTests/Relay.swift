@@ -22,16 +22,18 @@ final class Relay: Sendable {
     private let state = NIOLockedValueBox(State())
     private let listener: NIOLockedValueBox<(any Channel)?> = NIOLockedValueBox(nil)
 
-    init(from port: Int, to target: Int) throws {
+    /// - Parameter targets: with several, each connection goes to the next one, as at a load balancer.
+    init(from port: Int, to targets: Int...) throws {
         let (state, plan) = (self.state, self.plan)
         let channel = try ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelOption(.autoRead, value: false)
             .childChannelInitializer { incoming in
-                state.withLockedValue {
+                let target = state.withLockedValue {
                     $0.channels[ObjectIdentifier(incoming)] = incoming
                     $0.accepted += 1
+                    return targets[$0.accepted % targets.count]
                 }
                 incoming.closeFuture.whenComplete { _ in state.withLockedValue { _ = $0.channels.removeValue(forKey: ObjectIdentifier(incoming)) } }
                 return ClientBootstrap(group: incoming.eventLoop)
