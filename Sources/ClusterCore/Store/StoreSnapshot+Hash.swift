@@ -17,6 +17,7 @@ extension StoreSnapshot {
 
     /// - Parameter keepsBump: etcd loads the empty record of `--bump-revision` as a key without a name, so no compaction
     ///   removes it from the hash. Our members leave it out, and must still agree with their earlier versions.
+    ///   If no key is alive, etcd hashes every record of its file, also the tombstones that a compaction has kept.
     package func hashKV(
         revision wanted: Revision, reader: any BackendReader, keepsBump: Bool
     ) throws(ServiceError) -> HashKVResult {
@@ -46,6 +47,7 @@ extension StoreSnapshot {
         }
         var kept = isAnythingAlive ? seen : left
         kept.sort(by: <)
+        let keepsAll = keepsBump && !isAnythingAlive
 
         var crc = RunningChecksum()
         crc.update("key")
@@ -53,7 +55,7 @@ extension StoreSnapshot {
         do throws(ReadFault) {
             try scanChanges(from: 0, reader: reader) { change, key, value in
                 guard change.main <= through else { return false }
-                if change.main <= compacted {
+                if change.main <= compacted, !keepsAll {
                     while next < kept.count && kept[next] < change { next += 1 }
                     guard next < kept.count, kept[next] == change else { return true }
                 }

@@ -132,6 +132,21 @@ import Testing
         }
     }
 
+    @Test func etcdHashesTheTombstonesOfAStoreWithoutKeys() throws {
+        let backend = MemoryBackend()
+        var batch = BackendBatch()
+        let (tombstone, value) = (changeKey(main: 9, sub: 0, tombstone: true), KeyValue(key: bytes("k")).encoded())
+        batch.put(.key, tombstone, value)
+        batch.put(.meta, MetaKey.finishedCompactRevision, changeKey(main: 9, sub: 0, tombstone: false))
+        try backend.commit(batch)
+        let harness = try StoreHarness(backend)
+        let snapshot = harness.store.snapshot()
+        for (keepsBump, hashed) in [(false, []), (true, tombstone + value)] {
+            let found = try snapshot.hashKV(revision: .zero, reader: harness.reader, keepsBump: keepsBump)
+            #expect(found.hash == CRC32C.checksum(bytes("key") + hashed, seed: 0))
+        }
+    }
+
     @Test func loadAcceptsHistoryThatBeginsInTheMiddle() throws {
         let backend = MemoryBackend()
         var batch = BackendBatch()
