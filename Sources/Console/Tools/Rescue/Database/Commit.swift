@@ -26,6 +26,8 @@ struct Commit {
     private(set) var newest = Revision.first
     /// The revisions in which records are or may be missing.
     private(set) var holes: [ClosedRange<Revision>] = []
+    /// The tree names these records, but does not have them: the first of each lost page, and those of damaged cells.
+    private(set) var missingPositions: [Record.Position] = []
     private var roots: [Table: TableRoot] = [:]
 
     static let authTables: [Table: AuthTable] = [.auth: .settings, .authUsers: .users, .authRoles: .roles]
@@ -137,9 +139,11 @@ struct Commit {
             else { return false }
             if let last = ids.last, let first = own.first, scan[first].position <= scan[last].position { return false }
             ids += own
+            missingPositions += leaf.damaged
             if !leaf.isWhole { damaged.append(bounds) }
             return true
         }
+        missingPositions += missing.compactMap { $0.lower.flatMap(Record.Position.init) }
         holes = (missing + damaged).map { bounds in
             let (lower, upper) = (
                 bounds.lower.flatMap(Record.Position.init), bounds.upper.flatMap(Record.Position.init)

@@ -9,6 +9,8 @@ struct DatabaseScan {
     struct KeyLeaf {
         fileprivate var members: Range<Int>
         var isWhole: Bool
+        /// The positions of its cells whose values are damaged.
+        var damaged: [Record.Position]
     }
 
     /// nil: the member does not have a database.
@@ -91,6 +93,7 @@ struct DatabaseScan {
     private mutating func take(_ leaf: Leaf, as page: UInt64, _ pages: any PageFormat) {
         let start = records.count
         var isWhole = leaf.isWhole
+        var damaged: [Record.Position] = []
         for cell in leaf.cells {
             var lease = LeaseID.none
             guard cell.key.count == 17 || cell.key.count == 18, isWithinBudget,
@@ -99,13 +102,14 @@ struct DatabaseScan {
                 records.count == start || records[records.count - 1].position < record.position
             else {
                 isWhole = false
+                if let position = Record.Position(tableKey: cell.key) { damaged.append(position) }
                 continue
             }
             records.append(record)
             if lease != .none { leases.insert(lease) }
         }
         guard records.count > start || isWhole else { return }
-        keyLeaves[page] = KeyLeaf(members: start..<records.count, isWhole: isWhole)
+        keyLeaves[page] = KeyLeaf(members: start..<records.count, isWhole: isWhole, damaged: damaged)
     }
 
     private mutating func sortRecords() {

@@ -12,6 +12,8 @@ struct LogSurvey {
         var revision: Revision
         /// The number of writes and revocations in the survey up to this one.
         var writes: Int
+        /// Its revision has at least this many records after it.
+        var followingPuts: Int
     }
 
     /// The survey covers the entries behind this one. None of them is missing.
@@ -45,9 +47,9 @@ struct LogSurvey {
                 let all = write.puts
                 copiedKeys.formUnion(all.filter(\.ignoreValue).map { Fingerprint(key: $0.key, value: []).key })
                 unlistedKeys.formUnion(all.dropFirst(Self.maxPutsPerEntry).map { CRC32C.checksum($0.key) })
-                for put in all.prefix(Self.maxPutsPerEntry) {
+                for (put, following) in zip(all.prefix(Self.maxPutsPerEntry), write.followingPutCounts) {
                     let print = Fingerprint(key: put.key, value: put.value)
-                    let anchor = Anchor(index: index, id: -1, revision: .zero, writes: writes)
+                    let anchor = Anchor(index: index, id: -1, revision: .zero, writes: writes, followingPuts: following)
                     puts.updateValue(puts[print] == nil ? anchor : nil, forKey: print)
                 }
             case .grant(let lease): leaseEvents.append((index, lease, true))

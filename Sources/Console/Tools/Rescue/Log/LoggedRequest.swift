@@ -87,4 +87,20 @@ extension TxnRequest {
     }
 
     var puts: [PutRequest] { operations.compactMap { if case .put(let put) = $0 { put } else { nil } } }
+
+    /// For each of `puts`, the number of later puts that run whenever it does.
+    var followingPutCounts: [Int] {
+        [success, failure].flatMap { branch -> [Int] in
+            var left = branch.count { if case .put = $0 { true } else { false } }
+            return branch.flatMap { operation -> [Int] in
+                switch operation {
+                case .put:
+                    left -= 1
+                    return [left]
+                case .txn(let nested): return nested.followingPutCounts.map { $0 + left }
+                default: return []
+                }
+            }
+        }
+    }
 }

@@ -52,18 +52,14 @@ struct StartingPoint {
         if let last = anchors.last, survey.end >= index {
             let rules = survey.lastRuleChange(through: index)
             let first = anchors.first { $0.index >= rules } ?? last
-            let gap = gaps(scan).first { $0.lowerBound > first.revision }?.lowerBound ?? .limit
-            move(to: anchors.last { $0.revision < gap } ?? last, scan, survey)
+            let end = ids.last.map { scan[$0].position.revision.next } ?? .limit
+            let gap = gaps(scan, survey).first { $0.lowerBound > first.revision }?.lowerBound ?? end
+            // The page that is lost there may begin with the last changes of the revision before it.
+            let whole = isPatched ? gap.previous : gap
+            move(to: anchors.last { $0.revision < max(whole, first.revision.next) } ?? last, scan, survey)
         }
         let compacted = holes.filter { $0.lowerBound <= commit.compacted }
-        for hole in compacted.map({ $0.lowerBound...min($0.upperBound, commit.compacted) }) {
-            guard let last = lost.last, hole.lowerBound <= last.upperBound.next else {
-                lost.append(hole)
-                continue
-            }
-            lost[lost.count - 1] = min(last.lowerBound, hole.lowerBound)...max(last.upperBound, hole.upperBound)
-        }
-        lost += gaps(scan)
+        lost = compacted.map { $0.lowerBound...min($0.upperBound, commit.compacted) }.merged() + gaps(scan, survey)
         if commit.damagedTables.contains(.lease) {
             let logged = survey.leases(after: index, used: scan.leases)
             set(Dictionary(uniqueKeysWithValues: scan.leases.map { ($0, true) }).merging(logged) { $1 })
@@ -75,8 +71,20 @@ struct StartingPoint {
         return place < ids.count && ids[place] == id
     }
 
-    private func gaps(_ scan: DatabaseScan) -> [ClosedRange<Revision>] {
-        ids.lazy.map { scan[$0].position }.gaps(above: commit.compacted)
+    /// The revisions above the compaction that lack changes, ascending. The positions of the records do not show that
+    /// a revision lacks its last changes. Only the tree and the log do.
+    private func gaps(_ scan: DatabaseScan, _ survey: LogSurvey) -> [ClosedRange<Revision>] {
+        let logged = survey.anchors.filter { $0.followingPuts > 0 }.map { anchor in
+            Record.Position(
+                revision: anchor.revision, sub: scan[anchor.id].position.sub &+ UInt32(anchor.followingPuts))
+        }
+        let cut = (commit.missingPositions + logged).filter { position in
+            let end = ids.partitioningIndex { scan[$0].position.revision > position.revision }
+            guard position.revision > commit.compacted, let last = ids[..<end].last else { return false }
+            return scan[last].position.revision == position.revision && scan[last].position < position
+        }
+        let skipped = ids.lazy.map { scan[$0].position }.gaps(above: commit.compacted)
+        return (skipped + cut.map { $0.revision...$0.revision }).merged()
     }
 
     private mutating func move(to anchor: LogSurvey.Anchor, _ scan: DatabaseScan, _ survey: LogSurvey) {
@@ -131,6 +139,16 @@ struct StartingPoint {
             } else {
                 ids.append(id)
             }
+        }
+    }
+}
+
+extension [ClosedRange<Revision>] {
+    /// Ascending, with one range for those that touch.
+    fileprivate func merged() -> Self {
+        sorted { $0.lowerBound < $1.lowerBound }.reduce(into: []) { merged, range in
+            guard let last = merged.last, range.lowerBound <= last.upperBound.next else { return merged.append(range) }
+            merged[merged.count - 1] = last.lowerBound...Swift.max(last.upperBound, range.upperBound)
         }
     }
 }

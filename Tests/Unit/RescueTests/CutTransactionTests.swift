@@ -1,0 +1,96 @@
+import Base
+import Foundation
+import Replica
+import Store
+import Testing
+
+@testable import QuarterdeckRescue
+
+/// A transaction's records can span pages. Losing its last ones leaves no gap in the revisions.
+@Suite struct CutTransactionTests {
+    private static let keyCount = 120
+    private static let putsPerTransaction = 4
+    /// Their pages end at every place in a transaction. The last one is the end of the database.
+    private static let victims = [80, 81, 82, 83, 86, 89, 92, keyCount - 1]
+
+    private static func key(_ number: Int) -> [UInt8] { Array("key \(number)".utf8) }
+
+    private static func value(_ number: Int, version: Int) -> [UInt8] {
+        Array("value \(number), version \(version) ".utf8) + repeatElement(0x2e, count: version == 1 ? 300 : 1_200)
+    }
+
+    /// Transactions create all keys, and then update them. The first page is lost, so no replay is exact.
+    private func damagedMember(_ engine: MemberDirectory.Engine) throws -> StoppedMember {
+        var work = Workload(seed: 1, count: 0)
+        for version in 1...2 {
+            for first in stride(from: 0, to: Self.keyCount, by: Self.putsPerTransaction) {
+                let puts = (first..<first + Self.putsPerTransaction).map { number in
+                    RequestOp.put(PutRequest(key: Self.key(number), value: Self.value(number, version: version)))
+                }
+                work.add(.txn, TxnRequest(success: puts).encode)
+            }
+        }
+        let member = try StoppedMember(engine, work.commands, logStart: 20, unapplied: 0)
+        try member.wipePages(with: Self.value(0, version: 1))
+        return member
+    }
+
+    /// The keys that should have their second value at the result's revision, and have the first.
+    private func oldKeys(in result: StoppedMember.Result) -> Set<[UInt8]> {
+        let updated = (Int(result.report.notice.revision.rawValue) - 1) * Self.putsPerTransaction - Self.keyCount
+        let old = (0..<max(0, updated)).filter { result.keys[Self.key($0)]?.value == Self.value($0, version: 1) }
+        return Set(old.map(Self.key))
+    }
+
+    /// Rescues the member once for each victim, with only that damage added.
+    private func forEachVictim(
+        of member: StoppedMember, damage: (Int) throws -> Void, check: (StoppedMember.Result, Comment) -> Void
+    ) throws {
+        let before = try member.read(member.database)
+        for victim in Self.victims {
+            try member.write(before, to: member.database)
+            try damage(victim)
+            check(try member.rescue(), "key \(victim)")
+        }
+    }
+
+    @Test(arguments: engines, [false, true])
+    func theLogRestoresTheLastChanges(_ engine: MemberDirectory.Engine, losesBranches: Bool) throws {
+        let member = try damagedMember(engine)
+        if losesBranches {
+            // Both formats mark a branch page with the flags 1.
+            let flagsOffset = engine == .etcd ? 8 : 10
+            try member.edit(member.database) { bytes in
+                for page in stride(from: 8_192, to: bytes.count, by: 4_096) where bytes[page + flagsOffset] == 1 {
+                    bytes.replaceSubrange(page..<page + 4_096, with: repeatElement(0, count: 4_096))
+                }
+            }
+        }
+        try forEachVictim(of: member) {
+            try member.wipePages(with: Self.value($0, version: 2))
+        } check: { result, name in
+            #expect(result.report.notice.revision == Revision(61) && oldKeys(in: result).isEmpty, name)
+        }
+    }
+
+    @Test(arguments: engines) func withoutTheLogOldValuesAreDoubtful(_ engine: MemberDirectory.Engine) throws {
+        let member = try damagedMember(engine)
+        try FileManager.default.removeItem(atPath: member.segment)
+        try forEachVictim(of: member) {
+            try member.wipePages(with: Self.value($0, version: 2))
+        } check: { result, name in
+            #expect(result.doubtful.isSuperset(of: oldKeys(in: result)), name)
+        }
+    }
+
+    /// Only our engine has checksums in its values.
+    @Test func aDamagedValueMakesItsKeyDoubtful() throws {
+        let member = try damagedMember(.quarterdeck)
+        try FileManager.default.removeItem(atPath: member.segment)
+        try forEachVictim(of: member) {
+            try member.damage("value \($0), version 2 ", in: member.database)
+        } check: {
+            #expect(!oldKeys(in: $0).isEmpty && $0.doubtful.isSuperset(of: oldKeys(in: $0)), $1)
+        }
+    }
+}
