@@ -7,9 +7,6 @@ import QuarterdeckSystem
 
 /// Waits for a playground's first leader, and adds its users and then its keys.
 struct PlaygroundSetup: PlaygroundCompanion {
-    /// As long as the wait for the first leader, with the default election timeout.
-    private static let applyTimeout = Duration.seconds(30)
-
     /// Those of the flags, with the settings that the data directory remembers.
     let options: PlaygroundOptions
     /// nil also if the data directory has data.
@@ -51,24 +48,8 @@ struct PlaygroundSetup: PlaygroundCompanion {
 
     /// A program may ask any member first.
     private func awaitApplied(_ playground: RunningPlayground) async throws {
-        let deadline = ContinuousClock.now + Self.applyTimeout
-        for endpoint in playground.survey.endpoints.values {
-            try await Self.awaitRead(until: deadline) {
-                _ = try await playground.client.get([0], options: CallOptions(endpoint: endpoint))
-            }
-        }
-    }
-
-    /// Repeats a read after a timeout or an election. The client makes only one attempt of a call that names its
-    /// endpoint, and a node that has just started on a busy machine can miss the dial timeout.
-    static func awaitRead(until deadline: ContinuousClock.Instant, _ read: () async throws -> Void) async throws {
-        while true {
-            do {
-                return try await read()
-            } catch let error as EtcdError where error.isTimeout || error.isService(.leaderChanged) {
-                guard ContinuousClock.now < deadline else { throw error }
-            }
-        }
+        try await PlaygroundData(host: playground.host, survey: playground.survey, client: playground.client)
+            .awaitApplied()
     }
 
     /// A playground on kept data has them already.

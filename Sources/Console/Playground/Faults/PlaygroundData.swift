@@ -49,13 +49,25 @@ package struct PlaygroundData: Sendable {
     /// Makes a call, again if an election interrupts it. Members on an overloaded machine miss heartbeats, so an
     /// election without a fault is legal. The call must be harmless if it is carried out twice.
     package func acrossElections<Answer>(_ call: (CallOptions) async throws -> Answer) async throws -> Answer {
-        let deadline = ContinuousClock.now + host.recoveryTimeout
+        try await Self.retry(until: .now + host.recoveryTimeout) {
+            try await call(options())
+        } between: {
+            try await Task.sleep(for: .milliseconds(20))
+            try await awaitLeader()
+        }
+    }
+
+    /// Repeats a call after an election or a timeout. The client makes only one attempt of a call that names its
+    /// endpoint, and a node on a busy machine can miss the dial timeout.
+    static func retry<Answer>(
+        until deadline: ContinuousClock.Instant, _ call: () async throws -> Answer, between: () async throws -> Void
+    ) async throws -> Answer {
         while true {
             do {
-                return try await call(options())
-            } catch let error as EtcdError where error.mayComeFromElection && ContinuousClock.now < deadline {
-                try await Task.sleep(for: .milliseconds(20))
-                try await awaitLeader()
+                return try await call()
+            } catch let error as EtcdError where error.mayComeFromElection || error.isTimeout {
+                guard ContinuousClock.now < deadline else { throw error }
+                try await between()
             }
         }
     }

@@ -2,10 +2,10 @@ import Base
 import Testing
 
 @testable import Client
-@testable import QuarterdeckConsoleCommands
+@testable import QuarterdeckPlayground
 
-/// The last step of a playground's start reads through each node.
-@Suite struct PlaygroundSetupTests {
+/// A playground's start and its data faults call one node at a time.
+@Suite struct PlaygroundRetryTests {
     private static let dialTimeout = EtcdError.transport(endpoint: "n1", reason: ConnectionTimeout.dial, wasSent: false)
 
     /// - Returns: the number of attempts, and the error that ended them.
@@ -13,9 +13,10 @@ import Testing
     {
         var attempts = 0
         do {
-            try await PlaygroundSetup.awaitRead(until: .now + limit) {
+            try await PlaygroundData.retry(until: .now + limit) {
                 attempts += 1
                 if attempts <= errors.count { throw errors[attempts - 1] }
+            } between: {
             }
             return (attempts, nil)
         } catch {
@@ -23,12 +24,12 @@ import Testing
         }
     }
 
-    @Test func aSlowNodeOrAnElectionDoesNotEndTheStart() async {
+    @Test func aSlowNodeOrAnElectionDoesNotEndTheCall() async {
         let result = await read(failingWith: [Self.dialTimeout, .deadlineExceeded(last: nil), .service(.leaderChanged)])
         #expect(result == (4, nil))
     }
 
-    @Test func aNodeThatStaysSilentEndsTheStartWithItsName() async {
+    @Test func aNodeThatStaysSilentEndsTheCallWithItsName() async {
         let result = await read(failingWith: [Self.dialTimeout], within: .zero)
         #expect(result == (1, "n1: no answer within the dial timeout"))
     }
