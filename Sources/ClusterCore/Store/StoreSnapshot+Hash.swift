@@ -12,14 +12,14 @@ extension StoreSnapshot {
     /// etcd's HashKV: equal on every member that holds the same revisions, whatever it has physically compacted.
     /// `revision` 0: current. Reads everything up to `revision`. (§8.6)
     public func hashKV(revision wanted: Revision, reader: any BackendReader) throws(ServiceError) -> HashKVResult {
-        try hashKV(revision: wanted, reader: reader, keepsBump: false)
+        try hashKV(revision: wanted, reader: reader, asEtcd: false)
     }
 
-    /// - Parameter keepsBump: etcd loads the empty record of `--bump-revision` as a key without a name, so no compaction
-    ///   removes it from the hash. Our members leave it out, and must still agree with their earlier versions.
-    ///   If no key is alive, etcd hashes every record of its file, also the tombstones that a compaction has kept.
+    /// - Parameter asEtcd: follow etcd in two cases, where our members must agree with their earlier versions. etcd
+    ///   loads the empty record of `--bump-revision` as a key without a name, so no compaction removes it from the
+    ///   hash. And if no key is alive, etcd hashes every record, also the tombstones that a compaction has kept.
     package func hashKV(
-        revision wanted: Revision, reader: any BackendReader, keepsBump: Bool
+        revision wanted: Revision, reader: any BackendReader, asEtcd: Bool
     ) throws(ServiceError) -> HashKVResult {
         if wanted > .zero {
             guard wanted >= compactRevision else { throw .compacted }
@@ -41,13 +41,13 @@ extension StoreSnapshot {
             if let change = entry.pointee.visible(at: compacted) { left.append(change) }
             return true
         }
-        if keepsBump, let bump = try lastBump(through: through, reader: reader) {
+        if asEtcd, let bump = try lastBump(through: through, reader: reader) {
             isAnythingAlive = true
             if bump.main <= compacted { seen.append(bump) }
         }
         var kept = isAnythingAlive ? seen : left
         kept.sort(by: <)
-        let keepsAll = keepsBump && !isAnythingAlive
+        let keepsAll = asEtcd && !isAnythingAlive
 
         var crc = RunningChecksum()
         crc.update("key")

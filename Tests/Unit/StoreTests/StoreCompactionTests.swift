@@ -126,8 +126,8 @@ import Testing
         batch.put(.meta, MetaKey.finishedCompactRevision, bump)
         try backend.commit(batch)
         let harness = try StoreHarness(backend)
-        for (keepsBump, hashed) in [(false, put + value), (true, put + value + bump)] {
-            let found = try harness.store.snapshot().hashKV(revision: .zero, reader: harness.reader, keepsBump: keepsBump)
+        for (asEtcd, hashed) in [(false, put + value), (true, put + value + bump)] {
+            let found = try harness.store.snapshot().hashKV(revision: .zero, reader: harness.reader, asEtcd: asEtcd)
             #expect(found.hash == CRC32C.checksum(bytes("key") + hashed, seed: 0))
         }
     }
@@ -141,8 +141,8 @@ import Testing
         try backend.commit(batch)
         let harness = try StoreHarness(backend)
         let snapshot = harness.store.snapshot()
-        for (keepsBump, hashed) in [(false, []), (true, tombstone + value)] {
-            let found = try snapshot.hashKV(revision: .zero, reader: harness.reader, keepsBump: keepsBump)
+        for (asEtcd, hashed) in [(false, []), (true, tombstone + value)] {
+            let found = try snapshot.hashKV(revision: .zero, reader: harness.reader, asEtcd: asEtcd)
             #expect(found.hash == CRC32C.checksum(bytes("key") + hashed, seed: 0))
         }
     }

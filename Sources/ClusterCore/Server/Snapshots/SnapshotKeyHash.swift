@@ -9,12 +9,12 @@ public enum SnapshotKeyHash {
     ///   - revision: the last one to hash; `.zero`: the newest.
     ///   - compacted: hash what a member would have left that has compacted up to here. The number depends on it, so this is what a member's answer names.
     public static func read(_ path: String, revision: Revision = .zero, compactedTo compacted: Revision? = nil) throws -> HashKVResult {
-        try read(path, revision: revision, compactedTo: compacted, keepsBump: false)
+        try read(path, revision: revision, compactedTo: compacted, asEtcd: false)
     }
 
-    /// - Parameter keepsBump: as etcd does after a restore with `--bump-revision`.
+    /// - Parameter asEtcd: see `StoreSnapshot.hashKV(revision:reader:asEtcd:)`.
     package static func read(
-        _ path: String, revision: Revision, compactedTo compacted: Revision?, keepsBump: Bool
+        _ path: String, revision: Revision, compactedTo compacted: Revision?, asEtcd: Bool
     ) throws -> HashKVResult {
         let file = try SnapshotFile(path: path)
         try file.checkForm()
@@ -22,7 +22,7 @@ public enum SnapshotKeyHash {
         do {
             let store = try KeyValueStore.load(from: tables)
             if let compacted, compacted > store.compactRevision { try store.compact(to: compacted) }
-            return try store.snapshot().hashKV(revision: revision, reader: tables, keepsBump: keepsBump)
+            return try store.snapshot().hashKV(revision: revision, reader: tables, asEtcd: asEtcd)
         } catch let error as ServiceError { throw SnapshotError(error.message) } catch StoreLoadError.backend(let error) {
             throw SnapshotError("\(path): \(error.message)")
         } catch StoreLoadError.corrupt(let detail) { throw SnapshotError("\(path) is damaged: \(detail)") }

@@ -36,20 +36,20 @@ struct Proof: Sendable {
 
     /// - Parameter path: a snapshot that is known to be whole.
     static func compare(_ path: String, _ wanted: BackupNote.KeyHash) throws -> BackupNote.Proof {
-        func read(keepsBump: Bool) throws -> (hash: UInt32, compactRevision: Revision) {
+        func read(asEtcd: Bool) throws -> (hash: UInt32, compactRevision: Revision) {
             let (revision, compacted) = (Revision(wanted.revision), Revision(wanted.compactRevision))
-            let found = try SnapshotKeyHash.read(path, revision: revision, compactedTo: compacted, keepsBump: keepsBump)
+            let found = try SnapshotKeyHash.read(path, revision: revision, compactedTo: compacted, asEtcd: asEtcd)
             return (found.hash, found.compactRevision)
         }
-        let found = try read(keepsBump: false)
+        let found = try read(asEtcd: false)
         // A member that is asked for the very revision that it has compacted to may answer with the hash from before.
         guard found.compactRevision.rawValue == wanted.compactRevision else {
             return BackupNote.Proof(
                 result: .notCompared, at: Date(),
                 reason: "the cluster's hash is of its keys as compacted to revision \(wanted.compactRevision), the backup has them from \(found.compactRevision.rawValue) on")
         }
-        // After a restore with a raised revision, etcd and our members hash the same keys differently.
-        guard try found.hash == wanted.hash || read(keepsBump: true).hash == wanted.hash else {
+        // With a raised revision or without keys, etcd and our members hash the same data differently.
+        guard try found.hash == wanted.hash || read(asEtcd: true).hash == wanted.hash else {
             return BackupNote.Proof(result: .failed, at: Date(), reason: "at revision \(wanted.revision) the backup has hash \(found.hash), the cluster \(wanted.hash)")
         }
         return BackupNote.Proof(result: .proven, at: Date())
