@@ -123,6 +123,11 @@ import Testing
         await tasks.stop()
     }
 
+    @Test func theUsersLanguageDoesNotReachTheProgramsThatReadLogs() {
+        let variables = LogFollower.untranslated(["LANGUAGE": "de", "LC_ALL": "de_DE.UTF-8", "PATH": "/bin"])
+        #expect(variables == ["LC_ALL": "C.UTF-8", "PATH": "/bin"])
+    }
+
     @Test func whatIsMissingIsSaidAndEndedCommandsBeginAgain() async throws {
         let folder = try Self.folder()
         defer { try? FileManager.default.removeItem(atPath: folder) }

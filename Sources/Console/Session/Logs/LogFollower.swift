@@ -120,12 +120,15 @@ final class LogFollower: Sendable {
         funnel.add(LogLine(at: Clock.now(), node: 0, level: level, part: "console", text: text, source: source.name))
     }
 
-    private static let environment: [String: String] = {
-        var variables = ProcessInfo.processInfo.environment
-        // For the programs' own messages. Log lines are not changed.
-        variables["LC_ALL"] = "C.UTF-8"
+    private static let environment = untranslated(ProcessInfo.processInfo.environment)
+
+    /// Makes the programs' own messages English. Log lines are not changed.
+    static func untranslated(_ environment: [String: String]) -> [String: String] {
+        var variables = environment
+        // gettext obeys LANGUAGE in every locale except "C".
+        (variables["LC_ALL"], variables["LANGUAGE"]) = ("C.UTF-8", nil)
         return variables
-    }()
+    }
 
     private static func arguments(of source: LogSource) -> [String] {
         switch source.place {
