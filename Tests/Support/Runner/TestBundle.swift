@@ -42,7 +42,7 @@ struct TestBundle {
         let folder = FileManager.default.temporaryDirectory.appending(path: "quarterdeck-suite-\(UUID())").path
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: false)
         defer { try? FileManager.default.removeItem(atPath: folder) }
-        var environment = ProcessInfo.processInfo.environment.filter { !Self.isSettingOfTheUser($0.key) }
+        var environment = Self.inherited(from: ProcessInfo.processInfo.environment)
         environment.merge(["HOME": folder, "QUARTERDECK_BINARY": program, "QUARTERDECK_TEST_SUITE": name]) { $1 }
         // On a busy machine, a healthy cluster is rightly called slow. Tests of speed give levels of their own.
         environment["QUARTERDECK_ALERT_LEVELS"] = "call=1m,disk=1m,network=1m"
@@ -82,9 +82,28 @@ struct TestBundle {
         return true
     }
 
+    /// The user's variables that may reach a test.
+    static func inherited(from environment: [String: String]) -> [String: String] {
+        var variables = environment.filter { !isSettingOfTheUser($0.key) }
+        if variables["TMPDIR"].map(isPlainFolder) == false { variables["TMPDIR"] = nil }
+        return variables
+    }
+
+    /// Tests put their temporary paths into shell lines and URLs, and a socket's path may have only about 100 bytes.
+    private static func isPlainFolder(_ path: String) -> Bool {
+        path.hasPrefix("/") && path.count <= 24
+            && path.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/._-".contains($0)) }
+    }
+
+    /// The variables that stand for flags of `playground`.
+    private static let playgroundSettings = [
+        "ADVERTISE", "AUTH", "BASE_PORT", "DATA_DIR", "ENGINE", "ETCD_FLAGS", "FAIL_LIKE_ETCD", "FAULT_LISTEN",
+        "FAULT_TOKEN", "FAULT_URL", "FROM", "LISTEN", "NODES", "READY_FILE", "TLS",
+    ].map { "QUARTERDECK_" + $0 }
+
     /// Variables that change what the program or a peer does.
     private static func isSettingOfTheUser(_ name: String) -> Bool {
         ["ETCD_", "ETCDCTL_", "XDG_"].contains(where: name.hasPrefix) || name.lowercased().hasSuffix("_proxy")
-            || ["EDITOR", "VISUAL", "KUBECONFIG", "NO_COLOR"].contains(name)
+            || ["EDITOR", "VISUAL", "KUBECONFIG", "NO_COLOR"].contains(name) || playgroundSettings.contains(name)
     }
 }

@@ -62,6 +62,15 @@ import Testing
         #expect(TestResult.read(events: "", of: tests, failure: failure).filter(\.hasFailed).map(\.test) == tests)
     }
 
+    @Test func theUsersSettingsDoNotReachATest() {
+        let kept = ["PATH": "/bin", "QUARTERDECK_ETCD_DIR": "/opt/etcd", "TMPDIR": "/var/tmp/"]
+        let settings = ["QUARTERDECK_TLS": "1", "ETCDCTL_USER": "root", "https_proxy": "proxy"]
+        #expect(TestBundle.inherited(from: kept.merging(settings) { $1 }) == kept)
+        for folder in ["/tmp/a b", "/tmp/it's", "tmp", "/" + String(repeating: "long/", count: 12)] {
+            #expect(TestBundle.inherited(from: ["TMPDIR": folder]).isEmpty)
+        }
+    }
+
     @Test func everyEndOfARealTestIsReported() async throws {
         let bundle = TestBundle(path: CommandLine.arguments[0], program: Checkout.program, limitSeconds: 900)
         let names = ["passes()", "fails()", "skips()", "hasNoArguments(_:)", "exits()", "isKilled()", "comesLast()"]
