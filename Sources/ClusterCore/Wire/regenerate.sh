@@ -6,6 +6,7 @@
 #   swift build --package-path swift-protobuf --product protoc-gen-swift
 # Usage: PROTOC_GEN_SWIFT=path/to/protoc-gen-swift ./regenerate.sh
 set -eu
+unset CDPATH
 cd "$(dirname "$0")"
 plugin=${PROTOC_GEN_SWIFT:-$(command -v protoc-gen-swift)}
 rm -f Generated/*.pb.swift
