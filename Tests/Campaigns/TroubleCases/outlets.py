@@ -1,17 +1,19 @@
 """Asks all outlets at the same time, as an ordinary user on the operator's machine."""
 
+import os
 import signal
 import subprocess
 import threading
 import time
 from collections.abc import Callable
+from contextlib import suppress
 
 from . import answers, certificates, network
 from .answers import Answer
 from .client import PASSWORD
 from .cluster import Cluster
 from .programs import Programs, run
-from .sandbox import HOME, LOGS
+from .sandbox import HOME, LOGS, PRECEDENCE_NICE, set_session_nice
 from .waiting import SetupError, concurrently, eventually
 
 RECORDING = HOME / "recording"
@@ -83,8 +85,17 @@ class Outlets:
             raise Crash(signal.Signals(-process.returncode).name)
         return (LOGS / f"{outlet}.out").read_text(), process.returncode
 
+    def start_console(self) -> None:
+        """tmux and its pane have sessions of their own. Without the case's precedence, the other cases starve them."""
+        window = ["new-session", "-d", "-x", "200", "-y", "60", "-P", "-F", "#{pid} #{pane_pid}"]
+        server, pane = map(int, run([*self.tmux, *window, self.quarterdeck, "attach", *self.flags]).split())
+        set_session_nice(PRECEDENCE_NICE, server)
+        with suppress(ProcessLookupError):
+            eventually(lambda: os.getsid(pane) == pane, CONSOLE_SECONDS)
+        set_session_nice(PRECEDENCE_NICE, pane)
+
     def console(self) -> Answer:
-        run([*self.tmux, "new-session", "-d", "-x", "200", "-y", "60", self.quarterdeck, "attach", *self.flags])
+        self.start_console()
         time.sleep(CONSOLE_SECONDS)
         # A warning can become critical with time. So the console, like the recorder, is read when the others have ended.
         for _ in ONE_TIME_OUTLETS:

@@ -18,6 +18,7 @@ WORK = Path("/run/trouble")
 DATA = WORK / "data"
 LOGS = WORK / "logs"
 HOME = WORK / "home"
+PRECEDENCE_NICE = -15
 ENVIRONMENT = {
     "PATH": os.environ.get("PATH", os.defpath),
     "HOME": str(HOME),
@@ -52,14 +53,14 @@ def prepare(engine: str) -> None:
 @contextmanager
 def precedence() -> Iterator[None]:
     """Lets this case run before the other cases. Linux shares the processors between sessions, and each is one."""
-    set_session_nice(-15)
+    set_session_nice(PRECEDENCE_NICE)
     try:
         yield
     finally:
         set_session_nice(0)
 
 
-def set_session_nice(value: int) -> None:
+def set_session_nice(value: int, process: int | str = "self") -> None:
     # A kernel without autogroups does not have the file.
     with suppress(OSError):
-        Path("/proc/self/autogroup").write_text(str(value))
+        Path(f"/proc/{process}/autogroup").write_text(str(value))
