@@ -81,10 +81,7 @@ package struct ClusterTracker: Sendable {
 
     /// The newest leadership known.
     private var leader: (id: MemberID, name: String, term: Term, since: Moment)?
-    /// Since when the leader cannot commit, as far as is known.
-    private var lossNoticed: Moment?
-    /// Whether an event has reported the loss.
-    private var isLossReported = false
+    private var loss = LeaderLoss()
     /// Elections whose first commit is awaited, by term.
     private var awaited: [Term: (event: ClusterEvent, gapStart: Moment?)] = [:]
     private var costs = OutageCosts()
@@ -269,6 +266,7 @@ package struct ClusterTracker: Sendable {
             isLearner ? .learner : response.leader == response.member ? .leader : response.leader == 0 ? .unknown : .follower
         if response.leader == response.member {
             lead(response.member, term: response.term, at: now, tolerance: toleranceMilliseconds)
+            noticeRecovery()
             // Only one member can lead. An older leader that has not answered since then has lost its role.
             for other in state.members.indices where other != index && state.members[other].role == .leader && (state.members[other].term ?? 0) < response.term {
                 state.members[other].role = .unknown
@@ -318,11 +316,10 @@ package struct ClusterTracker: Sendable {
 
     /// Only a leader exchanges data with all others. So an election makes the older state of a member's connections useless.
     private mutating func setLeader(_ leader: MemberID?, of id: MemberID, at now: Moment) {
-        if reportedLeaders[id] != leader {
-            leaderSince[id] = now
-            if let index = index(id) { state.members[index].peers = nil }
-        }
-        reportedLeaders[id] = leader
+        guard reportedLeaders[id] != leader else { return }
+        (reportedLeaders[id], leaderSince[id]) = (leader, now)
+        if let index = index(id) { state.members[index].peers = nil }
+        if leader == self.leader?.id { noticeRecovery() }
     }
 
     /// Takes the connections of a member from its metrics.
@@ -405,7 +402,7 @@ package struct ClusterTracker: Sendable {
         let member = state.members[index]
         firewalled.insert(member.id)
         downSince[member.id] = nil
-        if leader?.id == member.id { (lossNoticed, isLossReported) = (nil, false) }
+        if leader?.id == member.id { loss.withdrawReports() }
         state.members[index].health = .unreachable(since: since, reason: reason)
         updateLeaderReports()
         let text = "\(member.name) is not down: its peers receive data from it, and only this machine is refused"
@@ -439,7 +436,7 @@ package struct ClusterTracker: Sendable {
         reportedLeaders[member.id] = nil
         downSince[member.id] = since
         updateLeaderReports()
-        if wasLeader { noticeLoss(since, isReported: true) }
+        if wasLeader { loss.noteCause(at: since) }
         report(.memberDown(member: member.name, reason: reason, byYou: ownDoing.remove(member.id) != nil, wasLeader: wasLeader), at: now)
     }
 
@@ -508,7 +505,7 @@ package struct ClusterTracker: Sendable {
             member.health = old.health
             return member
         }
-        (leader, lossNoticed, isLossReported, reportedLeaders, awaited) = (nil, nil, false, [:], [:])
+        (leader, loss, reportedLeaders, awaited) = (nil, LeaderLoss(), [:], [:])
         (streaming, silent, firewalled, failures, brokenAt) = ([], [], [], [:], [:])
         if hosted.isEmpty { state.isPushed = false }
     }
@@ -568,9 +565,11 @@ package struct ClusterTracker: Sendable {
             state.members[index].applied = sample.applied
             state.members[index].lastIndex = sample.lastIndex
             measureLag(index)
+            let sampledAt = Moment(milliseconds: sample.atMicroseconds / 1_000)
+            if sample.leader == leader?.id { loss.withdrawSuspicion(of: sample.node, isEvent: false, at: sampledAt) }
             setLeader(sample.leader, of: sample.node, at: now)
-            raft(index, role: sample.role, term: sample.term, at: Moment(milliseconds: sample.atMicroseconds / 1_000))
-            follows(sample.node, leader: sample.leader, term: sample.term, at: Moment(milliseconds: sample.atMicroseconds / 1_000))
+            raft(index, role: sample.role, term: sample.term, at: sampledAt)
+            follows(sample.node, leader: sample.leader, term: sample.term, at: sampledAt)
         }
         updateLeaderReports()
     }
@@ -580,17 +579,21 @@ package struct ClusterTracker: Sendable {
         switch event.kind {
         case .roleChanged(let role): raft(index, role: MemberState.Role(role), term: event.term, at: event.at)
         case .leaderChanged(let leader):
+            if leader == self.leader?.id { loss.withdrawSuspicion(of: event.node, isEvent: true, at: event.at) }
             setLeader(leader, of: event.node, at: event.at)
             follows(event.node, leader: leader, term: event.term, at: event.at)
             updateLeaderReports()
         case .firstCommit: firstCommit(event.term, at: event.at)
         case .electionTimeout(let after):
             // The leader has been silent for this long. It may have been paused or hung.
-            if let leader, leader.term == event.term { noticeLoss(event.at.advanced(byMilliseconds: -after.milliseconds), isReported: false) }
-        case .leaderConnectionLost(let lost): if let leader, leader.id == lost, leader.term == event.term { noticeLoss(event.at, isReported: false) }
+            let since = event.at.advanced(byMilliseconds: -after.milliseconds)
+            if leader?.term == event.term { loss.suspect(by: event.node, since: since, at: event.at) }
+        case .leaderConnectionLost(let lost):
+            guard let leader, leader.id == lost, leader.term == event.term else { return }
+            loss.suspect(by: event.node, since: event.at, at: event.at)
         // The leader refuses proposals from here on.
-        case .transferStarted: if leader?.id == event.node { noticeLoss(event.at, isReported: true) }
-        case .transferAborted: if leader?.id == event.node { (lossNoticed, isLossReported) = (nil, false) }
+        case .transferStarted: if leader?.id == event.node { loss.noteCause(at: event.at) }
+        case .transferAborted: if leader?.id == event.node { loss.withdrawReports() }
         default: break
         }
     }
@@ -646,9 +649,11 @@ package struct ClusterTracker: Sendable {
         case (.running, .up): break
         case (.running, .paused):
             state.members[index].health = .up
+            if leader?.id == member.id { noticeRecovery() }
             report(.resumed(member: member.name), at: now)
         case (.running, .isolated):
             state.members[index].health = .up
+            if leader?.id == member.id { noticeRecovery() }
             report(.rejoined(member: member.name), at: now)
         case (.running, .starting), (.running, .down), (.running, .unreachable):
             state.members[index].health = .up
@@ -657,12 +662,12 @@ package struct ClusterTracker: Sendable {
         case (.paused, .paused): break
         case (.paused, _):
             state.members[index].health = .paused(since: now)
-            if leader?.id == member.id { noticeLoss(now, isReported: true) }
+            if leader?.id == member.id { loss.noteCause(at: now) }
             report(.paused(member: member.name), at: now)
         case (.isolated, .isolated): break
         case (.isolated, _):
             state.members[index].health = .isolated(since: now)
-            if leader?.id == member.id { noticeLoss(now, isReported: true) }
+            if leader?.id == member.id { loss.noteCause(at: now) }
             report(.isolated(member: member.name), at: now)
         }
     }
@@ -677,7 +682,9 @@ package struct ClusterTracker: Sendable {
         guard role != member.role || term != member.term else { return }
         state.members[index].role = role
         switch role {
-        case .leader: lead(member.id, term: term, at: now, tolerance: nil)
+        case .leader:
+            lead(member.id, term: term, at: now, tolerance: nil)
+            noticeRecovery()
         case .preCandidate, .candidate:
             if role != member.role { report(.campaign(member: member.name, term: role == .preCandidate ? term.next : term, isPreVote: role == .preCandidate), at: now) }
         case .follower, .learner, .unknown: break
@@ -687,16 +694,21 @@ package struct ClusterTracker: Sendable {
 
     // MARK: Leadership
 
-    private mutating func noticeLoss(_ since: Moment, isReported: Bool) {
-        if lossNoticed == nil { lossNoticed = since }
-        if isReported { isLossReported = true }
+    /// A loss has passed without an election if the leader runs, and a majority still follows it.
+    private mutating func noticeRecovery() {
+        guard loss.isReported, let leader, let own = index(leader.id).map({ state.members[$0] }),
+            own.health == .up, own.role == .leader, own.term == leader.term
+        else { return }
+        let voters = state.members.filter { $0.role != .learner }
+        let following = voters.count { $0.isUp && reportedLeaders[$0.id] == leader.id }
+        if following > voters.count / 2 { loss.withdrawReports() }
     }
 
     /// Reports that the leader is lost, unless an event has reported this already.
     private mutating func reportLoss(at now: Moment) {
         guard let leader else { return }
-        if !isLossReported { report(.leaderLost(previous: leader.name, term: leader.term), at: now) }
-        noticeLoss(now, isReported: true)
+        if !loss.isReported { report(.leaderLost(previous: leader.name, term: leader.term), at: now) }
+        loss.noteObservation(at: now)
     }
 
     /// - Parameter tolerance: the accuracy of the time. nil: the member reported it itself.
@@ -704,8 +716,8 @@ package struct ClusterTracker: Sendable {
         if let leader, leader.term >= term { return }
         let previous = leader
         leader = (id, name(id), term, now)
-        let gapStart = previous == nil ? nil : lossNoticed
-        (lossNoticed, isLossReported) = (nil, false)
+        let gapStart = previous == nil ? nil : loss.since
+        loss = LeaderLoss()
         // The first leadership on an attached cluster began before the console started.
         if previous == nil, hosted.isEmpty { return }
         state.electedAt = now
