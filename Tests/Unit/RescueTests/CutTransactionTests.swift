@@ -19,8 +19,8 @@ import Testing
         Array("value \(number), version \(version) ".utf8) + repeatElement(0x2e, count: version == 1 ? 300 : 1_200)
     }
 
-    /// Transactions create all keys, and then update them. The first page is lost, so no replay is exact.
-    private func damagedMember(_ engine: MemberDirectory.Engine) throws -> StoppedMember {
+    /// Transactions create all keys, and then update them.
+    private func soundMember(_ engine: MemberDirectory.Engine, logStart: Int) throws -> StoppedMember {
         var work = Workload(seed: 1, count: 0)
         for version in 1...2 {
             for first in stride(from: 0, to: Self.keyCount, by: Self.putsPerTransaction) {
@@ -30,7 +30,12 @@ import Testing
                 work.add(.txn, TxnRequest(success: puts).encode)
             }
         }
-        let member = try StoppedMember(engine, work.commands, logStart: 20, unapplied: 0)
+        return try StoppedMember(engine, work.commands, logStart: logStart, unapplied: 0)
+    }
+
+    /// The first page is lost, so no replay is exact.
+    private func damagedMember(_ engine: MemberDirectory.Engine) throws -> StoppedMember {
+        let member = try soundMember(engine, logStart: 20)
         try member.wipePages(with: Self.value(0, version: 1))
         return member
     }
@@ -81,6 +86,40 @@ import Testing
         } check: { result, name in
             #expect(result.doubtful.isSuperset(of: oldKeys(in: result)), name)
         }
+    }
+
+    /// The page is well-formed, so the tree looks whole. No replay can start before the log's first entry.
+    @Test(arguments: [47, 50, 53], [false, true])
+    func aCutThatOnlyTheLogShowsIsDoubtful(firstLogged: Int, isLogTorn: Bool) throws {
+        let member = try soundMember(.etcd, logStart: firstLogged)
+        if isLogTorn {
+            try member.edit(member.segment) { bytes in
+                let end = try #require(bytes.lastIndex { $0 != 0 })
+                bytes.replaceSubrange(end - 300...end, with: repeatElement(0, count: 301))
+            }
+        }
+        let sound = try member.rescue()
+        #expect(sound.report.notice.isComplete != isLogTorn && sound.doubtful.isEmpty)
+        let lastKey = firstLogged * Self.putsPerTransaction - Self.keyCount - 1
+        try member.edit(member.database) { bytes in
+            let place = try #require(Data(bytes).range(of: Data(Self.value(lastKey, version: 2)))).lowerBound
+            dropLastCell(ofPageAt: place / 4_096 * 4_096, in: &bytes)
+        }
+        let result = try member.rescue()
+        #expect(oldKeys(in: result) == [Self.key(lastKey)])
+        #expect(result.doubtful.contains(Self.key(lastKey)) && !result.report.notice.isComplete)
+    }
+
+    /// A leaf of etcd's database has a header, an element for each cell, and then the cells without a space.
+    private func dropLastCell(ofPageAt page: Int, in bytes: inout [UInt8]) {
+        let (headerBytes, elementBytes, countOffset, distanceOffset) = (16, 16, 10, 4)
+        bytes[page + countOffset] -= 1
+        let end = page + headerBytes + Int(bytes[page + countOffset]) * elementBytes
+        for field in stride(from: page + headerBytes + distanceOffset, to: end, by: elementBytes) {
+            let distance = Int(bytes[field]) + Int(bytes[field + 1]) << 8 - elementBytes
+            (bytes[field], bytes[field + 1]) = (UInt8(distance & 0xff), UInt8(distance >> 8))
+        }
+        bytes[end..<page + 4_096 - elementBytes] = bytes[end + elementBytes..<page + 4_096]
     }
 
     /// Only our engine has checksums in its values.

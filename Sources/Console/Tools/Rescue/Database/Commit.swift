@@ -82,10 +82,11 @@ struct Commit {
         isCompactionFinished = marks[0] == marks[1]
     }
 
-    mutating func loadTables(from scan: DatabaseScan) {
+    mutating func loadTables(from scan: DatabaseScan, _ survey: LogSurvey) {
         guard let pages = scan.pages else { return }
         for table in Self.ruleTables + [.members] { load(table, pages) }
         if let root = roots[.key] { loadKeys(root, scan, pages) }
+        holes += ids.lazy.map { scan[$0].position }.cuts(before: survey.impliedPositions, above: compacted)
     }
 
     func contains(_ id: Record.ID) -> Bool {
@@ -177,5 +178,17 @@ extension Sequence<Record.Position> {
             last = position
         }
         return gaps
+    }
+}
+
+extension RandomAccessCollection<Record.Position> {
+    /// The revisions that lack their last changes. `gaps` cannot show them.
+    /// - Parameter expected: positions that the tree or the log names.
+    func cuts(before expected: [Record.Position], above compacted: Revision) -> [ClosedRange<Revision>] {
+        expected.filter { position in
+            let end = partitioningIndex { $0.revision > position.revision }
+            guard position.revision > compacted, let last = self[..<end].last else { return false }
+            return last.revision == position.revision && last < position
+        }.map { $0.revision...$0.revision }
     }
 }

@@ -21,6 +21,8 @@ struct LogSurvey {
     let end: LogIndex
     /// By index.
     private(set) var anchors: [Anchor] = []
+    /// The database must have these records, because they are later puts of an anchor's transaction.
+    private(set) var impliedPositions: [Record.Position] = []
     /// Pairs of records with a put that only one entry has, by the second one.
     private(set) var repeats: [(first: Record.ID, second: Record.ID)] = []
     private(set) var compactions: [(index: LogIndex, revision: Revision)] = []
@@ -74,6 +76,9 @@ struct LogSurvey {
             ($0.index, $0.id) < ($1.index, $1.id)
         }
         anchors = Self.confirmed(found)
+        impliedPositions = anchors.filter { $0.followingPuts > 0 }.map {
+            Record.Position(revision: $0.revision, sub: scan[$0.id].position.sub &+ UInt32($0.followingPuts))
+        }
     }
 
     /// A put that failed can equal an older record. So an anchor counts only if a neighbour agrees with it.

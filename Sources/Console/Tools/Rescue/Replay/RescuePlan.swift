@@ -46,11 +46,11 @@ final class RescuePlan {
             .sorted { ($0.isNamed ? 1 : 0, $0.applied.index) > ($1.isNamed ? 1 : 0, $1.applied.index) }
         commits = Array(sorted.prefix(Self.maxCommits))
         var latest = commits.max { $0.applied.index < $1.applied.index }
-        latest?.loadTables(from: scan)
+        latest?.loadTables(from: scan, survey)
         if let fresh = latest, fresh.compacted == .zero, endsFarBeforeRecords(fresh.newest) {
             // A server has started from nothing in this file. Its empty tables must not stand for the lost ones.
             latest = all.filter { $0.applied.index > fresh.applied.index }.max { $0.applied.index < $1.applied.index }
-            latest?.loadTables(from: scan)
+            latest?.loadTables(from: scan, survey)
         }
         newest = latest ?? Commit(withoutRootIn: scan, survey)
     }
@@ -94,7 +94,7 @@ final class RescuePlan {
             let compaction = survey.compactions.last { $0.index <= commit.applied.index && !pastCompaction }
             let earliest = max(survey.lastRuleChange(through: commit.applied.index), compaction?.index ?? .zero)
             guard let anchor = firstAnchor(of: commit, from: earliest) else { continue }
-            commit.loadTables(from: scan)
+            commit.loadTables(from: scan, survey)
             guard commit.isWhole(through: anchor.revision), isCredible(commit), commit.contains(anchor.id) else {
                 continue
             }
@@ -108,7 +108,7 @@ final class RescuePlan {
         guard var commit = commits.last(where: \.isNamed), commit.applied.index < newest.applied.index,
             isContinued(commit)
         else { return nil }
-        commit.loadTables(from: scan)
+        commit.loadTables(from: scan, survey)
         return commit.isWhole() && isCredible(commit) ? StartingPoint(commit) : nil
     }
 

@@ -71,20 +71,11 @@ struct StartingPoint {
         return place < ids.count && ids[place] == id
     }
 
-    /// The revisions above the compaction that lack changes, ascending. The positions of the records do not show that
-    /// a revision lacks its last changes. Only the tree and the log do.
+    /// The revisions above the compaction that lack changes, ascending.
     private func gaps(_ scan: DatabaseScan, _ survey: LogSurvey) -> [ClosedRange<Revision>] {
-        let logged = survey.anchors.filter { $0.followingPuts > 0 }.map { anchor in
-            Record.Position(
-                revision: anchor.revision, sub: scan[anchor.id].position.sub &+ UInt32(anchor.followingPuts))
-        }
-        let cut = (commit.missingPositions + logged).filter { position in
-            let end = ids.partitioningIndex { scan[$0].position.revision > position.revision }
-            guard position.revision > commit.compacted, let last = ids[..<end].last else { return false }
-            return scan[last].position.revision == position.revision && scan[last].position < position
-        }
-        let skipped = ids.lazy.map { scan[$0].position }.gaps(above: commit.compacted)
-        return (skipped + cut.map { $0.revision...$0.revision }).merged()
+        let positions = ids.lazy.map { scan[$0].position }
+        let cuts = positions.cuts(before: commit.missingPositions + survey.impliedPositions, above: commit.compacted)
+        return (positions.gaps(above: commit.compacted) + cuts).merged()
     }
 
     private mutating func move(to anchor: LogSurvey.Anchor, _ scan: DatabaseScan, _ survey: LogSurvey) {
