@@ -353,6 +353,7 @@ let suites = [
         [
             "App", "Base", "Client", "Connections", "Model", "Playground", "ScreenKit", "Serve", "Server", "Session",
             "CommandKit", "ConsoleCommands", "System", "Terminal", "ToolCommands", "UI", "Widgets", "ArgumentParser",
+            "Runner",
         ]),
     tests("ApplyTests", ["Apply", "Base", "Client", "Model", "System"]),
     tests("AuthTests", ["Auth", "Base"]),

@@ -4,6 +4,7 @@ import Testing
 
 @testable import QuarterdeckApp
 @testable import QuarterdeckConsoleCommands
+@testable import QuarterdeckRunner
 
 /// The command lines and variables of the container image.
 @Suite struct ContainerTests {
@@ -43,6 +44,14 @@ import Testing
             try PlaygroundVariables.arguments(["QUARTERDECK_" + name: value])
         }
         #expect("\(error)".hasPrefix("QUARTERDECK_\(name)=\(value): "))
+    }
+
+    /// The runner has its own list, because it does not link the program.
+    @Test func theRunnerKeepsEveryVariableFromTheTests() {
+        let words = PlaygroundCommand.helpMessage(includeHidden: true).split { !$0.isLetter && $0 != "-" }
+        let names = words.filter { $0.hasPrefix("--") }.map { PlaygroundVariables.name(of: String($0.dropFirst(2))) }
+        let variables = PlaygroundVariables.effective(Dictionary(names.map { ($0, "1") }) { $1 }, typed: [])
+        #expect(variables["QUARTERDECK_TLS"] != nil && TestBundle.inherited(from: variables).isEmpty)
     }
 
     @Test func theFaultPortNeedsItsFlagAndAToken() throws {
