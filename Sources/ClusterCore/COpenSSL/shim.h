@@ -14,6 +14,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+// OpenSSL 4 hides ASN1_STRING, so Swift imports a pointer to it as another type than with OpenSSL 3. These names fit
+// both. Integers, times and bit strings are the same structure.
+typedef const ASN1_STRING *quarterdeck_asn1;
+typedef ASN1_STRING *quarterdeck_mutable_asn1;
+static inline quarterdeck_asn1 quarterdeck_as_asn1(const void *value) { return value; }
+
 // Macros and functions with any number of arguments, which Swift cannot call.
 
 static inline EVP_PKEY *quarterdeck_make_rsa_key(size_t bits) { return EVP_PKEY_Q_keygen(NULL, NULL, "RSA", bits); }

@@ -56,7 +56,7 @@ public struct CertificateDraft: Sendable {
     }
 
     /// Positive, and of the same length always.
-    private static func writeSerial(_ place: UnsafeMutablePointer<ASN1_INTEGER>?) throws(CryptoFault) {
+    private static func writeSerial(_ place: quarterdeck_mutable_asn1?) throws(CryptoFault) {
         var bytes = [UInt8](repeating: 0, count: 16)
         try CryptoFault.check(RAND_bytes(&bytes, Int32(bytes.count)) == 1, "no random number")
         bytes[0] = bytes[0] & 0x7f | 0x40
@@ -76,7 +76,7 @@ public struct CertificateDraft: Sendable {
         let fault = "the certificate's key identifiers cannot be written"
         let own = try identifier(of: key)
         defer { ASN1_OCTET_STRING_free(own) }
-        try CryptoFault.check(X509_add1_ext_i2d(certificate, NID_subject_key_identifier, own, 0, 0) == 1, fault)
+        try CryptoFault.check(X509_add1_ext_i2d(certificate, NID_subject_key_identifier, .init(own), 0, 0) == 1, fault)
         let signer = try CryptoFault.some(AUTHORITY_KEYID_new(), fault)
         defer { AUTHORITY_KEYID_free(signer) }
         signer.pointee.keyid = try identifier(of: issuer)
@@ -84,7 +84,7 @@ public struct CertificateDraft: Sendable {
     }
 
     /// The SHA-1 of the public key, as `openssl` computes it. The caller frees it.
-    private static func identifier(of key: AsymmetricKey) throws(CryptoFault) -> UnsafeMutablePointer<ASN1_STRING> {
+    private static func identifier(of key: AsymmetricKey) throws(CryptoFault) -> quarterdeck_mutable_asn1 {
         let fault = "the key has no identifier"
         let holder = try CryptoFault.some(X509_new(), fault)
         defer { X509_free(holder) }
@@ -113,7 +113,7 @@ public struct CertificateDraft: Sendable {
                 }
             let entry = try CryptoFault.some(GENERAL_NAME_new(), fault)
             let value = kind == GEN_DNS ? ASN1_IA5STRING_new() : ASN1_OCTET_STRING_new()
-            GENERAL_NAME_set0_value(entry, kind, value)
+            GENERAL_NAME_set0_value(entry, kind, UnsafeMutableRawPointer(value))
             // Both belong to the list from now on.
             guard quarterdeck_names_add(names, entry) > 0 else {
                 GENERAL_NAME_free(entry)

@@ -78,13 +78,13 @@ public func revokedSerials(der bytes: [UInt8]) throws(CryptoFault) -> Set<[UInt8
     return Set((0..<quarterdeck_revoked_count(list)).map { numberBytes(X509_REVOKED_get0_serialNumber(quarterdeck_revoked_at(list, $0))) })
 }
 
-private func stringBytes(_ string: UnsafePointer<ASN1_STRING>?) -> [UInt8] {
+private func stringBytes(_ string: quarterdeck_asn1?) -> [UInt8] {
     Array(UnsafeBufferPointer(start: ASN1_STRING_get0_data(string), count: Int(ASN1_STRING_length(string))))
 }
 
-private func numberBytes(_ number: UnsafePointer<ASN1_INTEGER>?) -> [UInt8] { Array(stringBytes(number).drop { $0 == 0 }) }
+private func numberBytes(_ number: quarterdeck_asn1?) -> [UInt8] { Array(stringBytes(number).drop { $0 == 0 }) }
 
-private func unixTime(_ time: UnsafePointer<ASN1_TIME>?) -> Int64 {
+private func unixTime(_ time: quarterdeck_asn1?) -> Int64 {
     let epoch = ASN1_TIME_set(nil, 0)
     defer { ASN1_TIME_free(epoch) }
     var days: Int32 = 0, seconds: Int32 = 0

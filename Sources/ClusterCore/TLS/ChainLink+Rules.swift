@@ -25,7 +25,7 @@ extension ChainLink {
         }
     }
 
-    private static func isWellFormed(_ string: UnsafePointer<ASN1_STRING>?) -> Bool {
+    private static func isWellFormed(_ string: quarterdeck_asn1?) -> Bool {
         let text = bytes(string)
         let isDigit = { (byte: UInt8) in (48...57).contains(byte) }
         return switch ASN1_STRING_type(string) {
@@ -140,7 +140,7 @@ extension ChainLink {
                 + "sign it with SHA-256, SHA-384 or SHA-512\(remedy)")
     }
 
-    private static func text(time: UnsafePointer<ASN1_TIME>?) -> String {
+    private static func text(time: quarterdeck_asn1?) -> String {
         guard let output = BIO_new(BIO_s_mem()) else { return "unknown" }
         defer { BIO_free(output) }
         var text = [UInt8](repeating: 0, count: 64)

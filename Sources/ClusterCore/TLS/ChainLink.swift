@@ -75,7 +75,7 @@ struct ChainLink {
             pathLength = fields.pathlen.map { ASN1_INTEGER_get($0) }
             if let pathLength, pathLength < 0 { return nil }
         case NID_key_usage:
-            let bits = value.assumingMemoryBound(to: ASN1_BIT_STRING.self)
+            let bits = quarterdeck_as_asn1(value)
             // There are nine usages, and keyCertSign has the number 5.
             let listed = (0..<9 as Range<Int32>).filter { ASN1_BIT_STRING_get_bit(bits, $0) == 1 }
             maySign = listed.isEmpty || listed.contains(5)
@@ -87,7 +87,7 @@ struct ChainLink {
         case NID_name_constraints:
             constraints = NameConstraints(value.load(as: NAME_CONSTRAINTS.self))
             return constraints.map { !$0.hasOtherKinds }
-        case NID_subject_key_identifier: keyID = Self.bytes(value.assumingMemoryBound(to: ASN1_STRING.self))
+        case NID_subject_key_identifier: keyID = Self.bytes(quarterdeck_as_asn1(value))
         case NID_authority_key_identifier: issuerKeyID = Self.bytes(value.load(as: AUTHORITY_KEYID.self).keyid)
         default: break
         }
@@ -108,7 +108,7 @@ struct ChainLink {
         (0..<max(0, OPENSSL_sk_num(stack))).compactMap { OPENSSL_sk_value(stack, $0) }
     }
 
-    static func bytes(_ string: UnsafePointer<ASN1_STRING>?) -> [UInt8] {
+    static func bytes(_ string: quarterdeck_asn1?) -> [UInt8] {
         guard let string else { return [] }
         return Array(UnsafeBufferPointer(start: ASN1_STRING_get0_data(string), count: Int(ASN1_STRING_length(string))))
     }

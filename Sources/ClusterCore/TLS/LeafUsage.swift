@@ -14,13 +14,10 @@ enum LeafUsage {
         guard let part = X509_get_ext(certificate, X509_get_ext_by_NID(certificate, NID_key_usage, -1)),
             let value = X509_EXTENSION_get_data(part)
         else { return }
-        let real = value.pointee
-        var shown = signing
-        shown.withUnsafeMutableBufferPointer { bytes in
-            value.pointee.data = bytes.baseAddress
-            value.pointee.length = Int32(bytes.count)
-            X509_check_purpose(certificate, -1, 0)
-            value.pointee = real
-        }
+        // The copy comes first, so that restoring the value needs no memory and cannot fail.
+        let length = ASN1_STRING_length(value)
+        guard let real = CRYPTO_memdup(ASN1_STRING_get0_data(value), Int(length), nil, 0) else { return }
+        defer { ASN1_STRING_set0(value, real, length) }
+        if ASN1_STRING_set(value, signing, Int32(signing.count)) == 1 { X509_check_purpose(certificate, -1, 0) }
     }
 }

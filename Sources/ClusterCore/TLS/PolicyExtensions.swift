@@ -46,14 +46,14 @@ struct PolicyExtensions {
             let fields = value.load(as: POLICY_CONSTRAINTS.self)
             requireExplicitPolicy = Self.count(fields.requireExplicitPolicy)
             inhibitPolicyMapping = Self.count(fields.inhibitPolicyMapping)
-        case NID_inhibit_any_policy: inhibitAnyPolicy = Self.count(value.assumingMemoryBound(to: ASN1_INTEGER.self))
+        case NID_inhibit_any_policy: inhibitAnyPolicy = Self.count(quarterdeck_as_asn1(value))
         default: break
         }
         return true
     }
 
     /// Go ignores a negative count.
-    private static func count(_ number: UnsafePointer<ASN1_INTEGER>?) -> Int {
+    private static func count(_ number: quarterdeck_asn1?) -> Int {
         guard let count = number.map({ ASN1_INTEGER_get($0) }), count >= 0 else { return .max }
         return count
     }
