@@ -106,5 +106,5 @@ public enum ServerVersion {
     public static let cluster = "3.5.0"
     /// What a cluster of that version may go back to.
     public static let downgradeTarget = "3.4.0"
-    public static let quarterdeck = "0.1.0"
+    public static let quarterdeck = Version.text
 }

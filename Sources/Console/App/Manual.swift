@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckPlatform
 import QuarterdeckServe
 import QuarterdeckSystem

@@ -1,3 +1,4 @@
+import Base
 import CQuarterdeckProcesses
 import QuarterdeckConnections
 import QuarterdeckModel

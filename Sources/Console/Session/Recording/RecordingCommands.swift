@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckSystem

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckSystem
 import Server
