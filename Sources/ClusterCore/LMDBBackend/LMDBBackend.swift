@@ -102,6 +102,7 @@ public final class LMDBBackend: Backend, @unchecked Sendable {
     private static func claim(
         _ path: String, _ mapSizeBytes: Int, for access: Access, syncs: Bool
     ) throws(BackendError) -> LMDBEnvironment {
+        try LMDBRelease.checkLibrary()
         let claim = try PathClaim(path, canonical: try canonical(path))
         if size(of: path) == 0 || isStillborn(path, mapSizeBytes) {
             guard access == .creating else { throw BackendError.unfinished(path) }

@@ -29,6 +29,7 @@ struct LMDBFileCheck {
     private var used: [UInt64]
     private var lastPage: UInt64 = 0
 
+    static let magic: UInt32 = 0xbeef_c0de
     private static let pageHeaderSize = 16
     private static let nodeHeaderSize = 8
     private static let databaseSize = 48
@@ -74,8 +75,10 @@ struct LMDBFileCheck {
             throw BackendError(lmdb: errno, "map \(path)")
         }
         defer { munmap(map, size) }
+        let raw = UnsafeRawBufferPointer(start: map, count: size)
+        try LMDBRelease.checkFile(raw, path: path)
         do throws(Damage) {
-            try run(UnsafeRawBufferPointer(start: map, count: size))
+            try run(raw)
         } catch {
             throw .damaged(path, "at offset \(error.offset): \(error.detail)")
         }
@@ -106,7 +109,7 @@ struct LMDBFileCheck {
             func wrong(_ detail: String) -> Damage { Damage(offset: UInt64(at), detail: "meta page \(page): \(detail)") }
             guard raw.loadUnaligned(fromByteOffset: at, as: UInt64.self) == UInt64(page),
                   raw.loadUnaligned(fromByteOffset: at + 10, as: UInt16.self) & ~PageFlag.dirty == PageFlag.meta else { throw wrong("not a meta page") }
-            guard raw.loadUnaligned(fromByteOffset: at + head, as: UInt32.self) == 0xbeef_c0de else { throw wrong("not an LMDB file") }
+            guard raw.loadUnaligned(fromByteOffset: at + head, as: UInt32.self) == magic else { throw wrong("not an LMDB file") }
             let version = raw.loadUnaligned(fromByteOffset: at + head + 4, as: UInt32.self)
             guard version == 1 else { throw wrong("LMDB data format \(version), this program reads 1") }
             guard raw.loadUnaligned(fromByteOffset: at + head + 24, as: UInt32.self) == UInt32(pageSize) else { throw wrong("another page size") }

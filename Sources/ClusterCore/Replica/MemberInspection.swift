@@ -142,6 +142,7 @@ extension MemberFiles {
         do throws(StoreSurvey.Damage) {
             survey = try StoreSurvey(numbers, open: stores.openForReading)
         } catch {
+            if let cause = error.cause as? BackendError, cause.isIncompatible { throw cause }
             found.problems.append(.init(place: "store \(error.number)", text: MemberFiles.text(error.cause)))
             return (nil, false)
         }

@@ -37,6 +37,7 @@ struct OpenedMember {
 
     init(_ asked: NodeConfiguration, in environment: NodeEnvironment, ending: NodeEnding) async throws {
         try asked.validate()
+        do { try LMDBRelease.checkLibrary() } catch { throw NodeError.dataDirectory(error.message) }
         let name = asked.name
         auth = try AuthDesk(tokens: asked.authToken, bcryptCost: asked.bcryptCost)
         try await Self.refuseUnusableDirectory(asked, disk: environment.disk)

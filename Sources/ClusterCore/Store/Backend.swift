@@ -98,7 +98,7 @@ public struct BackendError: Error, Equatable, Sendable, CustomStringConvertible 
         self.code = code
         self.message = message
     }
-    public var description: String { "backend \(operation) failed: \(message)" }
+    public var description: String { isIncompatible ? message : "backend \(operation) failed: \(message)" }
 
     /// `code` of what the device gave back wrong, as LMDB's MDB_CORRUPTED. Such a store must not serve.
     public static let damagedCode: Int32 = -30796
@@ -112,5 +112,14 @@ public struct BackendError: Error, Equatable, Sendable, CustomStringConvertible 
 
     public static func damaged(_ path: String, _ detail: String) -> BackendError {
         BackendError(operation: "check of \(path)", code: damagedCode, message: "the store is damaged: \(detail)")
+    }
+
+    /// LMDB does not use this number.
+    private static let incompatibleCode: Int32 = -30700
+    /// The library and the file are of different releases. This is no evidence of damage.
+    package var isIncompatible: Bool { code == BackendError.incompatibleCode }
+
+    package static func incompatible(_ message: String) -> BackendError {
+        BackendError(operation: "open", code: incompatibleCode, message: message)
     }
 }
