@@ -102,6 +102,37 @@ extension Integration.StoredDataTests {
         #expect(status == 0 && process.output == members, "\(process.output)\(process.errors)")
     }
 
+    @Test func aPlaygroundKeepsItsFlagsAndAnUnfinishedEditIsOffered() async throws {
+        let scratch = try Scratch()
+        let file = Checkout.fixtures + "/StoredData/playground-4c2bd4fb.tar.xz"
+        try await run("tar", "-xJf", file, "-C", scratch.path, in: scratch)
+        // The transaction is too large for the default of --max-txn-ops.
+        let script = #"""
+            for port in 21900 21910 21920; do
+                export ETCDCTL_ENDPOINTS=127.0.0.1:$port
+                etcdctl --command-timeout 60s get '' --prefix --count-only -w fields | grep -x '"Count" : 10'
+                etcdctl endpoint hashkv -w fields | grep -x '"Hash" : 2206814888'
+            done
+            { echo; seq -f 'get k%g' 200; echo; echo; } | etcdctl --command-timeout 60s txn >/dev/null
+            echo checked
+            read line
+            """#
+        try await eventually("the members' ports are free") { (21_900...21_922).allSatisfy(LoopbackPort.isFree) }
+        let playground = try PseudoTerminal(
+            [quarterdeck, "playground", "--data-dir", scratch.file("playground"), "--", "sh", "-ec", script],
+            environment: scratch.scriptEnvironment().compactMapValues { $0 })
+        try playground.wait(for: "checked", seconds: 120)
+        let home = ["HOME": scratch.file("home")]
+        let console = try PseudoTerminal([quarterdeck, "attach", "fixture"], environment: home)
+        try console.wait(for: "Continue this edit?", seconds: 60)
+        console.send("y")
+        try console.wait(for: "v1-unsaved", seconds: 60)
+        console.signal(SIGTERM)
+        _ = try console.waitForExit(seconds: 60)
+        playground.send("\r")
+        #expect(try playground.waitForExit(seconds: 60) == 0)
+    }
+
     private func run(_ command: String..., in scratch: Scratch) async throws {
         let process = try ChildProcess(command, in: scratch)
         try await eventually("the end of \(command)", seconds: 120) { process.status != nil }

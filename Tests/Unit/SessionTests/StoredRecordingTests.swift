@@ -42,6 +42,15 @@ import Testing
         #expect(document.opening?.hasPrefix("n3 has been down") == true)
     }
 
+    @Test func aRecordersDirectoryOfTenMinutesHasItsCause() throws {
+        let history = try RecordingFolder(path: place + "/recorder-4c2bd4fb").history()
+        let document = ReportDocument(history, around: Moment(milliseconds: 1_798_757_992_000), zone: 0)
+        #expect(history.omissions(zone: 0).isEmpty)
+        #expect(document.title.hasSuffix("2026-12-31 22:59:50 UTC"))
+        #expect(document.cause == "process-ended")
+        #expect(document.member == "n1")
+    }
+
     @Test func aRecordingHasItsFrames() throws {
         let path = place + "/recording-d0e494ca.rec"
         let recording = try Recording(path: path)
