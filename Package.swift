@@ -38,31 +38,27 @@ func dependency(_ name: String) -> Target.Dependency {
 
 // MARK: Settings
 
+// Internal flags that only save time or space are in `.ci/build-program`, which first tries them on the compiler.
+
 let isQuick = Context.environment["QUARTERDECK_QUICK"] != nil
 /// The traits with the whole program. Our scripts build it with `Program`, and `swift build` with `Everything`.
 let whole: Set = ["Everything", "Program"]
 /// Swift 6.3 drops a loop's stores to a raw buffer if the last one is overwritten afterwards (`OptimizerProbe`). This
 /// setting has no trait, so it also holds in other programs' builds.
-let keepsStores: [SwiftSetting] = [
-    .unsafeFlags(["-Xllvm", "-sil-disable-pass=dead-store-elimination"], .when(configuration: .release))
-]
-/// The tests link the modules that are shipped. A section for each function lets the linker drop what only tests call.
-let testable: [SwiftSetting] = [
-    .unsafeFlags(["-enable-testing", "-Xfrontend", "-function-sections"], .when(configuration: .release, traits: whole))
-]
+let keepsStoresFlags = ["-Xllvm", "-sil-disable-pass=dead-store-elimination"]
+let keepsStores: [SwiftSetting] = [.unsafeFlags(keepsStoresFlags, .when(configuration: .release))]
+/// The tests link the modules that are shipped.
+let testable: [SwiftSetting] = [.unsafeFlags(["-enable-testing"], .when(configuration: .release, traits: whole))]
 let shipped = isQuick ? testable : testable + keepsStores
 /// Checks of exclusive access cost most in the cores: a tenth of a list. The build with planted faults keeps them.
 let core =
     shipped + [.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release, traits: whole))]
 /// In the server they cost an eighth of a call's instructions. The quick build, which the tests use, keeps them.
 let hot = isQuick ? shipped : core
-/// Every request passes through the loops of `Base`, so even the quick build of `./run` optimizes it.
-let alwaysOptimized = keepsStores + [.unsafeFlags(["-Xfrontend", "-O"], .when(configuration: .release))]
+/// Every request passes through the loops of `Base`, so even `./run` and a debug build optimize it.
+let alwaysOptimized: [SwiftSetting] = [.unsafeFlags(keepsStoresFlags + ["-Xfrontend", "-O"])]
 /// The tests' own code needs no optimization.
-let unoptimized: [SwiftSetting] = [
-    .unsafeFlags(
-        ["-Onone", "-no-emit-module-separately-wmo", "-index-ignore-system-modules"], .when(configuration: .release))
-]
+let unoptimized: [SwiftSetting] = [.unsafeFlags(["-Onone"], .when(configuration: .release))]
 let plantedFaults: [SwiftSetting] = [.define("PLANTED_FAULTS", .when(traits: ["PlantedFaults"]))]
 let serviceSupport: [SwiftSetting] = [.define("SERVICE_SUPPORT", .when(traits: ["Everything", "ServiceSupport"]))]
 /// With jemalloc, a write takes a quarter less processor time than with glibc's allocator.
@@ -462,11 +458,43 @@ let suites = [
         ], exclude: ["Goldens"]),
 ]
 
-/// Our scripts build only the tests that they run: `StoreTests,LogTests`, or all but one with `-IntegrationTests`.
+/// Our scripts name the tests that they run: `StoreTests,LogTests`, or `all`. Other builds leave out
+/// `IntegrationTests`, which need peers and the optimized program.
 func isWanted(_ suite: Target) -> Bool {
-    guard let names = Context.environment["QUARTERDECK_TESTS"] else { return true }
-    return names.hasPrefix("-") ? names != "-" + suite.name : names.split(separator: ",").contains(suite.name[...])
+    guard let names = Context.environment["QUARTERDECK_TESTS"] else { return suite.name != "IntegrationTests" }
+    return names == "all" || names.split(separator: ",").contains(suite.name[...])
 }
+
+// MARK: Packages
+
+/// Our scripts take only patches of the tested versions. A program that uses our libraries may take any compatible one.
+let takesTestedPackages = Context.environment["QUARTERDECK_TESTED_PACKAGES"] != nil
+
+func github(_ name: String, _ tested: Version, traits: Set<Package.Dependency.Trait> = [.defaults])
+    -> Package.Dependency
+{
+    let versions: Range<Version> = takesTestedPackages ? .upToNextMinor(from: tested) : .upToNextMajor(from: tested)
+    return .package(url: "https://github.com/\(name)", versions, traits: traits)
+}
+
+let packages = [
+    github("apple/swift-nio", "2.101.2"),
+    // Without its two traits: see the note on our own.
+    github("apple/swift-protobuf", "1.39.0", traits: []),
+    github("apple/swift-algorithms", "1.2.1"),
+    github("apple/swift-collections", "1.6.0"),
+    github("apple/swift-argument-parser", "1.8.2"),
+    github("apple/swift-log", "1.16.2"),
+    github("swift-server/swift-service-lifecycle", "2.13.0"),
+    github("apple/swift-metrics", "2.13.0"),
+    github("apple/swift-distributed-tracing", "1.7.3"),
+]
+/// The program's packages depend on these.
+let indirectPackages = [
+    github("apple/swift-atomics", "1.3.0"),
+    github("apple/swift-numerics", "1.1.1"),
+    github("apple/swift-system", "1.8.1"),
+]
 
 let package = Package(
     name: "quarterdeck",
@@ -493,18 +521,7 @@ let package = Package(
             name: "PlantedFaults",
             description: "The simulator can plant known faults in the engine. Never for a build that serves."),
     ],
-    dependencies: [
-        .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
-        // Without its two traits, for the same reason.
-        .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
-        .package(url: "https://github.com/apple/swift-algorithms", from: "1.2.1"),
-        .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
-        .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
-        .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
-        .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
-        .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
-        .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.7.3"),
-    ],
+    dependencies: packages + (takesTestedPackages ? indirectPackages : []),
     targets: engine + client + console + tools + suites.filter(isWanted),
     swiftLanguageModes: [.v6]
 )

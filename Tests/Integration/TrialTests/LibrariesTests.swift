@@ -11,10 +11,10 @@ import Testing
         let scratch = try Scratch()
         defer { extendLifetime(scratch) }
         let script = #"""
-            for name in bash dirname grep readlink; do ln -s "$(command -v $name)" .; done
+            for name in bash dirname grep readlink uname; do ln -s "$(command -v $name)" .; done
             printf '#!/bin/sh\ncase "$*" in *lmdb.h*|*yaml.h*) exit 1; esac' >clang
             touch swift && chmod +x clang swift
-            PATH=$PWD exec "$0/.ci/libraries"
+            PATH=$PWD SWIFT_TOOLS=$PWD exec "$0/.ci/libraries"
             """#
         let terminal = try PseudoTerminal(["sh", "-ec", script, Checkout.root], directory: scratch.path)
         #expect(try terminal.waitForExit(seconds: 120) == 1)

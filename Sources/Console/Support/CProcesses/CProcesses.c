@@ -1,3 +1,7 @@
+#ifndef __linux__
+#error "Quarterdeck runs only on Linux. Use a virtual machine, a container or WSL 2."
+#endif
+
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE 1
 #endif
