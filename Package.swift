@@ -107,7 +107,7 @@ func tests(
     _ name: String, in part: String = "Unit", _ imports: [String], exclude: [String] = [], settings: [SwiftSetting] = []
 ) -> Target {
     .testTarget(
-        name: name, dependencies: (imports + ["CSerialTests", "TestSupport"]).map(dependency),
+        name: name, dependencies: (imports + ["CSerialTests", "TestNeeds", "TestSupport"]).map(dependency),
         path: "Tests/\(part)/\(name)", exclude: exclude, swiftSettings: unoptimized + settings)
 }
 
@@ -325,9 +325,10 @@ let tools = [
             .target(name: "QuarterdeckLoad", condition: .when(traits: whole)),
         ], path: "Tests/Support/Tools"),
     .executableTarget(
-        name: moduleName("Runner"), dependencies: ["Processes", "ArgumentParser"].map(dependency),
+        name: moduleName("Runner"), dependencies: ["Processes", "TestNeeds", "ArgumentParser"].map(dependency),
         path: "Tests/Support/Runner", swiftSettings: shipped + unoptimized),
     support("TestSupport", ["Processes", "NIOCore", "NIOPosix"]),
+    support("TestNeeds", ["TestSupport"]),
     support("TestProgram", ["Processes", "TestSupport"]),
     support("TestCertificates", ["COpenSSL", "Crypto"]),
     support(

@@ -7,7 +7,7 @@ import Testing
 /// Everything in here starts real processes. One test at a time: two cores then suffice for the timing of elections.
 @Suite(.serialized, .enabled(if: isProgramChosen, "Tests/run --all runs these")) struct Integration {}
 
-/// A plain `swift test` has only a debug build of the program, which is too slow for the times that these tests check.
+/// A debug build of the program is too slow for the times that these tests check.
 private let isProgramChosen = ProcessInfo.processInfo.environment["QUARTERDECK_BINARY"]?.isEmpty == false
 
 /// A number that several threads count up.

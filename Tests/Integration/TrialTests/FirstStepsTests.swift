@@ -1,11 +1,12 @@
 import Foundation
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Testing
 
 @testable import QuarterdeckTestProgram
 
 /// The tour of docs/guide/start.md, as `docs/tour` types it.
-@Suite struct FirstStepsTests {
+@Suite(.needs) struct FirstStepsTests {
     @Test func theManualHasTheKeysOfTheScript() throws {
         let script = try TourScript().steps.map { $0.filter(\.isInput).map(\.text) }
         let manual = try TourScript.inputsOfManual()
@@ -29,18 +30,10 @@ import Testing
         #expect(Set(warnings.unexplained.keys) == ["✕ No quorum", "! nN is down.", "▲ keys have stopped"])
     }
 
-    /// A plain `swift test` has only a debug build of the program. A busy machine then causes warnings.
-    private static let chosenProgram = ConditionTrait.enabled(
-        if: ProcessInfo.processInfo.environment["QUARTERDECK_BINARY"]?.isEmpty == false, "Tests/run --all runs these")
-
-    @Test(chosenProgram)
-    func tourAt80By24OnThreeNodes() throws { try Tourist(columns: 80, rows: 24, nodes: 3).walk() }
-    @Test(chosenProgram)
-    func tourAt80By24OnFiveNodes() throws { try Tourist(columns: 80, rows: 24, nodes: 5).walk() }
-    @Test(chosenProgram)
-    func tourAt120By36OnThreeNodes() throws { try Tourist(columns: 120, rows: 36, nodes: 3).walk() }
-    @Test(chosenProgram)
-    func tourAt120By36OnFiveNodes() throws { try Tourist(columns: 120, rows: 36, nodes: 5).walk() }
+    @Test func tourAt80By24OnThreeNodes() throws { try Tourist(columns: 80, rows: 24, nodes: 3).walk() }
+    @Test func tourAt80By24OnFiveNodes() throws { try Tourist(columns: 80, rows: 24, nodes: 5).walk() }
+    @Test func tourAt120By36OnThreeNodes() throws { try Tourist(columns: 120, rows: 36, nodes: 3).walk() }
+    @Test func tourAt120By36OnFiveNodes() throws { try Tourist(columns: 120, rows: 36, nodes: 5).walk() }
 }
 
 /// Plays the script on one playground, and looks at every frame.

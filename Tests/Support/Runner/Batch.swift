@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckTestNeeds
 
 /// Tests of one module that have the same need. They run in one process, one after another.
 struct Batch {
@@ -7,7 +8,7 @@ struct Batch {
     static let sharedLimit = 150
 
     var suites: [String]
-    var need: Needs.Need
+    var need: Need
     var tests: [String]
 
     var name: String { suites[0] + (suites.count > 1 ? " and \(suites.count - 1) more" : "") }
@@ -15,7 +16,7 @@ struct Batch {
     /// Sorted by need, and then with the largest first, so that the end of a run does not wait for a long batch.
     static func divide(_ tests: [String], by needs: Needs) -> [Batch] {
         let byNeed = Dictionary(grouping: tests, by: needs.need)
-        return Needs.Need.allCases.flatMap { need in
+        return Need.allCases.flatMap { need in
             if need == .process { return (byNeed[need] ?? []).map { Batch(suites: [$0], need: need, tests: [$0]) } }
             var batches: [Batch] = []
             for (suite, tests) in Dictionary(grouping: byNeed[need] ?? [], by: suite).sorted(by: { $0.key < $1.key }) {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import QuarterdeckTestNeeds
 
 /// The second half of `Tests/run`. It is written in Swift, because that command must not need another language.
 @main
@@ -9,7 +10,7 @@ struct Runner: AsyncParsableCommand {
 
     @Option(help: "The executable with the tests.") var bundle: String
     @Option(help: "The quarterdeck that tests start.") var program: String
-    @Option(help: "The table of needs.") var needs = "Tests/needs"
+    @Option(help: "The table of needs.") var needs = Need.path
     @Option(help: "The folder of a module that the bundle may lack. Its tests are counted.") var optional: String?
     @Flag(help: "Also run the tests that need more than the build.") var all = false
     @Flag(help: "With --all: leave out the tests that need a quiet machine.") var busy = false
@@ -43,7 +44,7 @@ struct Runner: AsyncParsableCommand {
         if results.isEmpty || !summary.isGreen { throw ExitCode.failure }
     }
 
-    private func offers(_ need: Needs.Need) -> Bool {
+    private func offers(_ need: Need) -> Bool {
         switch need {
         case .process, .nothing: true
         case .optimized, .peer, .timers, .core: all

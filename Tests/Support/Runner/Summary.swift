@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckTestNeeds
 
 /// The last lines of a run.
 struct Summary {

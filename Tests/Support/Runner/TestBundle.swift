@@ -1,5 +1,6 @@
 import Foundation
 import QuarterdeckProcesses
+import QuarterdeckTestNeeds
 
 /// The executable with all tests.
 struct TestBundle {

@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
@@ -10,7 +11,7 @@ import Testing
 @testable import QuarterdeckWidgets
 
 /// Files as editors and Windows save them, read by what reads them in the program.
-@Suite struct TextFileTests {
+@Suite(.needs) struct TextFileTests {
     /// The same text, saved in other ways that lose nothing.
     private static let savings: [(name: String, bytes: @Sendable (String) -> [UInt8])] = [
         ("byte order mark", { [0xef, 0xbb, 0xbf] + Array($0.utf8) }),

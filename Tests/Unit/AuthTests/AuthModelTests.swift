@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckAuth
+import QuarterdeckTestNeeds
 import Testing
 
 /// A hundred slow lines that say what authentication means: everything is looked up from the start each time, rights are tried key by key.
@@ -27,7 +28,7 @@ struct AuthModel {
     }
 }
 
-@Suite struct AuthModelTests {
+@Suite(.needs) struct AuthModelTests {
     @Test(arguments: [1, 2, 3, 4, 5, 6]) func storeAgreesWithTheModel(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         var model = AuthModel()

@@ -3,6 +3,7 @@ import Client
 import Foundation
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Server
 import struct Store.RangeRequest
@@ -96,7 +97,7 @@ private struct Model {
     }
 }
 
-@Suite(.serialized) struct ServiceTests {
+@Suite(.needs, .serialized) struct ServiceTests {
     private static func restore(_ target: any BackupTarget, _ point: RestorePoint, _ coding: FileCoding = FileCoding(), to path: String) throws -> Restore.Outcome {
         let stop = StopSign()
         return try Restore(Catalogue(names: target.list(stop)).plan(for: point, in: target.title), from: target, coding: coding).run(to: path, stop)

@@ -1,8 +1,9 @@
 import Base
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckBoltFile
 
-@Suite struct BoltFileTests {
+@Suite(.needs) struct BoltFileTests {
     @Test func checksumsAreFNV() {
         let empty: [UInt8] = [], a = Array("a".utf8)
         #expect(empty.withUnsafeBytes(BoltFormat.checksum) == 0xcbf2_9ce4_8422_2325)

@@ -3,6 +3,7 @@ import Client
 import NIOConcurrencyHelpers
 import NIOCore
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Testing
@@ -10,7 +11,7 @@ import Testing
 @testable import QuarterdeckTestServers
 
 /// Attempts, failover, time limits, tokens: against servers whose answers are written down.
-@Suite(.serialized) struct CallPolicyTests {
+@Suite(.needs, .serialized) struct CallPolicyTests {
     private func server(_ script: @escaping (ScriptedServer) -> Void) async throws -> ScriptedServer {
         let server = ScriptedServer()
         script(server)

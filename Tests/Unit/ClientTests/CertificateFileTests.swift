@@ -1,11 +1,12 @@
 import Client
 import Foundation
+import QuarterdeckTestNeeds
 import Testing
 
 @testable import QuarterdeckTestServers
 
 /// Certificates in files as people save them.
-@Suite struct CertificateFileTests {
+@Suite(.needs) struct CertificateFileTests {
     @Test(.enabled(if: TestCertificates.canMake), arguments: ["\n", "\r\n", "\r"]) func linesMayEndInAnyWay(_ end: String) throws {
         let certificates = try TestCertificates()
         defer { certificates.remove() }

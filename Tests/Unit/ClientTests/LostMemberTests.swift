@@ -4,6 +4,7 @@ import Foundation
 import NIOConcurrencyHelpers
 import NIOCore
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Testing
@@ -51,7 +52,7 @@ private func renewal(_ id: Int64, ttl: Int64) -> PBLeaseKeepAliveResponse {
 }
 
 /// A client knows several members, and one of them is cut off, stands still or is gone.
-@Suite(.serialized) struct LostMemberTests {
+@Suite(.needs, .serialized) struct LostMemberTests {
     // MARK: Who asks for a leader
 
     @Test func callsAskForALeaderUnlessAMemberAloneCanAnswer() async throws {

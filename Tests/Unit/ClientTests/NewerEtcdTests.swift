@@ -1,10 +1,11 @@
 import Client
+import QuarterdeckTestNeeds
 import Testing
 
 @testable import QuarterdeckTestServers
 
 /// The contract against a stand-in for etcd 3.6 and 3.7.
-@Suite(.serialized) struct NewerEtcdTests {
+@Suite(.needs, .serialized) struct NewerEtcdTests {
     @Test func allCases() async throws {
         let nodes = try await OwnNodes(1)
         defer { nodes.stop() }

@@ -1,12 +1,13 @@
 import Base
 import Client
 import Foundation
+import QuarterdeckTestNeeds
 import Testing
 
 @testable import QuarterdeckTestServers
 
 /// The contract against three of our own nodes, each `quarterdeck serve` in a process.
-@Suite(.serialized) struct OwnServerTests {
+@Suite(.needs, .serialized) struct OwnServerTests {
     @Test func allCases() async throws {
         let nodes = try await OwnNodes(3)
         defer { nodes.stop() }

@@ -2,13 +2,14 @@ import Base
 import Client
 import Foundation
 import NIOConcurrencyHelpers
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Testing
 
 @testable import QuarterdeckTestServers
 
 /// The contract against real etcds. QUARTERDECK_TEST_ENDPOINTS (joined by commas) runs it against those servers instead.
-@Suite(.serialized, .enabled(if: !RealEtcd.Release.wanted.isEmpty || RealEtcd.given != nil)) struct RealEtcdTests {
+@Suite(.needs, .serialized, .enabled(if: !RealEtcd.Release.wanted.isEmpty || RealEtcd.given != nil)) struct RealEtcdTests {
     private func withCluster(_ release: RealEtcd.Release, _ body: ([String]) async throws -> Void) async throws {
         if let given = RealEtcd.given { return try await body(given) }
         let ports = try TestPorts.free(2)

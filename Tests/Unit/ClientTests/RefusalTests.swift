@@ -2,13 +2,14 @@ import Base
 import Client
 import NIOConcurrencyHelpers
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckWire
 import Testing
 
 @testable import QuarterdeckTestServers
 
 /// Refusals that are not the last word: tokens that are gone, users that changed, learners.
-@Suite(.serialized) struct RefusalTests {
+@Suite(.needs, .serialized) struct RefusalTests {
     /// A server that gives out `token.1`, `token.2` and so on.
     private func issuer(_ script: @escaping (ScriptedServer) -> Void) async throws -> ScriptedServer {
         let server = ScriptedServer()

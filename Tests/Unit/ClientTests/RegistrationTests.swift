@@ -1,6 +1,7 @@
 import Base
 import Client
 import NIOConcurrencyHelpers
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Testing
@@ -8,7 +9,7 @@ import Testing
 @testable import QuarterdeckTestServers
 
 /// An entry in a directory of services, against a server whose answers are written down.
-@Suite(.serialized) struct RegistrationTests {
+@Suite(.needs, .serialized) struct RegistrationTests {
     private struct Directory: Sendable {
         let server = ScriptedServer()
         let grants = NIOLockedValueBox<Int64>(0)

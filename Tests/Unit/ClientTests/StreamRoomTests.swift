@@ -3,6 +3,7 @@ import Client
 import NIOConcurrencyHelpers
 import NIOCore
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Testing
@@ -10,7 +11,7 @@ import Testing
 @testable import QuarterdeckTestServers
 
 /// Calls that stay open, on servers and proxies that allow few streams a connection.
-@Suite(.serialized) struct StreamRoomTests {
+@Suite(.needs, .serialized) struct StreamRoomTests {
     private func server(streams: UInt32, _ script: (ScriptedServer) -> Void = { _ in }) async throws -> ScriptedServer {
         let server = ScriptedServer()
         server.settings.maxConcurrentStreams = streams

@@ -2,6 +2,7 @@ import Base
 import Client
 import NIOConcurrencyHelpers
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Testing
@@ -301,7 +302,7 @@ import Testing
     }
 }
 
-@Suite(.serialized) struct LeaseTests {
+@Suite(.needs, .serialized) struct LeaseTests {
     private func renewal(_ id: Int64, ttl: Int64) -> PBLeaseKeepAliveResponse {
         var answer = PBLeaseKeepAliveResponse()
         answer.id = id

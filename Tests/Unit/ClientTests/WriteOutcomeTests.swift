@@ -1,13 +1,14 @@
 import Base
 import Client
 import NIOConcurrencyHelpers
+import QuarterdeckTestNeeds
 import QuarterdeckWire
 import Testing
 
 @testable import QuarterdeckTestServers
 
 /// Results of calls when a server refuses or gives no answer.
-@Suite(.serialized) struct WriteOutcomeTests {
+@Suite(.needs, .serialized) struct WriteOutcomeTests {
     private func run(_ script: (ScriptedServer) -> Void, _ body: @Sendable @escaping (EtcdClient) async throws -> Void) async throws {
         let server = ScriptedServer()
         script(server)

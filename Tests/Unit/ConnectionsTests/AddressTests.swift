@@ -3,6 +3,7 @@ import Foundation
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Testing
 @testable import QuarterdeckConnections
@@ -10,7 +11,7 @@ import Testing
 @testable import QuarterdeckTestServers
 
 /// Names with two addresses, one of which refuses.
-@Suite(.serialized) struct AddressTests {
+@Suite(.needs, .serialized) struct AddressTests {
     /// Where a server listens, and which address is tried first.
     struct Case: CustomTestStringConvertible, Sendable {
         var host: String

@@ -1,13 +1,14 @@
 import Client
 import Foundation
 import QuarterdeckModel
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Testing
 
 @testable import QuarterdeckConnections
 @testable import QuarterdeckTestServers
 
-@Suite(.enabled(if: TestCertificates.canMake)) struct CertificateReaderTests {
+@Suite(.needs, .enabled(if: TestCertificates.canMake)) struct CertificateReaderTests {
     @Test func metricsFollowRenewedCertificates() async throws {
         let (old, new) = (try TestCertificates(), try TestCertificates())
         defer { for set in [old, new] { set.remove() } }

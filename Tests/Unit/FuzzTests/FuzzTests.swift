@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckTestNeeds
 import Synchronization
 import Testing
 
@@ -6,7 +7,7 @@ import Testing
 /// both. `Tests/Campaigns/fuzz` is the coverage-guided way through the same targets; what it finds is kept in `Corpus`.
 ///
 /// `QUARTERDECK_FUZZ_SEED` and `QUARTERDECK_FUZZ_SECONDS` repeat a run, or make it longer.
-@Suite(.serialized) struct FuzzTests {
+@Suite(.needs, .serialized) struct FuzzTests {
     // Mutations of each target. The number is fixed, so that each machine tries the same inputs.
     #if DEBUG
     static let mutations = 100

@@ -1,11 +1,12 @@
 import Base
+import QuarterdeckTestNeeds
 import QuarterdeckWire
 import Testing
 
 @testable import QuarterdeckGRPC
 
 /// A client and a server talk in memory. The server's own observer is the reference for the sniffer between them.
-@Suite struct SnifferTests {
+@Suite(.needs) struct SnifferTests {
     private final class Transcript: GRPCCallObserver {
         /// By stream, since the sniffer sees an answer later than the server makes it.
         var lines: [StreamID: [String]] = [:]

@@ -1,8 +1,9 @@
 import QuarterdeckIncidents
 import QuarterdeckModel
+import QuarterdeckTestNeeds
 import Testing
 
-@Suite struct SpaceTests {
+@Suite(.needs) struct SpaceTests {
     /// Each quarter of an hour, 900 puts of 10 kB replace one key, and 100 add keys.
     private func write(quarters: Int, _ night: inout Night) {
         var sample = WriteSample(), status = WriteCount(name: "/app/status/*"), jobs = WriteCount(name: "/jobs/*")

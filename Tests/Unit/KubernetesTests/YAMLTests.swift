@@ -1,9 +1,10 @@
+import QuarterdeckTestNeeds
 import Testing
 
 @testable import QuarterdeckKubernetes
 
 /// Text that is written reads back as the same, and what is wrong is named with its line.
-@Suite struct YAMLTests {
+@Suite(.needs) struct YAMLTests {
     private static func read(_ text: String) throws -> Tree { try YAMLReader.read(text).tree() }
 
     private static func fault(_ text: String) -> WritingFault? {

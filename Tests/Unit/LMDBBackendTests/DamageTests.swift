@@ -1,5 +1,6 @@
 import Base
 @testable import LMDBBackend
+import QuarterdeckTestNeeds
 import Store
 import Testing
 #if canImport(Glibc)
@@ -50,7 +51,7 @@ private func everything(_ backend: LMDBBackend) throws -> [Table: [[[UInt8]]]] {
     return all
 }
 
-@Suite(.serialized) struct LMDBDamage {
+@Suite(.needs, .serialized) struct LMDBDamage {
     let scratch = ScratchFile()
 
     /// Every byte of the file, each with another of its bits: found, or of no consequence. Never a crash, never other data.

@@ -1,6 +1,7 @@
 import Base
 import Foundation
 import LMDBBackend
+import QuarterdeckTestNeeds
 import Store
 import Synchronization
 import Testing
@@ -90,7 +91,7 @@ private func eventually(_ condition: () throws -> Bool) rethrows -> Bool {
     return true
 }
 
-@Suite struct DefragmentTests {
+@Suite(.needs) struct DefragmentTests {
     private let scratch = ScratchFile()
 
     private func open(_ path: String? = nil) throws -> LMDBBackend {

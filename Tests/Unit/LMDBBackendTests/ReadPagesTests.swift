@@ -1,11 +1,12 @@
 import Foundation
 import LMDBBackend
+import QuarterdeckTestNeeds
 import Store
 import Testing
 
 #if os(Linux)
 /// Pages of the file that a reader is through with are no memory of the process.
-@Suite struct ReadPagesTests {
+@Suite(.needs) struct ReadPagesTests {
     private let scratch = ScratchFile()
 
     /// MiB of the file that the process has mapped and present.

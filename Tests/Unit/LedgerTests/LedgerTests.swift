@@ -1,12 +1,13 @@
 import Base
 import Foundation
 import QuarterdeckTestLedger
+import QuarterdeckTestNeeds
 import QuarterdeckWire
 import Testing
 
 @testable import QuarterdeckLedger
 
-@Suite struct LedgerTests {
+@Suite(.needs) struct LedgerTests {
     private func only(_ cluster: ScriptedCluster) throws -> ProgramReport {
         let programs = cluster.report().programs
         try #require(programs.count == 1)

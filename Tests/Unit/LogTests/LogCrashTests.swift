@@ -1,5 +1,6 @@
 import Base
 import Log
+import QuarterdeckTestNeeds
 import Raft
 import Testing
 
@@ -25,7 +26,7 @@ private struct CrashRun {
     }
 }
 
-@Suite struct Crashes {
+@Suite(.needs) struct Crashes {
     private func run(_ log: WriteAheadLog, _ run: inout CrashRun, _ maker: inout BatchMaker, steps: Int) throws(LogError) {
         for _ in 0..<steps {
             switch maker.below(10) {

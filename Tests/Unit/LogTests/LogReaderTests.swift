@@ -1,9 +1,10 @@
 import Base
 import Log
+import QuarterdeckTestNeeds
 import Raft
 import Testing
 
-@Suite struct LogReaderTests {
+@Suite(.needs) struct LogReaderTests {
     private func open(
         _ disk: MemoryDisk, segmentSize: Int, after index: LogIndex
     ) throws -> (WriteAheadLog, RecoveredLog) {

@@ -1,5 +1,6 @@
 import Base
 import Log
+import QuarterdeckTestNeeds
 import Raft
 import Testing
 
@@ -44,7 +45,7 @@ extension [UInt8] {
     }
 }
 
-@Suite struct TornTails {
+@Suite(.needs) struct TornTails {
     static let lastBatch = batch(hardState(2, 2), entries(4...5, 2, bytes: 130))
 
     @Test func writeThatStoppedAtAnyByteIsCut() throws {

@@ -1,5 +1,6 @@
 import Foundation
 import QuarterdeckSystem
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckTestTime
 import Server
@@ -290,7 +291,7 @@ private func board(_ host: ScriptedHost, in tasks: TaskTree = .started()) -> (Fa
 }
 
 /// The board on real nodes in this process.
-@Suite(.serialized) struct FaultBoardClusterTests {
+@Suite(.needs, .serialized) struct FaultBoardClusterTests {
     private func run(_ body: (EmbeddedNodeHost, FaultBoard, _ states: @escaping @Sendable () -> [NodeProcessState]) async throws -> Void) async throws {
         var options = PlaygroundOptions()
         options.basePort = try TestPorts.base(options.nodeCount)

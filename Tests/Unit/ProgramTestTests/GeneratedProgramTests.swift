@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckTestNeeds
 import Testing
 
 @testable import QuarterdeckProgramTest
@@ -148,7 +149,7 @@ private struct World {
     }
 }
 
-@Suite struct GeneratedProgramTests {
+@Suite(.needs) struct GeneratedProgramTests {
     @Test func aProgramPassesIfAndOnlyIfAllOfItsLoopsWork() throws {
         var counts = (passed: 0, failed: 0, doubted: 0, lucky: 0)
         for seed in UInt64(1)...400 {

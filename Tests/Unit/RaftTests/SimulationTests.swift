@@ -1,6 +1,7 @@
 import Base
 import Foundation
 @testable import Raft
+import QuarterdeckTestNeeds
 import Testing
 
 /// Seeds of one test: fixed, or `RAFT_SEEDS=from-to` for a longer search.
@@ -25,7 +26,7 @@ func simulationOptions() -> RaftOptions {
     return options
 }
 
-@Suite struct SimulationTests {
+@Suite(.needs) struct SimulationTests {
     @Test func threeMembersKeepEveryPromiseUnderFaults() throws {
         try sweep(nodes: 3, voters: 3, changesConfiguration: false, seeds: seeds(50))
     }

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckTestNeeds
 import Testing
 
 @testable import Raft
@@ -28,7 +29,7 @@ extension RaftRestart {
     }
 }
 
-@Suite struct StoredLogTests {
+@Suite(.needs) struct StoredLogTests {
     /// Each entry takes 100 bytes in the files.
     private static let payload = [UInt8](repeating: 1, count: 20)
 

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckAuth
+import QuarterdeckTestNeeds
 import Raft
 import Store
 import Testing
@@ -406,7 +407,7 @@ private func compare(_ key: String, _ end: String = "") -> Compare { Compare(key
 }
 
 /// The rule for whole requests, against a walk that lists every single need first and then asks for each.
-@Suite struct RequestPermissionTests {
+@Suite(.needs) struct RequestPermissionTests {
     private enum Need: Hashable { case read(KeyRange), write(KeyRange) }
 
     private func needs(_ op: RequestOp, _ leases: [LeaseID: [Key]]) -> [Need] {

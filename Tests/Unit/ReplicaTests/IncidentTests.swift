@@ -1,11 +1,12 @@
 import Base
+import QuarterdeckTestNeeds
 import Raft
 import Store
 import Testing
 @testable import Replica
 
 /// Incidents of other clusters, played on ours. (docs/internals/incidents.md)
-@Suite struct IncidentTests {
+@Suite(.needs) struct IncidentTests {
     private static func elected(_ count: Int, seed: UInt64, configure: (inout ReplicaOptions) -> Void = { _ in }) throws -> SimulatedMembers {
         let cluster = SimulatedMembers(count: count, seed: seed, configure: configure)
         try #require(cluster.run(for: .seconds(10)) { cluster.leader != nil }, "no leader, seed \(seed)")

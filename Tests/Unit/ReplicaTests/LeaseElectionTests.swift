@@ -1,11 +1,12 @@
 import Base
+import QuarterdeckTestNeeds
 import Raft
 import Store
 import Testing
 @testable import Replica
 
 /// How elections and leases go together: time without a leader does not count, and elections make no lease live for ever.
-@Suite struct LeaseElectionTests {
+@Suite(.needs) struct LeaseElectionTests {
     private static let lease = LeaseID(7)
 
     private func granted(_ seconds: Int64, seed: UInt64) throws -> SimulatedMembers {

@@ -1,5 +1,6 @@
 import Base
 import Log
+import QuarterdeckTestNeeds
 import Raft
 import Store
 import Testing
@@ -92,7 +93,7 @@ private struct StoppedMember {
 
 private func big(_ number: UInt64) -> [UInt8] { (0..<8).map { UInt8(truncatingIfNeeded: number >> (56 - 8 * UInt64($0))) } }
 
-@Suite struct MemberInspectionTests {
+@Suite(.needs) struct MemberInspectionTests {
     @Test func soundMember() throws {
         let member = try StoppedMember()
         let segments = try member.segments.count

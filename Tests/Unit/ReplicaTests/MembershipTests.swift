@@ -1,5 +1,6 @@
 import Base
 import Foundation
+import QuarterdeckTestNeeds
 import Raft
 import Store
 import Testing
@@ -47,7 +48,7 @@ extension Answer {
     fileprivate var list: [Member]? { if case .membershipChanged(_, let members) = self { members } else { nil } }
 }
 
-@Test func aClusterGrowsFromOneToFiveAndShrinksAgainWhileItWrites() throws {
+@Test(.needs) func aClusterGrowsFromOneToFiveAndShrinksAgainWhileItWrites() throws {
     for seed in UInt64(2000)..<2010 {
         let (cluster, first) = try published(1, seed: seed)
         var puts = 0
@@ -271,7 +272,7 @@ extension Answer {
     }
 }
 
-@Test func randomChangesAmongCrashesGiveEveryMemberTheSameTableAtEveryIndex() throws {
+@Test(.needs) func randomChangesAmongCrashesGiveEveryMemberTheSameTableAtEveryIndex() throws {
     var made: [String: Int] = [:]
     for seed in seeds(3000...3039) {
         let cluster = SimulatedMembers(count: Int(seed % 3) + 1, seed: seed) {

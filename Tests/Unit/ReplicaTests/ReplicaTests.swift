@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckTestNeeds
 import Raft
 import Store
 import Testing
@@ -323,7 +324,7 @@ private func elected(_ count: Int, seed: UInt64, configure: (inout ReplicaOption
     }
 }
 
-@Test func aClusterUnderLossCrashesAndCutsLosesNoAcknowledgedWrite() throws {
+@Test(.needs) func aClusterUnderLossCrashesAndCutsLosesNoAcknowledgedWrite() throws {
     for seed in UInt64(100)..<130 {
         let cluster = SimulatedMembers(count: 3, seed: seed) {
             $0.snapshotCount = 30

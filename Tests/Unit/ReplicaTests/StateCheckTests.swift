@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckTestNeeds
 import Raft
 import Store
 import Testing
@@ -63,7 +64,7 @@ private func damagedCluster(_ count: Int, seed: UInt64, victim choose: (Simulate
     return (cluster, cluster[victim])
 }
 
-@Suite struct StateCheckTests {
+@Suite(.needs) struct StateCheckTests {
     @Test func aFollowerWhoseStateDiffersIsFencedWithinTwoSecondsAndTheOthersGoOn() throws {
         for seed in UInt64(900)..<910 {
             let (cluster, victim) = try damagedCluster(3, seed: seed) { cluster, leader in cluster.members.first { $0.id != leader.id }!.id }

@@ -1,12 +1,13 @@
 import Base
 import Foundation
+import QuarterdeckTestNeeds
 import Server
 import Testing
 
 @testable import QuarterdeckRescue
 
 /// Damage from a seed. `RESCUE_SEEDS=5000` runs more cases.
-@Suite struct RescueFuzzTests {
+@Suite(.needs) struct RescueFuzzTests {
     private static let seeds = ProcessInfo.processInfo.environment["RESCUE_SEEDS"].flatMap { UInt64($0) } ?? 25
     private static let pageBytes = 4_096
 

@@ -2,6 +2,7 @@ import Base
 import NIOConcurrencyHelpers
 import NIOCore
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica
@@ -9,7 +10,7 @@ import Store
 import Testing
 @testable import Server
 
-@Suite struct APICallTests {
+@Suite(.needs) struct APICallTests {
     @Test func putThenRangeGivesTheValueAndFullHeaders() async throws {
         try await TestBed.run { bed in
             let client = try await bed.client()

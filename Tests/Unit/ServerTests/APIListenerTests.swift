@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica
@@ -10,7 +11,7 @@ import Store
 import Testing
 @testable import Server
 
-@Suite struct APIListenerTests {
+@Suite(.needs) struct APIListenerTests {
     @Test func aTakenPortIsReportedAsSuch() async throws {
         try await TestBed.run { bed in
             do {

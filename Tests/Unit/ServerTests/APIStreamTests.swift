@@ -2,6 +2,7 @@ import Base
 import NIOConcurrencyHelpers
 import NIOCore
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica
@@ -9,7 +10,7 @@ import Store
 import Testing
 @testable import Server
 
-@Suite struct APIStreamTests {
+@Suite(.needs) struct APIStreamTests {
     private func encoded(_ request: WatchRequest) -> [UInt8] {
         var writer = ByteWriter()
         request.encode(into: &writer)

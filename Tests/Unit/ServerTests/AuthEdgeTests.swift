@@ -3,6 +3,7 @@ import Foundation
 import QuarterdeckAuth
 import QuarterdeckCrypto
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckWire
 import Store
 import Synchronization
@@ -52,7 +53,7 @@ private func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
     }
 }
 
-@Suite struct TokenSignerTests {
+@Suite(.needs) struct TokenSignerTests {
     private static func pem(_ method: String) throws -> (String, String) {
         let kind: AsymmetricKey.Kind = method.hasPrefix("ES") ? method == "ES256" ? .p256 : method == "ES384" ? .p384 : .p521 : .rsa
         let key = try AsymmetricKey.make(kind)

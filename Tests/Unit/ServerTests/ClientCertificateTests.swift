@@ -3,13 +3,14 @@ import Client
 import Foundation
 import QuarterdeckAuth
 import QuarterdeckTestCertificates
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Testing
 @testable import Replica
 @testable import Server
 
 /// The client library's own certificates and those that it trusts: where they come from, and what happens when they are renewed or wrong.
-@Suite(.serialized) struct ClientCertificateTests {
+@Suite(.needs, .serialized) struct ClientCertificateTests {
     private typealias Bed = TLSPortTests.Bed
 
     /// A server that wants certificates and takes their common name for the user.

@@ -3,6 +3,7 @@ import NIOCore
 import NIOPosix
 import QuarterdeckGRPC
 import QuarterdeckRawHTTP2
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica
@@ -16,7 +17,7 @@ private enum FrameFlood {
 }
 
 /// Clients that want to cost more than they pay, on real sockets: what each may hold is bounded, and so is its time.
-@Suite(.serialized) struct ClientPortAbuseTests {
+@Suite(.needs, .serialized) struct ClientPortAbuseTests {
     private static let calm = HTTP2ErrorCode.enhanceYourCalm.rawValue
 
     // MARK: Slow beginnings

@@ -1,11 +1,12 @@
 import QuarterdeckClient
 import QuarterdeckCluster
+import QuarterdeckTestNeeds
 import Testing
 
 @testable import Server
 
 /// `withCluster` and its faults, as a user's test has them.
-@Suite struct ClusterFaultTests {
+@Suite(.needs) struct ClusterFaultTests {
     private func client(of cluster: EmbeddedCluster, node: Int) throws -> EtcdClient {
         try EtcdClient(endpoints: [cluster.endpoints[node]])
     }

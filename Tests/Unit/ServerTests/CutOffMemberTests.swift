@@ -1,12 +1,13 @@
 import Base
 import Client
 import NIOConcurrencyHelpers
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Testing
 @testable import Server
 
 /// A client that reaches three members, one of which no longer reaches the others.
-@Suite(.serialized) struct CutOffMemberTests {
+@Suite(.needs, .serialized) struct CutOffMemberTests {
     @Test(arguments: ["leader", "follower"]) func aClientLeavesAMemberThatIsCutOff(_ role: String) async throws {
         try await FaultTestBed.run { bed in
             let leader = try await bed.leader()

@@ -1,6 +1,7 @@
 import Base
 import Foundation
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica
@@ -56,7 +57,7 @@ private func poke(_ path: String, _ offset: Int, _ byte: UInt8) throws {
     try file.write(contentsOf: Data([byte]))
 }
 
-@Suite(.serialized) struct DataDirectoryCheckTests {
+@Suite(.needs, .serialized) struct DataDirectoryCheckTests {
     @Test func killedNodeIsSoundAndFlippedBitsOfItsFilesAreFound() async throws {
         try await withStoppedNode { node in
             let before = try node.contents()

@@ -1,6 +1,7 @@
 import Base
 import Foundation
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica
@@ -9,7 +10,7 @@ import Testing
 
 @testable import Server
 
-@Suite(.serialized) struct DefragmentTests {
+@Suite(.needs, .serialized) struct DefragmentTests {
     private func status(_ bed: FaultTestBed) async throws -> PBStatusResponse {
         let answer = await (try await bed.client(bed.ids[0])).call(.status)
         return try PBStatusResponse(decoding: try #require(answer.messages.first))

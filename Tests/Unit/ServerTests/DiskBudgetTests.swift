@@ -2,6 +2,7 @@ import Base
 import Foundation
 import PosixDisk
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica
@@ -11,7 +12,7 @@ import Testing
 @testable import Server
 
 /// Real members and their real files.
-@Suite(.serialized) struct DiskBudgetTests {
+@Suite(.needs, .serialized) struct DiskBudgetTests {
     private static let slackBytes = 256 << 10
 
     private func quickReviews(_ options: inout ReplicaOptions) {

@@ -1,6 +1,7 @@
 import Base
 import Foundation
 import Log
+import QuarterdeckTestNeeds
 import Replica
 import Store
 import Testing
@@ -8,7 +9,7 @@ import Testing
 @testable import Server
 
 /// A start that fails leaves the data as they were.
-@Suite struct FailedStartTests {
+@Suite(.needs) struct FailedStartTests {
     @Test(arguments: [0, 100, 200] as [UInt64]) func damagedFilesAreRefusedUnchangedOrStartWhole(first: UInt64)
         async throws
     {

@@ -3,6 +3,7 @@ import Foundation
 import NIOConcurrencyHelpers
 import NIOCore
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Raft
 import Replica
@@ -10,7 +11,7 @@ import Testing
 @testable import Server
 
 /// Every fault has its effect on a real cluster, and its end. Nothing waits for time: only for what must come of it.
-@Suite(.serialized) struct FaultTests {
+@Suite(.needs, .serialized) struct FaultTests {
     private func cut(_ groups: [MemberID], from others: [MemberID]) -> FaultPlan {
         var plan = FaultPlan()
         for a in groups {

@@ -4,6 +4,7 @@ import NIOConcurrencyHelpers
 import NIOPosix
 import QuarterdeckGRPC
 import QuarterdeckRawHTTP2
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica
@@ -13,7 +14,7 @@ import Testing
 @testable import Server
 
 /// At a limit, the client that causes it waits, and no other.
-@Suite(.serialized) struct FlowControlTests {
+@Suite(.needs, .serialized) struct FlowControlTests {
     private static let megabyte = String(repeating: "v", count: 1 << 20)
 
     private var small: ClientBounds {

@@ -1,5 +1,6 @@
 import Base
 import NIOCore
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Replica
 import Store
@@ -7,7 +8,7 @@ import Testing
 @testable import Server
 
 /// The gateway's calls over WebSockets, before a scripted member. What etcd's clients hear is compared in `HTTPOverTLSTests`.
-@Suite struct GatewaySocketTests {
+@Suite(.needs) struct GatewaySocketTests {
     private static func opening(_ path: String, _ fields: String = "", host: String = "x") -> String {
         "GET \(path) HTTP/1.1\r\nHost: \(host)\r\nUpgrade: websocket\r\nConnection: keep-alive, Upgrade\r\nSec-WebSocket-Version: 13\r\n"
             + "Sec-WebSocket-Key: MDEyMzQ1Njc4OWFiY2RlZg==\r\n\(fields)\r\n"

@@ -2,6 +2,7 @@ import Base
 import Client
 import NIOCore
 import QuarterdeckTestCertificates
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica
@@ -11,7 +12,7 @@ import Testing
 @testable import Server
 
 /// The HTTP endpoints over HTTP/2 and TLS, before a scripted member.
-@Suite(.serialized) struct HTTP2EndpointTests {
+@Suite(.needs, .serialized) struct HTTP2EndpointTests {
     private func run(options: ReplicaOptions = ReplicaOptions(), bounds: ClientBounds = ClientBounds(), surface: ClientSurface = .all, access: HTTPAccess = HTTPAccess(),
                      _ body: (TestBed, _ authority: String) async throws -> Void) async throws {
         try await withDirectory { directory in

@@ -2,6 +2,7 @@ import Base
 import Foundation
 import NIOPosix
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica
@@ -10,7 +11,7 @@ import Testing
 @testable import Server
 
 /// Whole nodes beside one heavy client. `Tests/Campaigns/neighbours` generates such clients for the release build.
-@Suite(.serialized) struct HeavyClientTests {
+@Suite(.needs, .serialized) struct HeavyClientTests {
     private func watchRequest() -> [UInt8] {
         var request = PBWatchRequest()
         request.createRequest.key = Data("key".utf8)

@@ -3,6 +3,7 @@ import Foundation
 import NIOCore
 import NIOPosix
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica
@@ -11,7 +12,7 @@ import Testing
 @testable import Store
 
 /// The Lock and Election services of real nodes.
-@Suite(.serialized) struct LockElectionTests {
+@Suite(.needs, .serialized) struct LockElectionTests {
     /// A client of one node, with the calls that these tests make.
     private struct Caller {
         let client: TestClient

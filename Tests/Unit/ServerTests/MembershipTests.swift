@@ -3,13 +3,14 @@ import Foundation
 import NIOCore
 import NIOPosix
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica
 import Testing
 @testable import Server
 
-@Suite(.serialized) struct MembershipTests {
+@Suite(.needs, .serialized) struct MembershipTests {
     private func addRequest(_ urls: [String], isLearner: Bool = false) -> [UInt8] {
         var request = PBMemberAddRequest()
         request.peerUrls = urls

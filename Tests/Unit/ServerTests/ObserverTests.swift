@@ -4,6 +4,7 @@ import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Store
@@ -205,7 +206,7 @@ private final class Observer: Sendable {
 }
 
 /// Nodes with files, threads and sockets.
-@Suite(.serialized) struct ObservedClusterTests {
+@Suite(.needs, .serialized) struct ObservedClusterTests {
     @Test func eventsOfAnElectionArriveInOrder() async throws {
         try await ObserverBed.run(3) { bed in
             var observers: [MemberID: Observer] = [:]

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica
@@ -8,7 +9,7 @@ import Testing
 @testable import Store
 
 /// `KV.RangeStream`, etcd 3.7's way to read a range of any length.
-@Suite(.serialized) struct RangeStreamTests {
+@Suite(.needs, .serialized) struct RangeStreamTests {
     private func fill(_ bed: TestBed, _ count: Int, valueBytes: Int = 8) async throws {
         try await bed.member.loop.submit {
             let reader = try bed.member.backend.makeReader()

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckGRPC
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica
@@ -8,7 +9,7 @@ import Testing
 @testable import Server
 
 /// A member's answers never go back in time.
-@Suite(.serialized) struct RestartTests {
+@Suite(.needs, .serialized) struct RestartTests {
     /// The store has nothing of the put when all members die. Only the old leader starts again.
     private func afterRestartWithoutQuorum(_ body: (FaultTestBed, MemberID) async throws -> Void) async throws {
         try await FaultTestBed.run(options: { $0.backendCommitInterval = .seconds(3_600) }) { bed in

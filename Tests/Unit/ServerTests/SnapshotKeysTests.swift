@@ -1,6 +1,7 @@
 import Base
 import Foundation
 import QuarterdeckBoltFile
+import QuarterdeckTestNeeds
 import Store
 import Testing
 @testable import Server
@@ -21,7 +22,7 @@ private final class FileSink: BoltSink {
 }
 
 /// A snapshot that is read in place answers as the store that it was taken from.
-@Suite struct SnapshotKeysTests {
+@Suite(.needs) struct SnapshotKeysTests {
     /// Keys of one directory and of many, values of a byte and of several pages, deletions and a compaction.
     private static func store(_ seed: UInt64, _ backend: MemoryBackend) throws -> KeyValueStore {
         var random = SeededGenerator(seed: seed)

@@ -9,13 +9,14 @@ import NIOTLS
 import QuarterdeckTLS
 import QuarterdeckAuth
 import QuarterdeckTestCertificates
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Testing
 @testable import Replica
 @testable import Server
 
 /// TLS on real sockets: who is let in, what is said of the others, and what they cost.
-@Suite(.serialized) struct TLSPortTests {
+@Suite(.needs, .serialized) struct TLSPortTests {
     /// Certificates of a port, and a listener with them.
     struct Bed {
         let authority: TestAuthority

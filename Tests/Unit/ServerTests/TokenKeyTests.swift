@@ -1,11 +1,12 @@
 import Foundation
 import QuarterdeckCrypto
 import QuarterdeckTestCertificates
+import QuarterdeckTestNeeds
 import Testing
 @testable import Server
 
 /// The forms of keys that etcd's library for tokens takes.
-@Suite struct TokenKeyTests {
+@Suite(.needs) struct TokenKeyTests {
     /// Each of the key's forms as a file would have them.
     private struct Keys {
         var key: AsymmetricKey

@@ -1,10 +1,11 @@
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckConnections
 @testable import QuarterdeckModel
 @testable import QuarterdeckSession
 
 /// Histories written down by hand: sound ones pass, and every kind of planted fault is found.
-@Suite struct ConsistencyCheckerTests {
+@Suite(.needs) struct ConsistencyCheckerTests {
     private var checker = ConsistencyChecker(prefix: "/w/")
     private var now: Int64 = 0
 

@@ -1,6 +1,7 @@
 import Base
 import Client
 import Foundation
+import QuarterdeckTestNeeds
 import QuarterdeckTestSession
 import QuarterdeckTestSupport
 import QuarterdeckWire
@@ -57,7 +58,7 @@ private final class Watched {
     }
 }
 
-@Suite(.serialized, .enabled(if: RealEtcd.binary != nil)) struct MonitorOnRealEtcdTests {
+@Suite(.needs, .serialized, .enabled(if: RealEtcd.binary != nil)) struct MonitorOnRealEtcdTests {
     /// A port-forward to one member: the others say where they are, which leads nowhere from here.
     @Test func oneReachableMemberIsEnoughToKnowThatAllIsWell() async throws {
         let etcds = try await RealEtcdGroup(3, advertised: [1: "http://e2.invalid:2379", 2: "http://127.0.0.1:9"])

@@ -1,5 +1,6 @@
 import Base
 import Foundation
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Raft
 import Testing
@@ -12,7 +13,7 @@ import Testing
 ///
 /// The picture comes from a recording of the run: frames, the stream's format, the file's format, and the console's
 /// history. The truth comes from a second run of the seed, and from the simulator's own copy of each log.
-@Suite struct PictureTruthTests {
+@Suite(.needs) struct PictureTruthTests {
     private static let origin: Int64 = 1_700_006_400_000_000
     /// A calm node reports four times a second, after the next turn of any node.
     private static let calmMicroseconds: Int64 = 250_000

@@ -1,5 +1,6 @@
 import Base
 import Foundation
+import QuarterdeckTestNeeds
 import QuarterdeckTestSession
 import QuarterdeckTestSupport
 import Testing
@@ -10,7 +11,7 @@ import Testing
 @testable import QuarterdeckSystem
 
 /// The directory of a recorder: its writer, its reader and its replay.
-@Suite final class RecordingFolderTests {
+@Suite(.needs) final class RecordingFolderTests {
     private static let start = Moment(milliseconds: 1_798_167_600_000)
     private let path = NSTemporaryDirectory() + "/quarterdeck-recording-\(UUID().uuidString)"
 

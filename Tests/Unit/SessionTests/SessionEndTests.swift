@@ -4,13 +4,14 @@ import Foundation
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckSession
+import QuarterdeckTestNeeds
 import QuarterdeckTestSession
 import QuarterdeckTestSupport
 import Testing
 
 @testable import QuarterdeckTestServers
 
-@Suite(.serialized, .enabled(if: RealEtcd.binary != nil)) struct SessionEndTests {
+@Suite(.needs, .serialized, .enabled(if: RealEtcd.binary != nil)) struct SessionEndTests {
     /// Every task of a session holds the session or its mailbox. If both are freed, none of them runs any more.
     @Test func nothingOfASessionRunsAfterItHasStopped() async throws {
         let etcds = try await RealEtcdGroup(1)

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Testing
 
@@ -9,7 +10,7 @@ import Testing
 @testable import QuarterdeckSession
 
 /// Slow motion on real nodes, through the session's commands. The time is held wherever the order matters.
-@Suite(.serialized) struct SlowMotionTests {
+@Suite(.needs, .serialized) struct SlowMotionTests {
     @Test(arguments: [3, 5, 7]) func allTimersAtOnceSplitTheVote(nodes: Int) async throws {
         try await PlaygroundSession.run(nodes: nodes) { session in
             try await session.hold()

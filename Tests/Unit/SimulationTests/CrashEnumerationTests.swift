@@ -1,6 +1,7 @@
 import Base
 import Log
 import QuarterdeckSimulation
+import QuarterdeckTestNeeds
 import Raft
 import Replica
 import Store
@@ -8,7 +9,7 @@ import Testing
 
 /// Every call point of every workload. In debug a few survivors of each, and of the workloads with several members every eighth failing call;
 /// `simulate --enumerate all --full` looks at all of them.
-@Suite struct CrashEnumerationTests {
+@Suite(.needs) struct CrashEnumerationTests {
     @Test(arguments: CrashEnumeration.Workload.allCases)
     func powerCutAtEveryCall(_ workload: CrashEnumeration.Workload) {
         let report = CrashEnumeration.run(workload, survivors: .reduced)

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckSimulation
+import QuarterdeckTestNeeds
 import Replica
 import Store
 import Testing
@@ -40,7 +41,7 @@ func seen(_ key: String, _ value: String, created: Int64, modified: Int64, versi
     SeenKeyValue(key: bytes(key), value: bytes(value), createRevision: created, modRevision: modified, version: version, lease: lease)
 }
 
-@Suite struct ClientHistoryCheckerTests {
+@Suite(.needs) struct ClientHistoryCheckerTests {
     @Test func aPlainHistoryIsRight() {
         var story = Story()
         _ = story.log.put("a", "1", at: 5)

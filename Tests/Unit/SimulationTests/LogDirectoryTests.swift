@@ -1,12 +1,13 @@
 import Base
 import Log
 import QuarterdeckSimulation
+import QuarterdeckTestNeeds
 import Raft
 import Replica
 import Testing
 
 /// A log in a directory of its own, under power cuts: whatever survives, a member that has promised something is never started without its log.
-@Suite struct LogDirectoryTests {
+@Suite(.needs) struct LogDirectoryTests {
     private let identity = LogIdentity(cluster: ClusterID(9), member: MemberID(1))
     private let members = [Member(id: MemberID(1), peerURLs: ["http://m1"])]
 

@@ -1,9 +1,10 @@
 import Base
 import QuarterdeckSimulation
+import QuarterdeckTestNeeds
 import Testing
 
 /// A few runs of each profile. `Tests/Campaigns/simulations` has many more.
-@Suite struct SimulatorTests {
+@Suite(.needs) struct SimulatorTests {
     private func run(_ profile: Profile, _ seeds: ClosedRange<UInt64>, seconds: Int64) {
         print("simulator: profile \(profile.rawValue), seeds \(seeds)")
         for seed in seeds {
@@ -86,7 +87,7 @@ import Testing
 }
 
 /// Seeds that found something once. Later changes shift what a seed draws, so each is kept beside the direct test that its finding left.
-@Suite struct FormerFailureTests {
+@Suite(.needs) struct FormerFailureTests {
     struct Former: Sendable, CustomTestStringConvertible {
         var seed: UInt64
         var profile: Profile

@@ -1,11 +1,12 @@
 import Base
 import QuarterdeckSimulation
+import QuarterdeckTestNeeds
 import Raft
 import Replica
 import Store
 import Testing
 
-@Suite struct TruthModelTests {
+@Suite(.needs) struct TruthModelTests {
     @Test func versionsAndRevisionsCount() {
         var log = LogOfCommands()
         #expect(log.put("foo", "bar").revision == 2)

@@ -1,8 +1,9 @@
 import Base
+import QuarterdeckTestNeeds
 import Testing
 @testable import Store
 
-@Suite struct StoreIndexTests {
+@Suite(.needs) struct StoreIndexTests {
     /// The index against a sorted array of keys; old copies must stay as they were.
     @Test(arguments: [(1, 4), (2, 40), (3, 3_000), (4, 100_000)])
     func treeMatchesASortedArray(seed: UInt64, keySpace: Int) throws {

@@ -1,10 +1,11 @@
 import Base
+import QuarterdeckTestNeeds
 import Testing
 @testable import Store
 
 /// Random histories on the store and on `StoreModel`: answers, events, reads at every revision, hashes, snapshots that
 /// outlive compactions, restarts.
-@Suite struct StoreRandomTests {
+@Suite(.needs) struct StoreRandomTests {
     enum Operation {
         case put(PutRequest)
         case delete(DeleteRangeRequest)

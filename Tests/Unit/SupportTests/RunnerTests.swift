@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Testing
 

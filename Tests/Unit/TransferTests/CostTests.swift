@@ -1,5 +1,6 @@
 import Foundation
 import QuarterdeckSystem
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckTransfer
 
@@ -21,7 +22,7 @@ private func milliseconds(_ path: String, base: String? = nil, keys: Int) throws
 }
 
 /// The cost of a file grows with its size, and not faster.
-@Suite(.serialized) struct CostTests {
+@Suite(.needs, .serialized) struct CostTests {
     /// With the square of the files, eight times as many take 64 times as long.
     @Test func folderWithManyFilesIsRead() throws {
         let scratch = try Scratch()

@@ -1,6 +1,7 @@
 import Base
 import Foundation
 import QuarterdeckSystem
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckTransfer
 
@@ -34,7 +35,7 @@ private enum Saved: String, CaseIterable {
     }
 }
 
-@Suite struct FormatTests {
+@Suite(.needs) struct FormatTests {
     /// Every byte, lease and revision comes back, also after the file was opened and saved.
     @Test(arguments: [TransferFormat.json, .yaml], Saved.allCases.map(\.rawValue))
     func textIsLossless(_ format: TransferFormat, _ saved: String) throws {

@@ -1,11 +1,12 @@
 import Base
 import Foundation
+import QuarterdeckTestNeeds
 import Testing
 
 @testable import QuarterdeckTransfer
 
 /// Text that YAML would drop from a key or a value stops the write.
-@Suite struct OmissionTests {
+@Suite(.needs) struct OmissionTests {
     @Test(arguments: [
         ("!Winter26", "tag"), ("!abc def", "tag"), ("! x", "tag"), ("!!str", "tag"), ("&abc def", "anchor"),
         ("&abc", "anchor"), ("*abc", "alias"), ("abc #def", "comment"), ("größe 日本\t#1", "comment"),

@@ -2,6 +2,7 @@ import Base
 import Foundation
 import QuarterdeckModel
 import QuarterdeckSystem
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckTransfer
 
@@ -51,7 +52,7 @@ private func expect(_ found: [TransferRecord], _ wanted: [TransferRecord], _ see
     #expect(found.count == wanted.count, "seed \(seed)")
 }
 
-@Suite struct RoundTripTests {
+@Suite(.needs) struct RoundTripTests {
     @Test(arguments: [TransferFormat.json, .yaml, .files])
     func dumpsComeBack(_ format: TransferFormat) throws {
         for seed in 0..<UInt64(format == .files ? 20 : 150) {

@@ -1,13 +1,14 @@
 import Client
 import Foundation
 import QuarterdeckSystem
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Testing
 
 @testable import QuarterdeckTunnels
 
 /// Real etcd behind a stand-in for kubectl. Its pod has a name that only the tunnel can reach.
-@Suite(.serialized, .enabled(if: NodeLab.Tools.haveEtcd || ProcessInfo.processInfo.environment["CI"] != nil, "no etcd: Tests/run --all installs it"))
+@Suite(.needs, .serialized, .enabled(if: NodeLab.Tools.haveEtcd || ProcessInfo.processInfo.environment["CI"] != nil, "no etcd: Tests/run --all installs it"))
 struct KubernetesTunnelTests {
     private static let host = "etcd-cp1.invalid"
 

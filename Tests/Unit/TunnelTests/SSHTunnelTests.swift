@@ -1,6 +1,7 @@
 import Client
 import Foundation
 import QuarterdeckSystem
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Testing
 
@@ -8,7 +9,8 @@ import Testing
 
 /// The system's ssh, a real sshd, and real etcd behind it.
 @Suite(
-    .serialized, .enabled(if: NodeLab.Tools.areThere || ProcessInfo.processInfo.environment["CI"] != nil && geteuid() != 0, "no sshd: Tests/run --all installs it; or this is root")
+    .needs, .serialized,
+    .enabled(if: NodeLab.Tools.areThere || ProcessInfo.processInfo.environment["CI"] != nil && geteuid() != 0, "no sshd: Tests/run --all installs it; or this is root")
 )
 struct SSHTunnelTests {
     private static let nothingGiven = Tunnels.Given(authority: false, certificate: false)

@@ -1,10 +1,11 @@
 import Foundation
+import QuarterdeckTestNeeds
 import Testing
 
 @testable import QuarterdeckTunnels
 
 /// The reader of start scripts, with the system's shell as the judge.
-@Suite struct ShellScriptTests {
+@Suite(.needs) struct ShellScriptTests {
     private static let lines = [
         "A=one", "B='two words'", "export C=$A/x", "A=\"$B\" B=$A", "# it's etcd --no", "echo 'etcd --no' >/dev/null",
         "if false; then A=never; fi", "false && B=never", "C=$(echo 'a ) b' | tr -d ')')", "A=`echo up`", "C=$B",

@@ -1,3 +1,4 @@
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
@@ -6,7 +7,7 @@ import Testing
 @testable import QuarterdeckWidgets
 
 /// The Chaos view key by key: what each verb asks of the runtime, and when it asks nothing.
-@Suite struct ChaosTests {
+@Suite(.needs) struct ChaosTests {
     static let size = Size(columns: 120, rows: 36)
 
     static func open(_ nodes: Int = 5, kind: ClusterState.Kind = .playground, isReadOnly: Bool = false) -> Session {

@@ -1,3 +1,4 @@
+import QuarterdeckTestNeeds
 import Testing
 
 @testable import QuarterdeckModel
@@ -6,7 +7,7 @@ import Testing
 @testable import QuarterdeckWidgets
 
 /// `Session.grid` records text over text and cut numbers. These tests look at all views in many sizes.
-@Suite struct DrawingTests {
+@Suite(.needs) struct DrawingTests {
     private static let sizes = [(40, 10), (60, 20), (80, 24), (100, 30), (120, 36), (160, 44), (200, 60)]
 
     @Test(arguments: Scene.allCases) func noTextIsSpoiled(scene: Scene) {

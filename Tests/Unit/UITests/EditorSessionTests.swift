@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
@@ -6,7 +7,7 @@ import Testing
 @testable import QuarterdeckWidgets
 
 /// The inline editor as a person uses it.
-@Suite struct EditorSessionTests {
+@Suite(.needs) struct EditorSessionTests {
     private static func edit(_ value: String, _ size: Size = Size(columns: 80, rows: 24)) -> Session {
         var session = Session(size)
         session.cluster.put("big", value)

@@ -1,5 +1,6 @@
 import Base
 import Foundation
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckFailoverScreens
 @testable import QuarterdeckModel
@@ -7,7 +8,7 @@ import Testing
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets
 
-@Suite struct ElectionsTests {
+@Suite(.needs) struct ElectionsTests {
     static let start = Moment(milliseconds: 1_763_923_327_000)
 
     static func session(_ script: ElectionScript, until end: Int64 = .max, size: Size = Size(columns: 120, rows: 36)) -> Session {

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckTestNeeds
 import Testing
 
 @testable import QuarterdeckKeyScreens
@@ -7,7 +8,7 @@ import Testing
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets
 
-@Suite struct FoldingTests {
+@Suite(.needs) struct FoldingTests {
     private static func opened(_ value: String) -> Session {
         var session = Session(Size(columns: 120, rows: 36))
         session.cluster.put("/v", value)

@@ -1,3 +1,4 @@
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
@@ -7,7 +8,7 @@ import Testing
 @testable import QuarterdeckWidgets
 
 /// Every word that a newcomer cannot know is explained, and found from where it stands.
-@Suite struct GlossaryTests {
+@Suite(.needs) struct GlossaryTests {
     static func words(_ session: Session) -> [String] { HelpPage(over: session.model).words.map(\.word.name) }
 
     /// Titles of columns are faint capitals: whatever table a screen draws, its titles are among them.
@@ -93,7 +94,7 @@ import Testing
     }
 }
 
-@Suite struct HelpTests {
+@Suite(.needs) struct HelpTests {
     private static func squeezed(_ text: String) -> String { text.filter { $0.isLetter || $0.isNumber } }
 
     /// Whether the page on top says so, over as many rows as it takes, in one column or two.

@@ -1,3 +1,4 @@
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckClusterScreens
 @testable import QuarterdeckKeyScreens
@@ -5,7 +6,7 @@ import Testing
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets
 
-@Suite struct GoldenTests {
+@Suite(.needs) struct GoldenTests {
     static let sizes = [Size(columns: 80, rows: 24), Size(columns: 120, rows: 36), Size(columns: 200, rows: 60)]
 
     // Each size is a test of its own, so that they run side by side.

@@ -1,10 +1,11 @@
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets
 
-@Suite struct GridTests {
+@Suite(.needs) struct GridTests {
     @Test(arguments: [("abc", 3), ("", 0), ("日本", 4), ("e\u{301}", 1), ("👍🏽", 2), ("👩‍👩‍👧", 2), ("♛●◌╌○‖≠✕▸Δ◷", 11), ("█▓▒░⣿▏", 6), ("☀️", 2), ("한글", 4)])
     func widthOfTextIsWhatTerminalsDraw(text: String, width: Int) {
         #expect(text.cellWidth == width)

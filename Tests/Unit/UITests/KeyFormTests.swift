@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckKeyScreens
 @testable import QuarterdeckModel
@@ -7,7 +8,7 @@ import Testing
 @testable import QuarterdeckWidgets
 
 /// Every place where a person types, edits or copies a key, with keys of all kinds: what reaches the cluster are the bytes that were meant.
-@Suite struct KeyFormTests {
+@Suite(.needs) struct KeyFormTests {
     static let keys = NastyKeys.bytes.filter { !$0.isEmpty && $0.count < 6_000 }.map { Key($0) }
 
     /// In Keys, with the key selected by `:go` and its text.

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckUI
@@ -42,7 +43,7 @@ enum NastyKeys {
     }
 }
 
-@Suite struct KeyNotationTests {
+@Suite(.needs) struct KeyNotationTests {
     /// What must hold for every key.
     static func check(_ key: [UInt8], _ location: SourceLocation = #_sourceLocation) throws {
         let text = KeyNotation.write(key)

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckLedger
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckFailoverScreens
 @testable import QuarterdeckModel
@@ -129,7 +130,7 @@ extension Sample {
     }
 }
 
-@Suite struct LatencyViewTests {
+@Suite(.needs) struct LatencyViewTests {
     @Test(arguments: LatencyScene.allCases, GoldenTests.sizes)
     func screenIsAsRecorded(scene: LatencyScene, size: Size) {
         // Their larger screens would repeat those of the other scenes.

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckAuth
+import QuarterdeckTestNeeds
 import Testing
 
 @testable import QuarterdeckKeyScreens
@@ -9,7 +10,7 @@ import Testing
 @testable import QuarterdeckWidgets
 
 /// What every list has in common: movement, filter, mouse and drawing.
-@Suite struct ListTests {
+@Suite(.needs) struct ListTests {
     static func cursor(_ count: Int, rows: Int = 10) -> ListCursor {
         var cursor = ListCursor()
         cursor.resize(to: count)

@@ -1,3 +1,4 @@
+import QuarterdeckTestNeeds
 import QuarterdeckValues
 import Testing
 @testable import QuarterdeckClusterScreens
@@ -13,7 +14,7 @@ extension LogState {
     }
 }
 
-@Suite struct LogTests {
+@Suite(.needs) struct LogTests {
     static func line(_ number: Int, node: MemberID = 1, level: LogLine.Level = .info, text: String? = nil) -> LogLine {
         LogLine(at: Moment(milliseconds: Int64(number)), node: node, level: level, part: "raft", text: text ?? "line \(number)")
     }

@@ -1,3 +1,4 @@
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
@@ -113,7 +114,7 @@ extension Session {
     var acts: [MemberAct] { commands.compactMap { if case .members(let command) = $0 { command.act } else { nil } } }
 }
 
-@Suite struct MembersTests {
+@Suite(.needs) struct MembersTests {
     static let small = Size(columns: 80, rows: 24)
 
     @Test(arguments: MembersScene.allCases, GoldenTests.sizes) func screenIsAsRecorded(scene: MembersScene, size: Size) {

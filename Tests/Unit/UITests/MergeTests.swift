@@ -1,5 +1,6 @@
 import Base
 import Foundation
+import QuarterdeckTestNeeds
 import QuarterdeckYAML
 import Testing
 
@@ -9,7 +10,7 @@ import Testing
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets
 
-@Suite struct MergeTests {
+@Suite(.needs) struct MergeTests {
     /// Merges in an editor, and decides every conflict for one side.
     private static func merged(_ base: String, _ mine: String, _ theirs: String, _ side: Merger.Side) throws -> String {
         let (base, mine, theirs) = (Array(base.utf8), Array(mine.utf8), Array(theirs.utf8))

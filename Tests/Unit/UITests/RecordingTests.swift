@@ -1,12 +1,13 @@
 import Base
 import Foundation
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets
 
-@Suite struct RecordingTests {
+@Suite(.needs) struct RecordingTests {
     static let start = ElectionsTests.start
 
     static func lines(_ script: ElectionScript, until end: Int64 = .max) throws -> [Data] {

@@ -1,10 +1,11 @@
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets
 
-@Suite struct SafetyTests {
+@Suite(.needs) struct SafetyTests {
     static let everyKey: [KeyPress] = (0x20...0x7e).map { KeyPress(Character(Unicode.Scalar(UInt8($0)))) }
         + "abcdefghijklmnopqrstuvwxyz".map { .control($0) }
         + [.enter, .escape, .tab, .backTab, .backspace, .delete, .up, .down, .left, .right, .home, .end, .pageUp, .pageDown, .function(2), .function(5)].map { KeyPress($0) }

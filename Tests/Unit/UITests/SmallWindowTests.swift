@@ -1,3 +1,4 @@
+import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckModel
 @testable import QuarterdeckScreenKit
@@ -5,7 +6,7 @@ import Testing
 @testable import QuarterdeckWidgets
 
 /// Half a pane of tmux: one list, and nothing done by mistake.
-@Suite struct SmallWindowTests {
+@Suite(.needs) struct SmallWindowTests {
     static let sizes = [Size(columns: 48, rows: 14), Size(columns: 40, rows: 10)]
 
     @Test(

@@ -57,7 +57,8 @@ extension Color {
     }
 }
 
-/// Compares with the recording in `Goldens/NAME.txt`. `UI_RECORD=1 swift test` records again: look at the difference before it is kept.
+/// Compares with the recording in `Goldens/NAME.txt`. `UI_RECORD=1 Tests/quick UITests` records again:
+/// look at the difference before it is kept.
 func expectGolden(_ text: String, _ name: String, sourceLocation: SourceLocation = #_sourceLocation) {
     let path = (#filePath as NSString).deletingLastPathComponent + "/Goldens/\(name).txt"
     let text = text + "\n"

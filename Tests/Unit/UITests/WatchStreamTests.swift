@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckTestNeeds
 import Testing
 
 @testable import QuarterdeckKeyScreens
@@ -8,7 +9,7 @@ import Testing
 @testable import QuarterdeckWidgets
 
 /// Generated streams. The generator knows which events it has planted, and which fields it has written.
-@Suite struct WatchStreamTests {
+@Suite(.needs) struct WatchStreamTests {
     private static func word(_ number: Int) -> String {
         String(String(number, radix: 10).utf8.map { Character(Unicode.Scalar($0 + 55)) })
     }

@@ -1,11 +1,12 @@
 import Foundation
 import QuarterdeckModel
+import QuarterdeckTestNeeds
 import Testing
 
 @testable import QuarterdeckConnections
 
 /// The observer and the verdict on the generated cases of `Tests/Campaigns/trouble`, with a plain model as the oracle.
-@Suite struct TroubleTests {
+@Suite(.needs) struct TroubleTests {
     private typealias Fault = TroubleCase.Fault
 
     private static func check(_ faults: Fault..., edit: (inout TroubleCase) -> Void = { _ in }) -> Health {
