@@ -68,7 +68,11 @@ let standalone: [LinkerSetting] = [
     .unsafeFlags(
         // The static Foundation needs these two libraries, which are parts of the dynamic one.
         ["-static-stdlib", "-l_FoundationCollections", "-l_FoundationCShims", "-Xlinker", "--no-export-dynamic"],
-        .when(platforms: [.linux], configuration: .release))
+        .when(platforms: [.linux], configuration: .release)),
+    // Swift Build adds `import Foundation` to SwiftProtobuf, so the program then links all of Foundation.
+    .unsafeFlags(
+        ["-lCoreFoundation", "-l_FoundationICU"],
+        .when(platforms: [.linux], configuration: .release, traits: ["Everything"])),
 ]
 
 // MARK: Kinds of targets

@@ -110,12 +110,12 @@ struct CallPath {
         let answers = followers.map { (trips[$0] ?? 0) + (isRead && !isEtcd ? 0 : disks[$0] ?? 0) }
         let agreed =
             isEtcd ? max(own, ranked(answers, needed)) : ranked(answers + [isRead ? 0 : own], needed + 1)
-        return Int(
-            shares.reduce(0) { sum, part in
-                // A member applies only the entries that its own log has.
-                let forwarded = part.member == leader ? 0 : trips[part.member] ?? 0
-                return sum + part.share * Double(max(agreed + forwarded, disks[part.member] ?? 0))
-            })
+        let mean: Double = shares.reduce(0) { sum, part in
+            // A member applies only the entries that its own log has.
+            let forwarded = part.member == leader ? 0 : trips[part.member] ?? 0
+            return sum + part.share * Double(max(agreed + forwarded, disks[part.member] ?? 0))
+        }
+        return Int(mean)
     }
 
     private func metric(_ what: LatencyKey.What) -> Metric { metric { LatencyKey(what, node: $0) } }
@@ -236,7 +236,7 @@ struct CallPath {
     /// The members that got calls, and the mean growth that a call met there.
     private func served(_ metric: Metric, alsoAt other: MemberID? = nil) -> (owners: [MemberID], adds: Int) {
         let floor = other.map(metric.growth) ?? 0
-        let adds = Int(shares.reduce(0) { $0 + $1.share * Double(max(floor, metric.growth(of: $1.member))) })
+        let adds = Int(shares.reduce(Double(0)) { $0 + $1.share * Double(max(floor, metric.growth(of: $1.member))) })
         var grown = shares.filter { $0.share * Double(metric.growth(of: $0.member)) * 4 >= Double(adds) }.map(\.member)
         if let other, floor * 4 >= adds, !grown.contains(other) { grown.append(other) }
         let busiest = shares.max { $0.share < $1.share }.map { [$0.member] } ?? []
