@@ -11,7 +11,7 @@ import Testing
         let scratch = try Scratch()
         defer { extendLifetime(scratch) }
         let script = #"""
-            for name in bash dirname grep readlink uname; do ln -s "$(command -v $name)" .; done
+            for name in bash dirname grep mktemp readlink rm uname; do ln -s "$(command -v $name)" .; done
             printf '#!/bin/sh\ncase "$*" in *lmdb.h*|*yaml.h*) exit 1; esac' >clang
             touch swift && chmod +x clang swift
             PATH=$PWD SWIFT_TOOLS=$PWD exec "$0/.ci/libraries"

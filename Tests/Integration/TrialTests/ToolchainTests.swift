@@ -10,7 +10,7 @@ import Testing
     /// With `SWIFTLY`, the `swift` on the PATH is a proxy that lacks the version of `.swift-version`.
     private static let machine = #"""
         mkdir -p clone/{Tests,Sources/ClusterCore} toolchain/bin bin include
-        (cd "$0" && cp -r --parents .ci run Tests/{run,quick} Sources/ClusterCore/CLMDB "$OLDPWD/clone")
+        (cd "$0" && cp -r --parents .ci run packaging Tests/{run,quick} Sources/ClusterCore/CLMDB "$OLDPWD/clone")
         echo 6.3 >clone/.swift-version
         cat >toolchain/bin/swift <<'END'
         #!/bin/sh
@@ -48,6 +48,8 @@ import Testing
         ("VERSION=5.10 clone/Tests/run", "is Swift 5.10.\nInstall Swift 6.3"),
         ("VERSION=6.2.3 SWIFTLY=1 clone/run", "swiftly install 6.3"),
         ("echo 'echo no libxml2; exit 127' >bin/swift; clone/run", "not a working Swift compiler. It printed:\nno lib"),
+        ("TMPDIR=$PWD/gone clone/run", "cannot compile an empty file"),
+        ("echo 'exit 1' | install /dev/stdin toolchain/bin/clang; clone/run", "Install Swift's prerequisites"),
         ("REJECTED=dead-store clone/run", "prevents a miscompilation"),
         ("REJECTED=dead-store clone/.ci/build-program", "prevents a miscompilation"),
     ])
@@ -73,6 +75,17 @@ import Testing
         let output = try output(of: command)
         #expect(output.ranges(of: "is newer than the tested 6.3").count == 1)
         #expect(output.contains("tested=1 swift build --build-system native "))
+    }
+
+    @Test func aFailedBuildKeepsTheEarlierPackages() throws {
+        let output = try output(
+            of: """
+                echo 'echo continued' >clone/.ci/install-packages
+                mkdir -p clone/.build/packages/earlier
+                trap 'ls clone/.build/packages' EXIT
+                clone/run --package
+                """)
+        #expect(output.hasSuffix("--product quarterdeck\nearlier\n"))
     }
 
     @Test func onlyARejectedFlagIsLeftOut() throws {
