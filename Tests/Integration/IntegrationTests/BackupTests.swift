@@ -1,6 +1,7 @@
 import Base
 import Client
 import Foundation
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Synchronization
 import Testing
@@ -154,7 +155,8 @@ extension Integration.BackupTests {
     }
 
     /// The backup is killed at any moment, again and again, and nothing is missing: what it missed comes out of the cluster's history.
-    @Test(arguments: Engine.allCases) fileprivate func nothingIsLostHoweverOftenItIsKilled(engine: Engine) async throws {
+    @Test(arguments: Cases.all(Engine.allCases, inCI: [.own]))
+    fileprivate func nothingIsLostHoweverOftenItIsKilled(engine: Engine) async throws {
         try await engine.run { endpoint, scratch in
             let backup = Backup(scratch: scratch, place: ["--to", scratch.file("backups")])
             let load = try Writers(endpoint)

@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckTestNeeds
 import Testing
 
 @testable import QuarterdeckTestProgram
@@ -54,7 +55,7 @@ extension Integration {
             ("utl snapshot st", ["utl", "snapshot", "status"]),
         ]
 
-        @Test(arguments: wantedShells)
+        @Test(arguments: Cases.all(wantedShells, inCI: ["bash"]))
         func tabCompletes(_ name: String) throws {
             let shell = try #require(Shell(rawValue: name))
             let scratch = try Scratch()

@@ -1,6 +1,7 @@
 import Base
 import Client
 import Foundation
+import QuarterdeckTestNeeds
 import QuarterdeckWire
 import Testing
 
@@ -52,7 +53,8 @@ extension Integration {
             Command("move-leader 1234"), Command("auth status -w json"), Command("put after all -w json"), Command("frob"), Command("get foo --bogus"),
         ]
 
-        @Test(arguments: EtcdRelease.allCases) func etcdctlPrintsTheSameForBoth(_ release: EtcdRelease) async throws {
+        @Test(arguments: Cases.all(EtcdRelease.allCases, inCI: [.v3_5]))
+        func etcdctlPrintsTheSameForBoth(_ release: EtcdRelease) async throws {
             try await expectSameOnBoth { try await Self.run(Self.script, Etcdctl([$0.endpoint], $0.scratch, release)) }
         }
 

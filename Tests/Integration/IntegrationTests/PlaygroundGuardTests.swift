@@ -2,6 +2,7 @@ import Base
 import Client
 import Foundation
 import QuarterdeckProcesses
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Synchronization
 import Testing
@@ -77,7 +78,8 @@ extension Integration.PlaygroundGuardTests {
     }
 
     /// After a kill, a store may be older than the entry that enabled logins.
-    @Test(arguments: ["embedded", "process", "etcd"], ["empty", "file", "snapshot", "kept"])
+    @Test(
+        arguments: ["embedded", "process", "etcd"], Cases.all(["empty", "file", "snapshot", "kept"], inCI: ["kept"]))
     func noRequestPassesWithoutALoginDuringAnyStart(engine: String, data: String) async throws {
         let scratch = try Scratch()
         let base = try TestPorts.base(3)

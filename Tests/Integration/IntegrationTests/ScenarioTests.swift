@@ -1,4 +1,5 @@
 import Foundation
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Testing
 
@@ -35,7 +36,8 @@ extension Integration {
 
         static let shipped = ((try? FileManager.default.contentsOfDirectory(atPath: root + "/scenarios")) ?? []).filter { $0.hasSuffix(".yaml") }.map { String($0.dropLast(5)) }.sorted()
 
-        @Test(arguments: shipped) func shippedScenarioPasses(_ name: String) async throws {
+        @Test(arguments: Cases.all(shipped, inCI: ["leader-killed-five-times"]))
+        func shippedScenarioPasses(_ name: String) async throws {
             let played = try await play(name)
             expectPassed(played)
             // What was asked for is what was played.

@@ -2,6 +2,7 @@ import Base
 import Foundation
 import NIOCore
 import QuarterdeckProcesses
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Testing
 
@@ -142,7 +143,7 @@ extension Integration.StartPairTests {
 
     static var seeds: ClosedRange<UInt64> {
         let ends = settings["START_SEEDS"]?.split(separator: "-").compactMap { UInt64($0) }
-        guard let ends, ends.count == 2, ends[0] <= ends[1] else { return 1...12 }
+        guard let ends, ends.count == 2, ends[0] <= ends[1] else { return Cases.all(1...12, inCI: 1...2) }
         return ends[0]...ends[1]
     }
 

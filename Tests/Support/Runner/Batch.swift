@@ -47,7 +47,7 @@ struct Batch {
     private static func module(of test: String) -> String { String(test.prefix { $0 != "." }) }
 
     /// A test outside of a suite belongs to its module.
-    private static func suite(of test: String) -> String {
+    static func suite(of test: String) -> String {
         test.lastIndex(of: "/").map { String(test[..<$0]) } ?? module(of: test)
     }
 

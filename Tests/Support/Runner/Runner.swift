@@ -14,6 +14,7 @@ struct Runner: AsyncParsableCommand {
     @Option(help: "The folder of a module that the bundle may lack. Its tests are counted.") var optional: String?
     @Flag(help: "Also run the tests that need more than the build.") var all = false
     @Flag(help: "With --all: leave out the tests that need a quiet machine.") var busy = false
+    @Flag(help: "Leave out the tests that Tests/ci-plan names.") var ci = false
     @Flag(help: "Also run the tests that have a command of their own.") var manual = false
     @Flag(help: "Print each test with its need, and run none.") var list = false
     @Flag(help: "Print each test with its time.") var verbose = false
@@ -32,14 +33,16 @@ struct Runner: AsyncParsableCommand {
         let unbuilt = try optional.flatMap { try UnbuiltModule(folder: $0, builtTests: built) }
         let needs = try Needs(String(contentsOfFile: needs, encoding: .utf8), tests: built, unbuilt: unbuilt?.name)
         let matching = try matching(built)
-        if list { return matching.forEach { print("\(needs.need(of: $0))\t\($0)") } }
+        let planText = ci ? try String(contentsOfFile: CIPlan.Choice.path, encoding: .utf8) : nil
+        let plan = try planText.map { try CIPlan($0, tests: built, needs: needs) }
+        let groups = Dictionary(grouping: matching) { offers(needs.need(of: $0)) && plan?.includes($0) != false }
+        if list { return (ci ? groups[true] ?? [] : matching).forEach { print("\(needs.need(of: $0))\t\($0)") } }
 
-        let groups = Dictionary(grouping: matching) { offers(needs.need(of: $0)) }
         let results = try await run(Batch.divide(groups[true] ?? [], by: needs), of: bundle)
         let isCI = ProcessInfo.processInfo.environment["CI"]?.isEmpty == false
         var summary = Summary(results: results, leftOut: groups[false] ?? [], needs: needs, refusesSkips: isCI)
         if patterns.isEmpty { summary.unbuilt = unbuilt }
-        (summary.isVerbose, summary.isAll) = (verbose, all)
+        (summary.isVerbose, summary.isAll, summary.followsPlan) = (verbose, all, ci)
         summary.lines.forEach { print($0) }
         if results.isEmpty || !summary.isGreen { throw ExitCode.failure }
     }

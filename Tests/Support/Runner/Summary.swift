@@ -13,6 +13,8 @@ struct Summary {
     var isVerbose = false
     /// The run had `--all`, so only `--busy` has left out tests that are not manual.
     var isAll = false
+    /// The run had `--ci`, which leaves out more.
+    var followsPlan = false
 
     private var skips: [String] {
         results.compactMap { if case .skipped(let why) = $0.verdict { "\($0.test): \(why)" } else { nil } }
@@ -47,15 +49,16 @@ struct Summary {
         results.sorted { $0.seconds > $1.seconds }.prefix(10).map { String(format: "%5.1f s  ", $0.seconds) + $0.test }
     }
 
+    private var fullerRun: String {
+        if followsPlan { return "for `Tests/run` or `.ci/release tests`, as Tests/ci-plan says" }
+        if isAll { return "for a quiet machine, which `Tests/run --all` runs without --busy" }
+        return "for `Tests/run --all`, which adds real etcd, real timers and the optimized program"
+    }
+
     private var otherRuns: [String] {
         let manual = leftOut.count { needs.need(of: $0) == .manual }
         let rows: [(count: Int, text: String)] = [
-            (
-                leftOut.count - manual + (unbuilt?.testCount ?? 0),
-                isAll
-                    ? "for a quiet machine, which `Tests/run --all` runs without --busy"
-                    : "for `Tests/run --all`, which adds real etcd, real timers and the optimized program"
-            ),
+            (leftOut.count - manual + (unbuilt?.testCount ?? 0), fullerRun),
             (manual, "for other commands, which Tests/needs names"),
         ]
         return rows.filter { $0.count > 0 }.map { "\($0.count) \($0.count == 1 ? "test" : "tests") \($0.text)" }

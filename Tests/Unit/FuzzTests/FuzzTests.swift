@@ -9,11 +9,7 @@ import Testing
 /// `QUARTERDECK_FUZZ_SEED` and `QUARTERDECK_FUZZ_SECONDS` repeat a run, or make it longer.
 @Suite(.needs, .serialized) struct FuzzTests {
     // Mutations of each target. The number is fixed, so that each machine tries the same inputs.
-    #if DEBUG
-    static let mutations = 100
-    #else
-    static let mutations = 3_000
-    #endif
+    static let mutations = Cases.all(3_000, inCI: 300)
 
     private static let environment = ProcessInfo.processInfo.environment
     private static let seed = environment["QUARTERDECK_FUZZ_SEED"].flatMap { UInt64($0) } ?? 0x51de

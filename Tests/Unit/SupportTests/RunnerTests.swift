@@ -39,6 +39,20 @@ import Testing
         #expect(error?.description.hasPrefix("Tests/needs:2: ") == true)
     }
 
+    @Test func ciLeavesOutRepeatsAndTheTestsOfARelease() throws {
+        let needs = try Needs("peer: etcd\n  A.S", tests: tests)
+        let plan = try CIPlan("once: why\n  A.\nrelease: long\n  A.S/two", tests: tests, needs: needs)
+        #expect(tests.filter(plan.includes) == ["A.S/one()", "B.free()"])
+    }
+
+    @Test func eachSuiteKeepsATestInCI() throws {
+        let needs = try Needs("peer: etcd\n  A.S\nstopwatch: why\n  A.S/two", tests: tests)
+        let error = #expect(throws: RunnerError.self) {
+            try CIPlan("release: long\n  A.S/one\n  A.T", tests: tests, needs: needs)
+        }
+        #expect(error?.description == "Tests/ci-plan: keep a test of A.S in CI")
+    }
+
     @Test func aSkipIsListedAndFailsOnlyInCI() throws {
         let results = [
             TestResult(test: tests[0], verdict: .passed), TestResult(test: tests[1], verdict: .skipped("no")),

@@ -1,6 +1,7 @@
 import Base
 import Client
 import Foundation
+import QuarterdeckTestNeeds
 import Testing
 
 extension Integration {
@@ -18,10 +19,11 @@ extension Integration.GeneratedUserTests {
         return ends[0]...ends[1]
     }
 
-    static var seeds: ClosedRange<UInt64> { givenSeeds ?? 1...4 }
+    static var seeds: ClosedRange<UInt64> { givenSeeds ?? Cases.all(1...4, inCI: 1...1) }
 
     /// `USER_STEPS` replaces the steps of the seed. `USER_SHRINK` is the number of runs that look for fewer steps.
-    @Test(arguments: givenSeeds ?? 1...3) func theConsoleShowsTheTruth(seed: UInt64) async throws {
+    @Test(arguments: givenSeeds ?? Cases.all(1...3, inCI: 1...1))
+    func theConsoleShowsTheTruth(seed: UInt64) async throws {
         let isStrict = Self.givenSeeds != nil
         let given = try Self.environment["USER_STEPS"].map(GeneratedStep.sequence)
         let steps = given ?? GeneratedStep.sequence(seed: seed, count: isStrict ? 30 : 15)

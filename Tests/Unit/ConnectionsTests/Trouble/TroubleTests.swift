@@ -69,14 +69,10 @@ import Testing
         return objections
     }
 
-    /// `QUARTERDECK_TROUBLE_SEEDS` chooses others. A debug build is much slower.
+    /// `QUARTERDECK_TROUBLE_SEEDS` chooses others.
     private static var seeds: String {
         if let chosen = ProcessInfo.processInfo.environment["QUARTERDECK_TROUBLE_SEEDS"] { return chosen }
-        #if DEBUG
-        return "1-200"
-        #else
-        return "1-1500"
-        #endif
+        return Cases.all("1-1500", inCI: "1-200")
     }
 
     @Test func noGeneratedTroubleIsCalledHealthy() throws {
