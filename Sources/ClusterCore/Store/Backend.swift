@@ -116,7 +116,7 @@ public struct BackendError: Error, Equatable, Sendable, CustomStringConvertible 
 
     /// LMDB does not use this number.
     private static let incompatibleCode: Int32 = -30700
-    /// The library and the file are of different releases. This is no evidence of damage.
+    /// The library and the file are of different releases. This is not evidence of damage.
     package var isIncompatible: Bool { code == BackendError.incompatibleCode }
 
     package static func incompatible(_ message: String) -> BackendError {
