@@ -47,6 +47,8 @@ final class ClientConnection: ChannelInboundHandler, GRPCClientDelegate {
     var progressProbe: ProgressProbe?
     /// Runs while an answer is overdue.
     var healthCheck: HealthCheck?
+    var traffic: InboundTraffic?
+    private(set) var receivedBytes = 0
 
     var onReady: (ClientConnection) -> Void = { _ in }
     var onClosed: (ClientConnection, String) -> Void = { _, _ in }
@@ -197,6 +199,8 @@ final class ClientConnection: ChannelInboundHandler, GRPCClientDelegate {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         let buffer = unwrapInboundIn(data)
         lastRead = .now()
+        receivedBytes += buffer.readableBytes
+        traffic?.received(bytes: buffer.readableBytes)
         isReading = true
         buffer.withUnsafeReadableBytes { bytes in
             do throws(ProtocolFault) {

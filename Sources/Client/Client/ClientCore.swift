@@ -15,6 +15,7 @@ final class ClientCore: @unchecked Sendable {
     let configuration: ClientConfiguration
     let pool: EndpointPool
     let metrics = ClientMetrics()
+    let traffic = InboundTraffic()
     #if SERVICE_SUPPORT
     /// nil: there is no backend.
     let tracer: (any Tracer)? = {
@@ -50,7 +51,8 @@ final class ClientCore: @unchecked Sendable {
         try configuration.checkUser()
         if let user = configuration.user, let password = configuration.password { login = (user, password) }
         let certificates = try ClientCertificates(loop: loop, configuration: configuration)
-        pool = EndpointPool(loop: loop, configuration: configuration, certificates: certificates, metrics: metrics)
+        let dialer = Dialer(loop: loop, configuration: configuration, certificates: certificates, traffic: traffic)
+        pool = EndpointPool(loop: loop, configuration: configuration, dialer: dialer, metrics: metrics)
     }
 
     func close() {

@@ -96,6 +96,12 @@ public struct ClientConfiguration: Sendable {
     /// A Quarterdeck node that has restarted without a quorum answers, though its state may be older than it has shown.
     /// For tools that show and repair members.
     package var acceptsOldState = false
+    /// Calls that name an endpoint get connections of their own, so that probes do not queue behind values.
+    package var separatesPinnedCalls = false
+    /// A read does not time out while this client's own responses fill the link.
+    package var waitsForFullLink = false
+    /// nil: all keys may be read, watched and written.
+    package var keyGuard: KeyPrefixGuard?
     /// The `user-agent` of its calls.
     package var userAgent = "quarterdeck"
 

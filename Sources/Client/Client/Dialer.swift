@@ -8,11 +8,16 @@ final class Dialer {
     private let loop: any EventLoop
     private let configuration: ClientConfiguration
     private let certificates: ClientCertificates
+    private let traffic: InboundTraffic
     /// Of new connections. Doubles when a server says that it is pinged too often. (gRPC A8)
     private var keepAliveInterval: TimeSpan
     private var open: [ObjectIdentifier: ClientConnection] = [:]
 
-    init(loop: any EventLoop, configuration: ClientConfiguration, certificates: ClientCertificates) {
+    init(
+        loop: any EventLoop, configuration: ClientConfiguration, certificates: ClientCertificates,
+        traffic: InboundTraffic
+    ) {
+        self.traffic = traffic
         self.loop = loop
         self.configuration = configuration
         self.certificates = certificates
@@ -23,6 +28,7 @@ final class Dialer {
     func dial(_ endpoint: Endpoint, isTLS: Bool, _ prepare: (ClientConnection) -> Void) {
         let connection = ClientConnection(endpoint: endpoint, configuration: configuration, isTLS: isTLS, keepAliveInterval: keepAliveInterval)
         let bound = NIOLoopBound(connection, eventLoop: loop)
+        connection.traffic = traffic
         prepare(connection)
         open[ObjectIdentifier(connection)] = connection
         let told = connection.onClosed

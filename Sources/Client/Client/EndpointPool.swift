@@ -70,6 +70,8 @@ final class EndpointPool {
     private final class Slot {
         let endpoint: Endpoint
         let isTLS: Bool
+        /// Only pinned calls use it.
+        let isApart: Bool
         var link = Link.idle
         /// Failures since the last success; sets the rest.
         var failures = 0
@@ -88,7 +90,8 @@ final class EndpointPool {
         /// Callers that want this endpoint and no other.
         var waiters: [Waiter] = []
         let annex: Annex
-        init(endpoint: Endpoint, isTLS: Bool, annex: Annex) {
+        init(endpoint: Endpoint, isTLS: Bool, isApart: Bool, annex: Annex) {
+            self.isApart = isApart
             self.endpoint = endpoint
             self.isTLS = isTLS
             self.annex = annex
@@ -117,34 +120,53 @@ final class EndpointPool {
     private var slots: [Slot] = []
     /// Callers that take any endpoint.
     private var waiters: [Waiter] = []
-    /// Where the next call goes first.
-    private var preferred = 0
     /// Counts the working connections that have broken, or that their server has ended.
     private(set) var lostConnections = 0
     private(set) var isClosed = false
     /// At least once, with anybody.
     var hasConnected: Bool { slots.contains(where: \.hasConnected) }
 
-    init(loop: any EventLoop, configuration: ClientConfiguration, certificates: ClientCertificates, metrics: ClientMetrics?) {
+    init(loop: any EventLoop, configuration: ClientConfiguration, dialer: Dialer, metrics: ClientMetrics?) {
         self.loop = loop
         self.metrics = metrics
         self.configuration = configuration
-        dialer = Dialer(loop: loop, configuration: configuration, certificates: certificates)
-        for endpoint in configuration.endpoints { _ = slot(endpoint) }
-        memberCount = slots.count
+        self.dialer = dialer
+        setLearned([])
     }
 
-    private func slot(_ endpoint: Endpoint) -> Int {
-        if let known = slots.firstIndex(where: { $0.endpoint == endpoint }) { return known }
+    private func slot(_ endpoint: Endpoint, isPinned: Bool = true) -> Int {
+        let isApart = isPinned && configuration.separatesPinnedCalls
+        if let known = slots.firstIndex(where: { $0.endpoint == endpoint && $0.isApart == isApart }) { return known }
         let isTLS = endpoint.isTLS ?? (configuration.tls != nil)
         let annex = Annex(loop: loop) { [dialer] in dialer.dial(endpoint, isTLS: isTLS, $0) }
-        slots.append(Slot(endpoint: endpoint, isTLS: isTLS, annex: annex))
+        slots.append(Slot(endpoint: endpoint, isTLS: isTLS, isApart: isApart, annex: annex))
         return slots.count - 1
     }
 
-    /// Endpoints that unpinned calls use come first; others were named by pinned calls only.
-    private var memberCount = 0
-    private var members: Range<Int> { 0..<memberCount }
+    /// The slots of unpinned calls, in the order in which they are tried.
+    private var members: [Int] = []
+    var memberCount: Int { members.count }
+
+    /// Unpinned calls may also use these endpoints, after the configured ones. Open calls stay where they are.
+    func setLearned(_ endpoints: [Endpoint]) {
+        var wanted: [Int] = []
+        for endpoint in configuration.endpoints + endpoints {
+            let index = slot(endpoint, isPinned: false)
+            if !wanted.contains(index) { wanted.append(index) }
+        }
+        members = members.filter(wanted.contains) + wanted.filter { !members.contains($0) }
+        guard !waiters.isEmpty else { return }
+        for waiter in exchange(&waiters, with: []) where waiter.answer != nil {
+            (waiter.failed, waiter.reasons) = ([], [])
+            serve(waiter, at: nil)
+        }
+    }
+
+    /// Makes a member the first to be tried, or the last. The others keep their cyclic order.
+    private func prefer(_ index: Int, isLast: Bool = false) {
+        guard let place = members.firstIndex(of: index) else { return }
+        for _ in 0..<place + (isLast ? 1 : 0) { members.append(members.removeFirst()) }
+    }
 
     // MARK: Getting a connection
 
@@ -154,17 +176,15 @@ final class EndpointPool {
             if case .ready(let connection) = slots[slot(endpoint)].link, connection.takesCalls { return connection }
             return nil
         }
-        let count = members.count
         var second: ClientConnection?
         var mayComeUp = false
-        for step in 0..<count {
-            let index = (preferred + step) % count
+        for index in members {
             if case .ready(let connection) = slots[index].link, connection.takesCalls {
                 if slots[index].weakness != nil {
                     second = second ?? connection
                     continue
                 }
-                preferred = configuration.balancing == .roundRobin ? (index + 1) % count : index
+                prefer(index, isLast: configuration.balancing == .roundRobin)
                 return connection
             }
             if case .resting(let until, _) = slots[index].link, NIODeadline.now() < until { continue }
@@ -176,8 +196,8 @@ final class EndpointPool {
     /// A connection to a member that was to be left alone, now that no better one can be reached.
     private func lastResort() -> ClientConnection? {
         var learner: ClientConnection?
-        for step in members {
-            let slot = slots[(preferred + step) % members.count]
+        for index in members {
+            let slot = slots[index]
             guard case .ready(let connection) = slot.link, connection.takesCalls else { continue }
             if slot.weakness == .learner {
                 learner = learner ?? connection
@@ -193,6 +213,11 @@ final class EndpointPool {
     /// Calls `answer` with a connection, at once or later; with an error when every endpoint has failed.
     func connection(_ endpoint: Endpoint?, _ answer: @escaping (Result<ClientConnection, EtcdError>) -> Void) -> Waiter {
         let waiter = Waiter(answer)
+        serve(waiter, at: endpoint)
+        return waiter
+    }
+
+    private func serve(_ waiter: Waiter, at endpoint: Endpoint?) {
         if isClosed {
             waiter.resolve(.failure(.closed))
         } else if let connection = ready(endpoint) {
@@ -216,7 +241,6 @@ final class EndpointPool {
             }
             settleForLess(waiter)
         }
-        return waiter
     }
 
     /// An endpoint that does not even refuse must not cost a call its time when a member that was slow once could answer.
@@ -245,19 +269,20 @@ final class EndpointPool {
 
     /// The endpoint's member cannot serve: calls go to the others from now on.
     func avoid(_ endpoint: Endpoint, _ weakness: Weakness) {
-        guard let index = slots.firstIndex(where: { $0.endpoint == endpoint }), members.contains(index), members.count > 1 else { return }
+        guard let index = members.first(where: { slots[$0].endpoint == endpoint }), members.count > 1 else { return }
         slots[index].weakness = weakness
-        guard preferred == index else { return }
-        preferred = (index + 1) % members.count
+        guard members.first == index else { return }
+        prefer(index, isLast: true)
         // Have the alternative at hand.
-        connect(preferred, evenIfResting: false)
+        connect(members[0], evenIfResting: false)
     }
 
     /// A call on `connection` has waited this long for nothing: perhaps the server is gone, perhaps it has lost the cluster.
     func gaveNoAnswer(_ connection: ClientConnection, within time: TimeAmount) {
-        let index = slot(connection.endpoint)
-        if case .ready(let first) = slots[index].link { first.probe() }
-        slots[index].annex.probe()
+        for slot in slots where slot.endpoint == connection.endpoint {
+            if case .ready(let first) = slot.link { first.probe() }
+            slot.annex.probe()
+        }
         // Callers in a greater hurry than this would leave healthy members.
         if time >= .milliseconds(200) { avoid(connection.endpoint, .silent) }
     }
@@ -349,7 +374,7 @@ final class EndpointPool {
         slot.weakness = nil
         let any = waiters
         waiters.removeAll()
-        if !any.isEmpty, ready(nil) == nil || configuration.balancing == .sticky { preferred = index }
+        if !any.isEmpty, ready(nil) == nil || configuration.balancing == .sticky { prefer(index) }
         for waiter in any { waiter.resolve(.success(connection)) }
     }
 
@@ -381,7 +406,7 @@ final class EndpointPool {
             waiter.resolve(.failure(.transport(endpoint: slot.endpoint.text, reason: reason, wasSent: false)))
         }
         guard members.contains(index) else { return }
-        if preferred == index { preferred = (index + 1) % members.count }
+        if members.first == index { prefer(index, isLast: true) }
         for waiter in waiters { noteFailure(index, reason, of: waiter) }
         waiters.removeAll { $0.answer == nil }
     }

@@ -3,6 +3,27 @@ import NIOCore
 import QuarterdeckWire
 
 extension EtcdClient {
+    /// Lets calls continue at these endpoints when the configured ones fail. The caller has verified that they lead to
+    /// the same cluster. A client that uses only TLS ignores endpoints without it.
+    package func setLearnedEndpoints(_ endpoints: [Endpoint]) {
+        let (core, given) = (core, core.configuration.endpoints)
+        func isTLS(_ endpoint: Endpoint) -> Bool { endpoint.isTLS ?? (core.configuration.tls != nil) }
+        let usable = endpoints.filter { endpoint in
+            !given.contains { $0.address == endpoint.address } && (isTLS(endpoint) || !given.allSatisfy(isTLS))
+        }
+        learnedEndpoints.withLock { learned in
+            guard exchange(&learned, with: usable) != usable else { return }
+            core.loop.execute { core.pool.setLearned(usable) }
+        }
+    }
+
+    /// The configuration for another client of the same cluster, with the learned endpoints.
+    package var learnedConfiguration: ClientConfiguration {
+        var configuration = configuration
+        configuration.endpoints += learnedEndpoints.withLock { $0 }
+        return configuration
+    }
+
     /// The client URLs that the members advertise, as any member that answers knows them; nil: none did in time.
     ///
     /// Blocks the caller, which must not be an event loop. It needs no thread of the tasks' pool, so a task may call it.

@@ -14,6 +14,7 @@ extension EtcdClient {
 
     /// Reads keys, all as they were at one revision. Throws `EtcdError.service(.compacted)` when the query names a revision that is gone.
     public func range(_ query: RangeQuery, options: CallOptions = CallOptions()) async throws -> RangeResult {
+        try core.configuration.keyGuard?.check(query.range)
         var writer = ByteWriter(capacity: 64)
         query.encode(into: &writer)
         let answer = try await unary(.range, writer.bytes, options: options)
@@ -29,6 +30,7 @@ extension EtcdClient {
     /// Writes a key. Throws `EtcdError.service(.leaseNotFound)` when its lease is gone. After a broken connection it may have been written.
     @discardableResult
     public func put(_ command: PutCommand, options: CallOptions = CallOptions()) async throws -> PutResult {
+        try core.configuration.keyGuard?.check(.single(Key(command.key)))
         var writer = ByteWriter(capacity: 32 + command.key.count + command.value.count)
         command.encode(into: &writer)
         let answer = try await unary(.put, writer.bytes, options: options)
@@ -56,6 +58,7 @@ extension EtcdClient {
     /// Deletes a range of keys. It is no error when there is none.
     @discardableResult
     public func delete(_ command: DeleteCommand, options: CallOptions = CallOptions()) async throws -> DeleteResult {
+        try core.configuration.keyGuard?.check(command.range)
         var writer = ByteWriter(capacity: 64)
         command.encode(into: &writer)
         let answer = try await unary(.deleteRange, writer.bytes, options: options)
@@ -70,6 +73,7 @@ extension EtcdClient {
 
     /// Compares, and then writes and reads, as one step that nothing comes between. A comparison that does not hold is no error: see `succeeded` in the result.
     public func txn(_ transaction: Transaction, options: CallOptions = CallOptions()) async throws -> TransactionResult {
+        try core.configuration.keyGuard?.check(transaction)
         var writer = ByteWriter(capacity: 256)
         transaction.encode(into: &writer)
         let answer = try await unary(.txn, writer.bytes, options: options)

@@ -17,6 +17,7 @@ final class HealthCheck: CallReceiver {
 
     private let core: ClientCore
     private let connection: ClientConnection
+    private let bytesBefore: Int
     private var stream: StreamID?
     private var timer: Scheduled<Void>?
     private var waiting: [(Bool) -> Void]
@@ -24,6 +25,7 @@ final class HealthCheck: CallReceiver {
     private init(_ connection: ClientConnection, _ core: ClientCore, _ answer: @escaping (Bool) -> Void) {
         self.connection = connection
         self.core = core
+        bytesBefore = connection.receivedBytes
         waiting = [answer]
     }
 
@@ -45,6 +47,8 @@ final class HealthCheck: CallReceiver {
     private func timeUp() {
         guard connection.healthCheck === self else { return }
         if let stream { connection.cancel(stream) }
+        // The check waits behind a large response. Another member would send it over the same link again.
+        if connection.receivedBytes - bytesBefore >= InboundTraffic.bulkBytes { return end(isWell: true) }
         core.pool.gaveNoAnswer(connection, within: HealthCheck.patience)
         end(isWell: false)
     }

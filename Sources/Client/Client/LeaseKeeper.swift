@@ -217,7 +217,7 @@ final class LeaseKeeper {
         guard isOpen, let call, let connection = call.connection else { return }
         core.pool.gaveNoAnswer(connection, within: NIODeadline.now() - start)
         // A server that is alone is asked again on the same stream.
-        guard core.configuration.endpoints.count > 1 else { return }
+        guard core.pool.memberCount > 1 else { return }
         formerCalls.append(call)
         if formerCalls.count > LeaseKeeper.maxFormerCalls { formerCalls.removeFirst().cancel() }
         isOpen = false

@@ -23,7 +23,7 @@ extension ClientCore {
     func remedy(for error: ServiceError) -> Remedy? {
         switch error.message {
         // UNAVAILABLE before 3.6, FAILED_PRECONDITION since.
-        case ServiceError.notSupportedForLearner.message: configuration.endpoints.count > 1 ? .anotherMember : nil
+        case ServiceError.notSupportedForLearner.message: pool.memberCount > 1 ? .anotherMember : nil
         case ServiceError.invalidAuthToken.message, ServiceError.userEmpty.message: hasPassword ? .newToken : nil
         case ServiceError.authOldRevision.message: hasPassword ? .newToken : .again
         default: nil

@@ -27,6 +27,11 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
     private var retryTimer: Scheduled<Void>?
     private var began = NIODeadline.uptimeNanoseconds(0)
     private var deadline = NIODeadline.distantFuture
+    /// The traffic at the start of the attempt, or at its last extension. nil: the deadline is fixed.
+    private var traffic: (all: InboundTraffic.Mark, ownBytes: Int)?
+    /// The deadline moves in these steps while the link is full, up to the limit.
+    private static let extensionStep = TimeAmount.seconds(1)
+    private static let extensionLimit = TimeSpan.seconds(120)
     private var attempt = 0
     /// Refusals that were not believed.
     private var remedies = 0
@@ -67,17 +72,31 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
     /// One timer for the time limit and for overdue answers. Most calls end before it fires.
     private func scheduleTimer() {
         var next = deadline
-        if options.endpoint == nil, core.configuration.endpoints.count > 1, !method.stays || options.endsWithoutLeader {
+        if options.endpoint == nil, core.pool.memberCount > 1, !method.stays || options.endsWithoutLeader {
             next = min(next, NIODeadline.now() + (method.stays ? UnaryCall.checkInterval : HealthCheck.patience))
         }
         guard next < .distantFuture else { return }
         let bound = NIOLoopBound(self, eventLoop: core.loop)
         timer = core.loop.scheduleTask(deadline: next) {
             let call = bound.value
-            guard NIODeadline.now() < call.deadline else { return call.timeUp() }
+            guard NIODeadline.now() < call.deadline || call.extendDeadline() else { return call.timeUp() }
             call.checkMember()
             call.scheduleTimer()
         }
+    }
+
+    /// Returns false unless the response is arriving, or waits behind other responses.
+    private func extendDeadline() -> Bool {
+        guard let (all, ownBytes) = traffic, let running,
+            (NIODeadline.now() - began).nanoseconds < Self.extensionLimit.nanoseconds
+        else { return false }
+        let received = running.connection.receivedBytes
+        // A probe shares its connection only with small streams, which say nothing about its own response.
+        let isArriving = options.endpoint == nil && received - ownBytes >= InboundTraffic.bulkBytes
+        guard isArriving || core.traffic.hasDelayedCall(since: all) else { return false }
+        traffic = (core.traffic.mark, received)
+        deadline = .now() + Self.extensionStep
+        return true
     }
 
     /// Of calls that wait for others. Short enough for another turn before a lease of 10 s ends.
@@ -203,8 +222,12 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
         if let usedToken { metadata.append(usedToken) }
         if asksForLeader { if metadata.isEmpty { metadata = ClientCore.onlyHasLeader } else { metadata.append(ClientCore.hasLeader) } }
         let now = NIODeadline.now()
-        let left: TimeSpan? = deadline == .distantFuture ? nil : TimeSpan(nanoseconds: (deadline - now).nanoseconds)
+        var left: TimeSpan? = deadline == .distantFuture ? nil : TimeSpan(nanoseconds: (deadline - now).nanoseconds)
         if let left, left.nanoseconds <= 0 { return timeUp() }
+        if core.configuration.waitsForFullLink, method.isRepeatable {
+            traffic = (core.traffic.mark, connection.receivedBytes)
+            left = left.map { max($0, Self.extensionLimit) }
+        }
         answer = nil
         guard let stream = connection.start(ClientCore.path(method), metadata: metadata, timeout: left, stays: method.stays, receiver: self) else {
             return failed(.transport(endpoint: connection.endpoint.text, reason: "connection takes no new calls", wasSent: false), mayRepeat: true)
@@ -226,6 +249,7 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
         self.running = nil
         dismissSentinel()
         if status.code == .ok {
+            if options.endpoint != nil { core.traffic.answered(sentAt: running.since) }
             guard let answer else {
                 return complete(.failure(EtcdError.malformedResponse("status OK without a message")))
             }
@@ -278,7 +302,7 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
         if core.pool.refusesCertificates(since: began) { return complete(.failure(error)) }
         lastFailure = error
         // The first failure of several endpoints goes to the next one at once.
-        let count = core.configuration.endpoints.count
+        let count = core.pool.memberCount
         retry(after: attempt < count ? .zero : core.backoff(attempt: attempt - count, after: error))
     }
 

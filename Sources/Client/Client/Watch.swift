@@ -175,6 +175,7 @@ final class Watcher: StreamSource, @unchecked Sendable {
     func start() {
         guard !isStopped else { return }
         guard !core.isClosed else { return fail(.closed) }
+        do { try core.configuration.keyGuard?.check(query.range) } catch { return fail(error) }
         if !hasBegun { core.metrics?.watchBegan() }
         hasBegun = true
         if query.reportsConnection { isInterrupted() }
