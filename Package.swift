@@ -205,8 +205,8 @@ let console = [
     module(
         "Console/Connections",
         [
-            "Base", "Client", "Crypto", "Ledger", "Model", "Monitoring", "Platform", "Processes", "System", "TLS",
-            "Tunnels", "YAML", "NIOCore", "NIOHTTP1", "NIOPosix",
+            "Base", "Client", "Crypto", "GRPC", "Ledger", "Model", "Monitoring", "Platform", "Processes", "System",
+            "TLS", "Tunnels", "YAML", "NIOCore", "NIOHTTP1", "NIOPosix",
         ]),
     module(
         "Console/Screens/KeyScreens",

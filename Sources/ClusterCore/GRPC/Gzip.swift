@@ -50,7 +50,7 @@ package enum Gzip {
     static let leastBytes = 1 << 10
 
     /// nil when it would not get smaller.
-    static func compress(_ message: [UInt8]) -> [UInt8]? {
+    package static func compress(_ message: [UInt8]) -> [UInt8]? {
         guard message.count >= leastBytes, message.count <= Int(Int32.max) else { return nil }
         let state = allocateCleared(isal_zstream.self)
         defer { state.deallocate() }

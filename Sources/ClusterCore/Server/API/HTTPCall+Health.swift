@@ -1,6 +1,7 @@
 import Base
 import NIOCore
 import NIOHTTP1
+import QuarterdeckGRPC
 import QuarterdeckGatewayJSON
 import Replica
 import Store
@@ -114,7 +115,10 @@ extension HTTPCall {
             for part in parts { sum.add(part) }
             let text = MetricsText.render(identity: loop.identity, status: status,
                                           metrics: loop.port.metrics, calls: sum, budget: loop.budget)
-            respond(.ok, Array(text.utf8), [("Content-Type", "text/plain; version=0.0.4; charset=utf-8")])
+            let (page, type) = (Array(text.utf8), ("Content-Type", "text/plain; version=0.0.4; charset=utf-8"))
+            guard head.headers[canonicalForm: "Accept-Encoding"].contains("gzip"), let packed = Gzip.compress(page)
+            else { return respond(.ok, page, [type]) }
+            respond(.ok, packed, [type, ("Content-Encoding", "gzip")])
             // Nobody else does: this comes from the other loops.
             loop.flushTouched()
         }

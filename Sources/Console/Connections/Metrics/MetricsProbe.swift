@@ -6,6 +6,7 @@ import NIOPosix
 import QuarterdeckModel
 import QuarterdeckTLS
 import QuarterdeckTunnels
+import Synchronization
 
 /// Fetches `/metrics` pages. Uses TLS with the client's settings if the cluster does.
 package struct MetricsProbe: Sendable {
@@ -27,6 +28,7 @@ package struct MetricsProbe: Sendable {
     private let configuration: ClientConfiguration
     private var timeout: TimeAmount { .nanoseconds(configuration.requestTimeout.nanoseconds) }
     private let credentials: RenewableTLS?
+    private let idle = IdleConnections()
 
     /// - Parameter endpoints: the expected endpoints. Others may be fetched later if they need no TLS, or if one of these does.
     package init(_ configuration: ClientConfiguration, endpoints: [Endpoint] = []) {
@@ -50,34 +52,50 @@ package struct MetricsProbe: Sendable {
         try await page(at: endpoint, path: path).text
     }
 
-    /// - Parameter onConnect: called when the connection is made, before TLS.
+    /// Keeps the connection for the next page.
+    /// - Parameter onConnect: the page gets a new connection, and this is called when that is made, before TLS.
     package func page(
-        at endpoint: Endpoint, path: String = "/metrics", onConnect: @escaping @Sendable () -> Void = {}
+        at endpoint: Endpoint, path: String = "/metrics", onConnect: (@Sendable () -> Void)? = nil
     ) async throws(Failure) -> Page {
         let tunnel = path == "/metrics" ? configuration.route as? TunnelRoute : nil
         let endpoint = tunnel?.metricsEndpoint(of: endpoint) ?? endpoint
-        let tls = try await tlsContext(for: endpoint)
-        let loop = MultiThreadedEventLoopGroup.singleton.next()
-        let promise = loop.makePromise(of: Page.self)
-        let host = MetricsProbe.host(endpoint)
-        let connected = configuration.connect(to: endpoint, tls: tls, on: loop, timeout: self.timeout) { pipeline in
-            onConnect()
-            try pipeline.addHTTPClientHandlers()
-            try pipeline.addHandler(PageHandler(host: host, path: path, promise: promise))
-        }
-        connected.whenFailure { promise.fail($0) }
-        connected.whenSuccess { channel in
-            let limit = channel.eventLoop.scheduleTask(in: self.timeout) {
-                promise.fail(Failure(description: "no whole page within \(self.timeout.nanoseconds / 1_000_000_000) s"))
-                channel.close(promise: nil)
-            }
-            channel.closeFuture.whenComplete { _ in limit.cancel() }
-        }
         do {
-            return try await promise.futureResult.get()
+            if onConnect == nil, let channel = idle.take(endpoint) {
+                do {
+                    return try await get(path, from: endpoint, on: channel)
+                } catch  where !(error is Failure) {
+                    // A server may close an idle connection at any time.
+                }
+            }
+            let tls = try await tlsContext(for: endpoint)
+            let loop = MultiThreadedEventLoopGroup.singleton.next()
+            let first = PageHandler.Request(host: Self.host(endpoint), path: path, promise: loop.makePromise())
+            let connected = configuration.connect(to: endpoint, tls: tls, on: loop, timeout: timeout) { pipeline in
+                onConnect?()
+                try pipeline.addHTTPClientHandlers()
+                try pipeline.addHandler(PageHandler(first, timeout: timeout))
+            }
+            connected.whenFailure { first.promise.fail($0) }
+            let channel = try await connected.get()
+            let page = try await first.promise.futureResult.get()
+            if onConnect == nil { idle.put(channel, for: endpoint) } else { channel.close(promise: nil) }
+            return page
+        } catch is PageHandler.Closed {
+            throw Failure(description: "the connection ended before the page did")
         } catch {
             throw error as? Failure ?? Failure(description: ClientConfiguration.reason(error))
         }
+    }
+
+    private func get(_ path: String, from endpoint: Endpoint, on channel: any Channel) async throws -> Page {
+        let page = try await channel.eventLoop.submit {
+            let handler = try channel.pipeline.syncOperations.handler(type: PageHandler.self)
+            let promise = channel.eventLoop.makePromise(of: Page.self)
+            handler.send(PageHandler.Request(host: Self.host(endpoint), path: path, promise: promise))
+            return promise.futureResult
+        }.get().get()
+        idle.put(channel, for: endpoint)
+        return page
     }
 
     private static func host(_ endpoint: Endpoint) -> String {
@@ -85,66 +103,20 @@ package struct MetricsProbe: Sendable {
         return host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 
-    /// Sends one request and keeps the body of the response. Every path fulfils the promise, and only the first result is used.
-    private final class PageHandler: ChannelInboundHandler {
-        typealias InboundIn = HTTPClientResponsePart
-        typealias OutboundOut = HTTPClientRequestPart
-        private let host: String
-        private let path: String
-        private let promise: EventLoopPromise<Page>
-        private var body = ByteBuffer()
-        private var asked = Moment(milliseconds: 0)
-        private var time: ServerTime?
-        private var hasAsked = false
+    /// One open connection for each endpoint. They end with the last copy of the probe.
+    private final class IdleConnections: Sendable {
+        private let channels = Mutex<[Endpoint: any Channel]>([:])
 
-        init(host: String, path: String, promise: EventLoopPromise<Page>) {
-            self.host = host
-            self.path = path
-            self.promise = promise
-        }
+        deinit { for channel in channels.withLock({ Array($0.values) }) { channel.close(promise: nil) } }
 
-        /// A connection to a socket file, such as a tunnel's, is active before its handlers are added.
-        func handlerAdded(context: ChannelHandlerContext) { if context.channel.isActive { ask(context) } }
+        func take(_ endpoint: Endpoint) -> (any Channel)? { channels.withLock { $0.removeValue(forKey: endpoint) } }
 
-        func channelActive(context: ChannelHandlerContext) { ask(context) }
-
-        /// The channel may call both of the above.
-        private func ask(_ context: ChannelHandlerContext) {
-            guard !hasAsked else { return }
-            hasAsked = true
-            asked = Clock.now()
-            let headers = HTTPHeaders([("Host", host), ("Accept", "text/plain"), ("Connection", "close")])
-            let head = HTTPRequestHead(version: .http1_1, method: .GET, uri: path, headers: headers)
-            context.write(wrapOutboundOut(.head(head)), promise: nil)
-            context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
-        }
-
-        func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-            switch unwrapInboundIn(data) {
-            case .head(let head):
-                if head.status != .ok { end(context, "HTTP \(head.status.code) for \(path)", isRefusal: true) }
-                time = head.headers.first(name: "Date").flatMap { ServerTime($0, asked: asked, answered: Clock.now()) }
-            case .body(var part):
-                body.writeBuffer(&part)
-                if body.readableBytes > MetricsProbe.limitBytes { end(context, "a page of more than \(MetricsProbe.limitBytes >> 20) MiB") }
-            case .end:
-                promise.succeed(Page(text: String(buffer: body), time: time))
-                context.close(promise: nil)
+        func put(_ channel: any Channel, for endpoint: Endpoint) {
+            let replaced = channels.withLock { channels in
+                channels = channels.filter(\.value.isActive)
+                return channels.updateValue(channel, forKey: endpoint)
             }
-        }
-
-        private func end(_ context: ChannelHandlerContext, _ reason: String, isRefusal: Bool = false) {
-            promise.fail(Failure(description: reason, isRefusal: isRefusal))
-            context.close(promise: nil)
-        }
-
-        func errorCaught(context: ChannelHandlerContext, error: any Error) {
-            promise.fail(error)
-            context.close(promise: nil)
-        }
-
-        func channelInactive(context: ChannelHandlerContext) {
-            promise.fail(Failure(description: "the connection ended before the page did"))
+            replaced?.close(promise: nil)
         }
     }
 }
