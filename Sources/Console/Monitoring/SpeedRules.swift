@@ -91,7 +91,10 @@ struct SpeedRules {
     }
 
     /// About the round trip from here to the nearest member.
-    private var distance: Int { members.flatMap { slots(.status, of: $0) }.compactMap(\.histogram.mean).min() ?? 0 }
+    private var distance: Int {
+        let recent = members.flatMap { slots(.status, of: $0).suffix(Self.sampleCounts.lowerBound) }
+        return recent.compactMap(\.histogram.mean).min() ?? 0
+    }
 
     private static func text(_ microseconds: Int) -> String { LatencyText.time(microseconds) }
 
@@ -105,9 +108,10 @@ struct SpeedRules {
     private mutating func slowCalls() -> String? {
         let (limit, distance) = (thresholds.callMicroseconds, distance)
         let probes = slots(members.map { LatencyKey(.ownWrite, node: $0.id) })
+        let inCluster = { (slot: Slot) in slot.histogram.mean.map { $0 - distance } }
         // On an idle cluster, only further probes can show a slow disk.
-        _ = level(of: probes, above: distance + min(limit, thresholds.diskMicroseconds), \.histogram.mean)
-        let probe = level(of: probes, above: distance + limit, \.histogram.mean)
+        _ = level(of: probes, above: min(limit, thresholds.diskMicroseconds), inCluster)
+        let probe = level(of: probes, above: limit, inCluster)
         let (writes, reads) = (slowest([.put, .txn, .del]), slowest([.get]))
         // Many quick reads must not hide a few large ones.
         let lists = members.compactMap {

@@ -22,6 +22,8 @@ struct CallPath {
 
     /// A smaller share is not worth naming.
     private static let leastPercent = 15
+    private static let leastLinkMicroseconds = 5_000
+    private static let sharedDelay = "the way from this console, or the process of every member"
 
     private let history: LatencyHistory
     private let scope: LatencyScope
@@ -71,7 +73,8 @@ struct CallPath {
         let disks = metric { history.keys(.walFsync, nodes: [$0])[0] }
         let (applies, reads) = (metric(.stage(.apply)), metric(.reading))
         let isProbed = history.series[LatencyKey(.localCall, node: leader)] != nil
-        let processes = metric(isProbed ? .localCall : .stage(.queue))
+        var processes = metric(isProbed ? .localCall : .stage(.queue))
+        let link = isProbed ? takeLink(from: &processes) : nil
         let others = [disks, applies, reads, processes].map { $0.growth(of: leader) }
         let trips = trips
         let network = network(trips, disks: disks, processes: processes, besides: others.max() ?? 0)
@@ -80,6 +83,10 @@ struct CallPath {
             store(.apply, applies, counts: !isRead), store(.read, reads, counts: scope.subject == .calls(.get)),
             process(processes, disks: disks, isProbed: isProbed),
         ]
+        if let link {
+            parts[parts.count - 1].suspect.linkMicroseconds = link.now ?? 0
+            parts.append((link, scope.subject == .ownReads ? max(0, (link.now ?? 0) - (link.before ?? 0)) : 0))
+        }
         let waitsForLog = served(applies).owners.allSatisfy { disks.growth(of: $0) * 3 > applies.growth(of: $0) }
         if !isEtcd, waitsForLog, let index = parts.firstIndex(where: { $0.suspect.kind == .apply }),
             parts[index].suspect.hasGrown
@@ -258,6 +265,21 @@ struct CallPath {
         return (suspect, counts ? adds : 0)
     }
 
+    /// Subtracts the console's round trip from the times of its probes. A link delays every probe, so the quickest
+    /// second of the nearest member measures it. nil: the cluster is too near for that to matter.
+    private func takeLink(from probes: inout Metric) -> LatencySuspect? {
+        guard let nearest = cluster.members.map(\.id).min(by: { probes.now[$0] ?? .max < probes.now[$1] ?? .max }),
+            let key = probes.keys[nearest]
+        else { return nil }
+        var link = LatencySuspect(kind: .link, owner: "this console", phrase: Self.sharedDelay, keys: [key])
+        let levels = [before, now].map { history.slots([key], $0).compactMap(\.histogram.mean).min() }
+        (link.before, link.now) = (levels[0], levels[1])
+        guard link.now ?? 0 >= Self.leastLinkMicroseconds else { return nil }
+        probes.before = probes.before.mapValues { max(0, $0 - (link.before ?? 0)) }
+        probes.now = probes.now.mapValues { max(0, $0 - (link.now ?? 0)) }
+        return link
+    }
+
     private func process(_ metric: Metric, disks: Metric, isProbed: Bool) -> Part {
         let (owners, adds) = served(metric, alsoAt: leader)
         var suspect = suspect(.process, metric, of: owners)
@@ -275,7 +297,7 @@ struct CallPath {
             return (suspect, adds)
         }
         // A slow path from the console looks the same, and the programs may take another path.
-        suspect.phrase = "the way from this console, or the process of every member"
+        suspect.phrase = Self.sharedDelay
         suspect.owner = "all, from here"
         return (suspect, scope.subject == .ownReads ? adds : 0)
     }

@@ -8,6 +8,8 @@ package struct LatencySuspect: Hashable, Sendable {
         case apply, read
         /// The wait until a member's process takes up a call.
         case process
+        /// The round trip between this console and the cluster. Only the console's own calls wait for it.
+        case link = "my link"
         /// It is not a time, and so has no share.
         case load
     }
@@ -26,6 +28,8 @@ package struct LatencySuspect: Hashable, Sendable {
     package var gap: String?
     /// Its share of the time that the calls take longer. Above 0 only if its own value has grown.
     package var percent = 0
+    /// The part of each measurement that is the console's own round trip.
+    var linkMicroseconds = 0
 
     package var hasGrown: Bool { gap == nil && Self.hasGrown(before, now, by: kind == .load ? 2 : 500) }
 
@@ -38,7 +42,7 @@ package struct LatencySuspect: Hashable, Sendable {
     /// Its value in one slot of its series.
     package func value(of slot: LatencySeries.Slot) -> Int? {
         if kind == .load { return slot.histogram.total / Int(slot.span) }
-        return kind == .network ? slot.floor : slot.histogram.mean
+        return kind == .network ? slot.floor : slot.histogram.mean.map { max(0, $0 - linkMicroseconds) }
     }
 }
 

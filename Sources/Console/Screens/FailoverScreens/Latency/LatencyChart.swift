@@ -25,7 +25,7 @@ extension LatencyScreen {
     }
 
     func chartLayout(_ rect: Rect) -> ChartLayout {
-        ChartLayout(rect, suspects: showsAllFigures ? LatencySuspect.Kind.allCases.count : nil)
+        ChartLayout(rect, suspects: showsAllFigures ? state.diagnosis?.suspects.count ?? 0 : nil)
     }
 
     func drawChart(_ canvas: inout Canvas, _ rect: Rect) {

@@ -70,7 +70,7 @@ extension LatencyScreen {
     private func times(_ diagnosis: LatencyDiagnosis, count: Int) -> [Part] {
         let isRead = diagnosis.scope.subject == .calls(.get) || diagnosis.scope.subject == .ownReads
         let kinds: [LatencySuspect.Kind] = isRead ? [.network, .read, .process] : [.network, .disk, .apply, .process]
-        let parts = diagnosis.suspects.filter { kinds.contains($0.kind) }.map { suspect in
+        let parts = diagnosis.suspects.filter { kinds.contains($0.kind) || $0.kind == .link }.map { suspect in
             Part(
                 name: suspect.kind.rawValue, value: suspect.gap == nil ? suspect.now ?? 0 : 0,
                 figure: Self.time(suspect.now).text.leftPadded(8), owner: suspect.owner, gap: suspect.gap)
