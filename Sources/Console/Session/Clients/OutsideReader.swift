@@ -11,6 +11,7 @@ package struct OutsideReader: Sendable {
     /// Each lease costs a call.
     private static let leaseLimit = 200
     private static let keyLimit = 200
+    private static let readWidth = 64
 
     let client: EtcdClient
     let scope: KeyScope
@@ -58,16 +59,18 @@ package struct OutsideReader: Sendable {
         var queues: [Key: [(created: Revision, lease: LeaseID)]] = [:]
         do {
             let leases = try await client.leases()
-            var reads = 0
-            for lease in leases.prefix(leaseLimit) {
-                for key in try await client.lease(lease, withKeys: true).keys where reads < keyLimit {
-                    guard let name = LockKey.name(of: key, lease: lease) else { continue }
-                    reads += 1
-                    let found = try await client.range(RangeQuery(.single(Key(key)), keysOnly: true)).kvs.first
-                    if let found { queues[name, default: []].append((found.createRevision, lease)) }
-                }
+            let prefix = client.configuration.keyGuard?.prefix.bytes ?? []
+            let held = try await leases.prefix(leaseLimit).concurrentMap(width: readWidth) { lease in
+                let keys = try await client.lease(lease, withKeys: true).keys.filter { $0.starts(with: prefix) }
+                return keys.compactMap { key in LockKey.name(of: key, lease: lease).map { ($0, Key(key), lease) } }
+            }.flatMap(\.self)
+            let found = try await held.prefix(keyLimit).concurrentMap(width: readWidth) { _, key, _ in
+                try await client.range(RangeQuery(.single(key), keysOnly: true)).kvs.first
             }
-            if leases.count > leaseLimit || reads == keyLimit {
+            for case (let (name, _, lease), let kv?) in zip(held, found) {
+                queues[name, default: []].append((kv.createRevision, lease))
+            }
+            if leases.count > leaseLimit || held.count > keyLimit {
                 // The first of a queue may be missing, so that its order would be wrong.
                 result.locksRemark =
                     "only \(leaseLimit) of \(Format.plural(Int64(leases.count), "lease")) are read: "

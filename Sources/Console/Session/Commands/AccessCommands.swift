@@ -106,23 +106,14 @@ struct AccessCommands: SessionPart {
         answers.reserveCapacity(names.count)
         for batch in names.chunks(ofCount: Self.questionsAtOnce) {
             let start = Clock.monotonicNanoseconds()
-            answers += try await withThrowingTaskGroup(of: (Int, Answer?).self) { group in
-                for (index, name) in batch.enumerated() {
-                    group.addTask {
-                        do {
-                            let answer = try await question(name)
-                            return (index, answer)
-                        } catch let error as EtcdError
-                            where Self.isAboutRights(error) || error.isService(.userNotFound)
-                            || error.isService(.roleNotFound)
-                        {
-                            return (index, nil)
-                        }
-                    }
+            answers += try await batch.concurrentMap(width: batch.count) { name -> Answer? in
+                do {
+                    return try await question(name)
+                } catch let error as EtcdError
+                    where Self.isAboutRights(error) || error.isService(.userNotFound) || error.isService(.roleNotFound)
+                {
+                    return nil
                 }
-                var some = [Answer?](repeating: nil, count: batch.count)
-                for try await (index, answer) in group { some[index] = answer }
-                return some
             }
             let left = Self.questionsMilliseconds - Int64(Clock.microseconds(since: start) / 1_000)
             if left > 0, answers.count < names.count { try await Clock.sleep(for: .milliseconds(left)) }
@@ -244,7 +235,7 @@ struct AccessCommands: SessionPart {
         }
         guard hasHelper else { return .failed("authentication is on, but root cannot log in: \(refusal)") }
         do {
-            var configuration = client.configuration
+            var configuration = client.learnedConfiguration
             (configuration.user, configuration.password) = (helper, helperPassword)
             let other = try EtcdClient(configuration: configuration)
             try await other.disableAuth()

@@ -126,7 +126,7 @@ package struct LeaseTerms {
     private let client: EtcdClient
     private var known: [LeaseID: Int64] = [:]
     private static let memoryLimit = 100_000
-    private static let callsAtOnce = 16
+    private static let callsAtOnce = 128
 
     package init(_ client: EtcdClient) { self.client = client }
 
@@ -136,20 +136,11 @@ package struct LeaseTerms {
         if wanted.isEmpty { return [:] }
         var found = known.filter { wanted.contains($0.key) }
         let missing = wanted.subtracting(found.keys).sorted()
-        for start in stride(from: 0, to: missing.count, by: LeaseTerms.callsAtOnce) {
-            try await withThrowingTaskGroup(of: (LeaseID, Int64).self) { group in
-                for lease in missing[start..<min(missing.count, start + LeaseTerms.callsAtOnce)] {
-                    // A user who may read keys may not be allowed to ask for leases: then it stays open what this one lasts.
-                    group.addTask { [client] in
-                        do {
-                            let seconds = try await client.lease(lease).grantedSeconds
-                            return (lease, seconds)
-                        } catch EtcdError.service(_) { return (lease, 0) }
-                    }
-                }
-                for try await (lease, seconds) in group where seconds > 0 { found[lease] = seconds }
-            }
+        let terms = try await missing.concurrentMap(width: Self.callsAtOnce) { [client] lease -> Int64 in
+            // A user who may read keys may lack the permission for leases. The lease's time then stays unknown.
+            do { return try await client.lease(lease).grantedSeconds } catch EtcdError.service(_) { return 0 }
         }
+        for (lease, seconds) in zip(missing, terms) where seconds > 0 { found[lease] = seconds }
         if known.count + found.count > LeaseTerms.memoryLimit { known = [:] }
         known.merge(found) { $1 }
         return found

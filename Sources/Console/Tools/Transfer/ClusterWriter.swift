@@ -177,8 +177,7 @@ package final class ClusterWriter {
                     throw CommandFailure(description: "\(KeyNotation.drawn(records[index].key)) has another value by now. Start the command again to see what would change")
                 }
                 if !order.isRehearsal, !wanted.isEmpty {
-                    var puts: [Transaction.Operation] = []
-                    for index in wanted { puts.append(.put(PutCommand(records[index].key, records[index].value, lease: try await lease(for: records[index])))) }
+                    let puts = try await puts(of: wanted.map { records[$0] })
                     // One key that somebody writes all the time has to be written at some time.
                     let isGuarded = records.count > 1 || conflicts < 8 || order.keepsExisting
                     let guards = wanted.map { Comparison(.single(Key(records[$0].key)), .equal, .modRevision(present[$0]?.modRevision ?? .zero)) }
@@ -231,8 +230,7 @@ package final class ClusterWriter {
     /// Writes keys that do not exist, all of them or none.
     /// - Returns: nil: it is done. Else what there is.
     private func writeNew(_ records: [TransferRecord], rest: inout Duration) async throws -> [KeyValue?]? {
-        var puts: [Transaction.Operation] = []
-        for record in records { puts.append(.put(PutCommand(record.key, record.value, lease: try await lease(for: record)))) }
+        let puts = try await puts(of: records)
         let began = ContinuousClock.now
         let result = try await send(
             Transaction(
@@ -282,13 +280,19 @@ package final class ClusterWriter {
         lookup.usesTransaction = KeyLookup.survivesCancellation(version: serverVersion ?? "")
         do {
             let present = try await lookup.read(keys.map { Key($0) })
-            hasAnswered = true
+            if !exchange(&hasAnswered, with: true), !order.isRehearsal { await measureLink() }
             return present
         } catch let error as EtcdError where keys.count > 1 && error.exceedsMessageLimit {
             // What is there may be much larger than what arrives.
             let half = keys.count / 2
             return try await read(Array(keys[..<half])) + read(Array(keys[half...]))
         }
+    }
+
+    /// A member lists the others from its memory, so that call takes as long as the link does.
+    private func measureLink() async {
+        let began = ContinuousClock.now
+        if (try? await client.members(isLinearizable: false)) != nil { pace.link = ContinuousClock.now - began }
     }
 
     // MARK: Leases
@@ -298,16 +302,22 @@ package final class ClusterWriter {
     /// Servers do not take negative IDs well.
     private static func id(_ lease: LeaseID) -> LeaseID { LeaseID(max(1, lease.rawValue & .max)) }
 
-    private func lease(for record: TransferRecord) async throws -> LeaseID {
-        guard hasLease(record), let seconds = record.leaseSeconds else { return .none }
-        let id = ClusterWriter.id(record.lease)
-        if granted.contains(id) { return id }
-        do { _ = try await client.grantLease(ttlSeconds: seconds, id: id) } catch let error as EtcdError where error.isService(.leaseExist) {
-            // From an earlier try, or it is the same cluster.
+    /// Grants their new leases first, in one round trip.
+    private func puts(of records: [TransferRecord]) async throws -> [Transaction.Operation] {
+        var new: [LeaseID: Int64] = [:]
+        for record in records where hasLease(record) && !granted.contains(Self.id(record.lease)) {
+            new[Self.id(record.lease)] = record.leaseSeconds
         }
-        if granted.count >= ClusterWriter.leaseMemory { granted = [] }
-        granted.insert(id)
-        return id
+        _ = try await new.concurrentMap(width: operations) { [client] id, seconds in
+            do {
+                _ = try await client.grantLease(ttlSeconds: seconds, id: id)
+            } catch let error as EtcdError where error.isService(.leaseExist) {
+                // From an earlier try, or it is the same cluster.
+            }
+        }
+        if granted.count >= Self.leaseMemory { granted = [] }
+        granted.formUnion(new.keys)
+        return records.map { .put(PutCommand($0.key, $0.value, lease: hasLease($0) ? Self.id($0.lease) : .none)) }
     }
 
     // MARK: Removing

@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckModel
+import QuarterdeckSystem
 
 /// Reads several keys as they were at one revision.
 ///
@@ -33,20 +34,13 @@ package struct KeyLookup: Sendable {
             let result = try await client.txn(transaction, options: options)
             return result.outcomes.map { if case .range(let range) = $0 { range.kvs.first } else { nil } }
         }
-        let first = try await client.range(query(firstKey, at: revision), options: options)
-        let shared = revision == .zero ? first.header.revision : revision
-        return try await withThrowingTaskGroup(of: (Int, KeyValue?).self) { group in
-            for (index, key) in keys.enumerated().dropFirst() {
-                group.addTask {
-                    let range = try await client.range(query(key, at: shared), options: options)
-                    return (index, range.kvs.first)
-                }
-            }
-            var found = [KeyValue?](repeating: nil, count: keys.count)
-            found[0] = first.kvs.first
-            for try await (index, kv) in group { found[index] = kv }
-            return found
+        // The first response names the revision for the others.
+        let first = revision == .zero ? try await client.range(query(firstKey, at: .zero), options: options) : nil
+        let shared = first?.header.revision ?? revision
+        let others = try await keys.dropFirst(first == nil ? 0 : 1).concurrentMap(width: keys.count) {
+            try await client.range(query($0, at: shared), options: options)
         }
+        return ([first].compactMap(\.self) + others).map(\.kvs.first)
     }
 
     /// The keys that exist.

@@ -24,6 +24,8 @@ package struct KeyPages {
     package static let answerLimitBytes = 32 << 20
     private static let pageBytes = 8 << 20
     private static let limits: ClosedRange<Int64> = 1...10_000
+    /// So many of etcd's largest values take 96 MiB.
+    private static let singleKeyLimit = 64
     private static let timeout = TimeSpan.seconds(30)
 
     /// - Parameters:
@@ -39,6 +41,11 @@ package struct KeyPages {
     /// nil: that was all. Throws `ServiceError.compacted` when the revision is gone. Then `turn` goes on with the newest one.
     package mutating func next() async throws -> [KeyValue]? {
         while let range = left.last {
+            if range.isOneKey, isAtBeginning, revision != .zero, cluster != 0 {
+                let found = try await nextSingleKeys()
+                if found.isEmpty { continue }
+                return found
+            }
             let query = RangeQuery(range.range, limit: limit, revision: revision, keysOnly: keysOnly)
             let page: RangeResult
             // A cluster that nobody has reached yet is not waited for so long.
@@ -63,6 +70,15 @@ package struct KeyPages {
             return page.kvs
         }
         return nil
+    }
+
+    /// Marked keys are a range each. They share a round trip.
+    private mutating func nextSingleKeys() async throws -> [KeyValue] {
+        let keys = left.suffix(min(Int(limit), Self.singleKeyLimit)).reversed().prefix(while: \.isOneKey)
+        let found = try await KeyLookup(client, at: revision, keysOnly: keysOnly).existing(keys.map { Key($0.start) })
+        left.removeLast(keys.count)
+        counted += Int64(found.count)
+        return found
     }
 
     /// The revision was compacted: what is left is read as it is now.

@@ -7,6 +7,8 @@ package struct Pace: Sendable {
     package var limit: Double?
     /// Do not rest.
     package var isHurried = false
+    /// The round trip to the cluster. The cluster is free for others during that part of a request.
+    package var link = Duration.zero
 
     /// What a request takes while nothing is wrong: follows quicker ones at once, slower ones hardly.
     private var usual: Duration?
@@ -30,7 +32,8 @@ package struct Pace: Sendable {
             let usual = self.usual.map { took < $0 ? took : $0 + ($0 * 0.02) } ?? took
             self.usual = usual
             let slowdown = usual > .zero ? min(8, max(1, took / usual)) : 1
-            rest = min(Pace.longest, took * slowdown)
+            link = min(link, took)
+            rest = min(Pace.longest, max(.zero, (took - link) * slowdown - link))
         }
         if let limit {
             // What was missed is not made up for by a burst.

@@ -69,3 +69,23 @@ extension Result {
         }
     }
 }
+
+extension Collection where Element: Sendable {
+    /// Like `map`, with at most `width` calls running at a time. Remote reads then share their round trips.
+    package func concurrentMap<Value: Sendable>(
+        width: Int, _ transform: @escaping @Sendable (Element) async throws -> Value
+    ) async rethrows -> [Value] {
+        try await withThrowingTaskGroup(of: (Int, Value).self) { group in
+            var values = [Value?](repeating: nil, count: count)
+            for (index, element) in enumerated() {
+                if index >= width, let (place, value) = try await group.next() { values[place] = value }
+                group.addTask {
+                    let value = try await transform(element)
+                    return (index, value)
+                }
+            }
+            for try await (place, value) in group { values[place] = value }
+            return values.compactMap(\.self)
+        }
+    }
+}
