@@ -62,6 +62,14 @@ struct Directory: Sendable {
         return direct.contains { $0.member != nil } ? direct : statuses
     }
 
+    /// The endpoints at which a listed voter has named itself.
+    var verified: [Endpoint] {
+        endpoints.filter { endpoint in
+            guard let probed = latest[endpoint], !probed.isForeign, let id = probed.namedMember else { return false }
+            return members.contains { $0.id == id && !$0.isLearner }
+        }
+    }
+
     /// nil: it responds nowhere.
     func endpointStatus(of member: MemberID) -> EndpointStatus? { conclusive.first { $0.member == member } }
 

@@ -78,8 +78,12 @@ package final class LiveObserver: Sendable {
         let output = state.observer.handle(input, at: now)
         for probe in output.probes {
             tasks.add { [self] in
+                let start = client.traffic.mark
                 let response = await calls.send(probe)
-                if !Task.isCancelled { send(.response(probe, response)) }
+                let isDelayed = client.traffic.hasDelayedCall(since: start)
+                if !Task.isCancelled {
+                    send(isDelayed ? .delayedResponse(probe, response) : .response(probe, response))
+                }
             }
         }
         if let deadline = output.deadline, state.timer.map({ deadline < $0 }) ?? true {

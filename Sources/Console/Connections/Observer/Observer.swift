@@ -14,6 +14,8 @@ package struct Observer: Sendable {
         /// A deadline has come.
         case time
         case response(Probe, ProbeResponse)
+        /// The probe has waited behind this console's own traffic. Its duration or timeout is not the cluster's.
+        case delayedResponse(Probe, ProbeResponse)
 
         // From the consumer.
         /// Makes rounds until the goal is reached. An inspection that is in progress is joined.
@@ -60,6 +62,8 @@ package struct Observer: Sendable {
         package var state: ClusterState?
         /// Members that have begun to refuse connections.
         package var lost: [MemberID] = []
+        /// The endpoints at which the voters of this cluster have responded to their last probe.
+        package var verified: [Endpoint] = []
         /// A leader's Status response, also if it is of another cluster. nil while the endpoints lead to two.
         package var leader: (status: MemberStatus, endpoint: Endpoint)?
     }
@@ -139,6 +143,7 @@ package struct Observer: Sendable {
         default: publish(isUrgent: true)
         }
         (output.probes, output.deadline) = schedule.take()
+        if mismatch == nil { output.verified = directory.verified }
         return exchange(&output, with: Output())
     }
 
@@ -194,13 +199,8 @@ package struct Observer: Sendable {
     private mutating func take(_ input: Input) {
         switch input {
         case .time: break
-        case .response(let probe, let response):
-            let isExcused = response.refusal.map { login.excuses($0, of: probe, schedule) } ?? false
-            let isObsolete = isExcused || probe.needsConsensus && !schedule.wasSent(probe, after: slowedMark)
-            schedule.end(probe, counts: !isObsolete)
-            guard !isObsolete else { return }
-            take(response, to: probe)
-            recordDuration(of: response, to: probe)
+        case .response(let probe, let response): end(probe, with: response, isDelayed: false)
+        case .delayedResponse(let probe, let response): end(probe, with: response, isDelayed: true)
         case .inspect(let goal): beginInspection(goal)
         case .probe(let probes): requested += probes.map { ($0, schedule.mark) }
         case .refresh:
@@ -232,6 +232,17 @@ package struct Observer: Sendable {
             take(report)
         case .context(let event): history.receive(event, at: now)
         }
+    }
+
+    private mutating func end(_ probe: Probe, with response: ProbeResponse, isDelayed: Bool) {
+        let isExcused = response.refusal.map { login.excuses($0, of: probe, schedule) } ?? false
+        let isObsolete =
+            isExcused || isDelayed && response.isOnlyAboutTime
+            || probe.needsConsensus && !schedule.wasSent(probe, after: slowedMark)
+        schedule.end(probe, counts: !isObsolete)
+        guard !isObsolete else { return }
+        take(response, to: probe)
+        if !isDelayed { recordDuration(of: response, to: probe) }
     }
 
     private mutating func take(_ response: ProbeResponse, to probe: Probe) {

@@ -56,6 +56,22 @@ package indirect enum ProbeResponse: Sendable {
     case backup(BackupState?)
     case processes([NodeStatus])
 
+    /// It is a duration or a timeout, and has no other fact.
+    var isOnlyAboutTime: Bool {
+        let silence: Silence?
+        switch self {
+        case .timing: return true
+        case .status(let outcome): silence = outcome.silence
+        case .members(let outcome): silence = outcome.silence
+        case .read(let outcome): silence = outcome.silence
+        case .commit(let outcome): silence = outcome.silence
+        case .page(let outcome): silence = outcome.silence
+        case .certificates(let outcome): silence = outcome.silence
+        default: return false
+        }
+        return silence?.mayPass == true
+    }
+
     /// nil: it was not a call that carries a token, or it was not refused.
     var refusal: Refusal? {
         switch self {

@@ -27,7 +27,7 @@ struct KeyExport: SessionPart {
         if let mismatch = monitor.mismatch { throw CommandFailure(description: "\(mismatch)") }
         // A separate connection with a memory limit for pages of unknown keys, so that other requests do not wait for
         // them.
-        var configuration = client.configuration
+        var configuration = client.learnedConfiguration
         configuration.maximumAnswerBytes = KeyPages.answerLimitBytes
         let client = try EtcdClient(configuration: configuration)
         do {

@@ -118,6 +118,7 @@ final class ClusterMonitor: Sendable {
     // MARK: From the observer
 
     private func post(_ output: Observer.Output) {
+        client.setLearnedEndpoints(output.verified)
         if !output.events.isEmpty { mailbox.post(.events(output.events)) }
         if !output.samples.isEmpty { mailbox.post(.metrics(output.samples)) }
         if !output.reads.isEmpty { mailbox.post(.timings(output.reads)) }
