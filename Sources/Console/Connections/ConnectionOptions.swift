@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckPlatform
 import QuarterdeckSystem
@@ -24,6 +25,24 @@ package struct ConnectionOptions: Hashable, Sendable {
     package var metricsEndpoints: [Endpoint] = []
     /// In the notation of `--alert-levels`. nil: those of `QUARTERDECK_ALERT_LEVELS`, or the defaults.
     package var alertLevels: String?
+    /// The console, `dump`, `load` and `copy` use only the keys that begin with it.
+    package var prefix: Key?
+
+    package var keyGuard: KeyPrefixGuard? {
+        prefix.map { KeyPrefixGuard($0, refusal: "only keys with the prefix \(Format.text($0)) may be used here") }
+    }
+
+    /// Reads the text of `--prefix`, in the notation of keys.
+    package static func prefix(_ text: String) throws(CommandFailure) -> Key {
+        // A guard that is empty by accident, as from an unset variable, would allow everything.
+        guard !text.isEmpty else { throw CommandFailure(description: "it is empty") }
+        guard text.last != "*" else {
+            throw CommandFailure(description: #"leave out the star at its end, or write \x2a if the keys have one"#)
+        }
+        do { return Key(try KeyNotation.read(text, isPart: true)) } catch {
+            throw CommandFailure(description: "\(error)")
+        }
+    }
 
     package init(endpoints: [String]) { self.endpoints = endpoints }
 

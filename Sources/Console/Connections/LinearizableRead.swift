@@ -9,13 +9,16 @@ import Synchronization
 /// a steady stream of PermissionDenied would hide real refusals in the servers' metrics.
 package final class LinearizableRead: Sendable {
     /// It need not exist.
-    private static let key = Key("quarterdeck/read-check")
+    private let key: Key
 
     private let client: EtcdClient
     /// The user who was refused, and whether the servers know linearizable lists. Releases before 3.5 do not.
     private let denial = Mutex<(user: String?, mayList: Bool)?>(nil)
 
-    package init(_ client: EtcdClient) { self.client = client }
+    package init(_ client: EtcdClient) {
+        self.client = client
+        key = client.configuration.keyGuard?.prefix ?? Key("quarterdeck/read-check")
+    }
 
     /// - Returns: nil if the answer has no revision.
     package func run(_ options: CallOptions) async throws -> ResponseHeader? {
@@ -26,7 +29,7 @@ package final class LinearizableRead: Sendable {
             return nil
         }
         do {
-            return try await client.range(RangeQuery(.single(Self.key), countOnly: true), options: options).header
+            return try await client.range(RangeQuery(.single(key), countOnly: true), options: options).header
         } catch let error as EtcdError where error.isService(.permissionDenied) {
             // A server checks permissions after the confirmation, so the read was served.
             if known == nil, let mayList = await knowsLinearizableLists(options) {

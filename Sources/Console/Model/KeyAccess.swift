@@ -17,6 +17,8 @@ public struct KeyAccess: Hashable, Sendable {
     public private(set) var keys: KeyRangeSet
     /// True if the servers reported the permissions, so that the list is complete. False if the console found them by trying, so that there may be more.
     public var isCertain: Bool
+    /// The session's `--prefix`. All of `keys` begin with it.
+    package private(set) var prefix: Key?
 
     /// All keys. This is assumed until a read is refused.
     public static let all = KeyAccess([.prefix(Key([]))])
@@ -24,6 +26,22 @@ public struct KeyAccess: Hashable, Sendable {
     public init(_ ranges: [KeyRange], isCertain: Bool = true) {
         keys = KeyRangeSet(ranges)
         self.isCertain = isCertain
+    }
+
+    package func limited(to prefix: Key?) -> KeyAccess {
+        guard let prefix else { return self }
+        var limited = KeyAccess(parts(from: prefix, to: prefix.prefixEnd).map(\.range), isCertain: isCertain)
+        limited.prefix = prefix
+        return limited
+    }
+
+    /// No permission hides a key. The prefix may.
+    package var isUnrestricted: Bool { keys.covers(.prefix(prefix ?? Key([]))) }
+
+    /// nil: the session has no prefix, or these keys begin with it.
+    package func prefixRefusal(of key: Key) -> String? {
+        guard let prefix, !key.hasPrefix(prefix) else { return nil }
+        return "\(Format.fittedTail(Format.text(key), 40)) is outside of --prefix \(Format.text(prefix))"
     }
 
     public var isAll: Bool { keys.intervals.first?.isEverything == true }

@@ -50,12 +50,20 @@ package struct ReachedCluster: Sendable {
         return ReachedCluster(name: name, options: options, caution: caution, logs: file.logs)
     }
 
+    /// A backup is of the whole cluster, whatever prefix its file names.
+    package var withoutPrefix: ReachedCluster {
+        var whole = self
+        whole.options.prefix = nil
+        return whole
+    }
+
     /// For reading and writing many keys.
     package func client(of endpoints: [Endpoint]? = nil) throws -> EtcdClient {
         do {
             var configuration = try options.configuration()
             configuration.endpoints = endpoints ?? configuration.endpoints
             configuration.maximumAnswerBytes = KeyPages.answerLimitBytes
+            (configuration.waitsForFullLink, configuration.keyGuard) = (true, options.keyGuard)
             return try EtcdClient(configuration: configuration)
         } catch { throw CommandFailure(description: "\(error)") }
     }

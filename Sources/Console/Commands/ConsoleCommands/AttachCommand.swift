@@ -32,6 +32,7 @@ package struct AttachCommand: ParsableCommand {
     var metricsEndpoints: String?
     @Option(help: "How to open it: read-only, ask (before each write) or read-write. (default: what the cluster's file says; production: read-only; others: ask)")
     var mode: WriteMode?
+    @OptionGroup var prefix: PrefixFlag
     @Option(help: ArgumentHelp("The directory of this cluster's `quarterdeck record`. (default: one of this user or of the service, if there is one)", valueName: "dir"), completion: .directory)
     var recording: String?
     @OptionGroup var logs: LogFlags
@@ -75,6 +76,7 @@ package struct AttachCommand: ParsableCommand {
         // The person's own login or certificate takes precedence.
         var connection = given.usesTLS ? given : access.connection
         (connection.endpoints, connection.alertLevels) = (access.endpoints, given.alertLevels)
+        connection.prefix = given.prefix
         let login = given.user == nil ? access.connection : given
         (connection.user, connection.password) = (login.user, login.password)
         return try OpenedCluster(
@@ -102,6 +104,7 @@ package struct AttachCommand: ParsableCommand {
         if !endpoint.isEmpty, connection.endpoints != nil { throw ValidationError("give the cluster either as an argument or with --endpoints") }
         var file = try connection.over(saved)
         file.alertLevels = levels.text ?? file.alertLevels
+        file.prefix = prefix.text ?? file.prefix
         if let metricsEndpoints { file.metricsEndpoints = metricsEndpoints }
         do { _ = try ConnectionOptions.metricsEndpoints(file.metricsEndpoints) } catch { throw ValidationError("--metrics-endpoints\(error.description)") }
         var password = connection.givenPassword
@@ -118,6 +121,7 @@ package struct AttachCommand: ParsableCommand {
     func connectionOptions(environment: [String: String]) throws -> ConnectionOptions {
         var options = try connection.options(endpoint, environment: environment)
         options.alertLevels = levels.text
+        options.prefix = try prefix.text.map(ConnectionOptions.prefix)
         do { options.metricsEndpoints = try ConnectionOptions.metricsEndpoints(metricsEndpoints) } catch { throw ValidationError("--metrics-endpoints\(error.description)") }
         return options
     }

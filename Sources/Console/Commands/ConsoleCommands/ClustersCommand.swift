@@ -48,6 +48,7 @@ struct ClusterFileFlags: ParsableArguments {
     var colour: ClusterColour?
     @Option(help: "How it opens: read-only, ask (before each write) or read-write. (default: ask)")
     var mode: WriteMode?
+    @OptionGroup var prefix: PrefixFlag
     @Flag(inversion: .prefixedNo, help: "It is production, and opens read-only. (default: if its name says so)")
     var production: Bool?
     @OptionGroup var logs: LogFlags
@@ -60,6 +61,7 @@ struct ClusterFileFlags: ParsableArguments {
         if let metricsEndpoints { result.metricsEndpoints = metricsEndpoints }
         if let colour { result.colour = colour }
         if let mode { result.mode = mode }
+        result.prefix = prefix.text ?? file.prefix
         if let production { result.isProduction = production }
         result.logs = try logs.over(file.logs)
         result.alerts = alerts.over(file.alerts)

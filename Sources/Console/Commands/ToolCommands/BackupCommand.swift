@@ -85,7 +85,7 @@ extension BackupCommand {
             options.workFolder = workDirectory
             let (coding, reached) = (try place.coding(), try cluster.reach())
             let work = CommandTask(signals: SignalInbox.install())
-            let client = try reached.client(), log = BackupCommand.log(json: json)
+            let client = try reached.withoutPrefix.client(), log = BackupCommand.log(json: json)
             // The service keeps all endpoints, and asks them again before each full backup.
             _ = try work.run { try await client.requireOneCluster() }
             let service = BackupService(ClusterLink(client: client, name: reached.name), to: place.target, coding: coding, options: options, log: log)
@@ -136,7 +136,7 @@ extension BackupCommand {
             options.workFolder = workDirectory
             let (coding, reached, target) = (try place.coding(), try cluster.reach(), place.target)
             let work = CommandTask(signals: SignalInbox.install())
-            let client = try reached.checkedClient(work)
+            let client = try reached.withoutPrefix.checkedClient(work)
             let log = BackupLog { _, text in Say.complain(text) }
             let service = BackupService(ClusterLink(client: client, name: reached.name), to: target, coding: coding, options: options, log: log)
             let result = try work.run {

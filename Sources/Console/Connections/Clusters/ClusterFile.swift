@@ -24,6 +24,8 @@ package struct ClusterFile: Hashable, Sendable {
     package var commandTimeout: TimeSpan?
     package var colour: ClusterColour?
     package var mode: WriteMode?
+    /// In the notation of `--prefix`.
+    package var prefix: String?
     /// nil: derived from the name.
     package var isProduction: Bool?
     package var alerts = AlertSettings()
@@ -50,7 +52,7 @@ extension ClusterFile {
         case metricsEndpoints = "metrics-endpoints"
         case dialTimeout = "dial-timeout"
         case commandTimeout = "command-timeout"
-        case colour, mode, production, logs
+        case colour, mode, prefix, production, logs
         case alertCommand = "alert-command"
         case alertBell = "alert-bell"
         case alertLevels = "alert-levels"
@@ -102,6 +104,7 @@ extension ClusterFile {
             logs = try ClusterFile.logs(value, in: directory)
             return
         }
+        if value.isNull, entry == .prefix { throw ClusterFile.fault(value, "prefix: it is empty") }
         // An entry without a value counts as missing.
         if value.isNull { return }
         guard let text = value.scalar?.string.trimmed else { throw ClusterFile.fault(value, "\(entry.rawValue): expected one value") }
@@ -123,6 +126,10 @@ extension ClusterFile {
             guard let nanoseconds = Written.nanoseconds(text), nanoseconds > 0 else { throw wrong("\"\(text)\" is not a time such as 2s or 500ms") }
             let span = TimeSpan(nanoseconds: nanoseconds)
             if entry == .dialTimeout { dialTimeout = span } else { commandTimeout = span }
+        case .prefix:
+            // Blanks between quotes are a part of it.
+            prefix = value.scalar?.string
+            do { _ = try ConnectionOptions.prefix(prefix ?? "") } catch { throw wrong(error.description) }
         case .alertCommand: alerts.command = text
         case .alertLevels:
             do { _ = try Thresholds(text) } catch { throw wrong(error.description) }
@@ -203,6 +210,7 @@ extension ClusterFile {
         add(.commandTimeout, commandTimeout.map { "\(max(1, $0.milliseconds))ms" })
         add(.colour, colour?.rawValue)
         add(.mode, mode?.written)
+        add(.prefix, prefix)
         add(.production, isProduction.map { "\($0)" })
         add(.alertCommand, alerts.command)
         add(.alertLevels, alertLevels)
@@ -242,6 +250,7 @@ extension ClusterFile {
         if let dialTimeout { options.dialTimeoutNanoseconds = dialTimeout.nanoseconds }
         if let commandTimeout { options.commandTimeoutNanoseconds = commandTimeout.nanoseconds }
         options.alertLevels = alertLevels
+        if let prefix { options.prefix = try ConnectionOptions.prefix(prefix) }
         // `parse` has already checked it.
         options.metricsEndpoints = (try? ConnectionOptions.metricsEndpoints(metricsEndpoints)) ?? []
         return options

@@ -13,7 +13,7 @@ struct LeaseCommands: SessionPart {
     private let renewals = LeaseRenewals()
 
     /// The number of parallel reads of single leases.
-    private static let questionWidth = 8
+    private static let questionWidth = 64
     /// The number of keys that are searched for leases if the list of all leases is refused.
     private static let scanLimit: Int64 = 20_000
     private static let scanBytes = 32 << 20
@@ -101,10 +101,11 @@ struct LeaseCommands: SessionPart {
                 for part in access.parts(from: Key([]), to: nil) {
                     // etcd 3.7 omits the leases from a keys-only response.
                     let query = RangeQuery(part.range, isSerializable: true)
-                    for try await page in self.client.pages(query, pageSize: 100) {
-                        bytes += page.kvs.reduce(0) { $0 + $1.value.count }
-                        for kv in page.kvs where kv.lease != .none { found.insert(kv.lease) }
-                        scanned += Int64(page.kvs.count)
+                    var pages = SourcePages(ClientKeys(client: self.client), query, pageSize: 100)
+                    while let page = try await pages.nextSized() {
+                        bytes += page.reduce(0) { $0 + $1.value.count }
+                        for kv in page where kv.lease != .none { found.insert(kv.lease) }
+                        scanned += Int64(page.count)
                         if scanned >= Self.scanLimit || bytes >= Self.scanBytes { return (found, scanned, false) }
                     }
                 }
@@ -127,16 +128,7 @@ struct LeaseCommands: SessionPart {
     // MARK: Single leases
 
     private func readLeases(_ questions: [LeaseQuestion]) async {
-        var readings: [LeaseReading] = []
-        await withTaskGroup(of: LeaseReading.self) { group in
-            var waiting = questions[...]
-            for question in waiting.prefix(Self.questionWidth) { group.addTask { await self.reading(question) } }
-            waiting = waiting.dropFirst(Self.questionWidth)
-            while let reading = await group.next() {
-                readings.append(reading)
-                if let question = waiting.popFirst() { group.addTask { await self.reading(question) } }
-            }
-        }
+        let readings = await questions.concurrentMap(width: Self.questionWidth) { await reading($0) }
         tell(.readings(readings))
     }
 
@@ -148,9 +140,10 @@ struct LeaseCommands: SessionPart {
             }
             do {
                 let info = try await client.lease(lease, withKeys: true)
-                let first = info.keys.map { Key($0) }.min(count: names)
-                return LeaseReading(
-                    id: question.id, state: LeaseState(info), keys: LeaseKeys(count: info.keys.count, first: first))
+                let own = info.keys.map { Key($0) }.filter { $0.hasPrefix(scope.prefix ?? Key([])) }
+                let refusal = own.count < info.keys.count ? "it has keys outside of --prefix" : nil
+                let keys = LeaseKeys(count: own.count, first: own.min(count: names), refusal: refusal)
+                return LeaseReading(id: question.id, state: LeaseState(info), keys: keys)
             } catch let error as EtcdError where error.isService(.permissionDenied) {
                 // The user may not read one of its keys. The remaining time may be readable without the keys.
                 let info = try await client.lease(lease)
@@ -225,6 +218,9 @@ struct LeaseCommands: SessionPart {
             throw CommandFailure(description: "the lease stays, because its keys could not be read: \(failure)")
         }
         let keys = reading.keys
+        if scope.prefix != nil, let reason = reading.failure ?? keys?.refusal {
+            throw CommandFailure(description: "the lease stays: \(reason)")
+        }
         // etcd has no condition for a revocation, so a key can still slip in after this read.
         if let shown, keys?.hasKeys(beyond: shown) == true { throw CommandFailure(description: LeaseKeys.grown) }
         let revision = try await revoke(result.request, lease)

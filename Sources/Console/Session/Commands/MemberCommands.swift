@@ -134,7 +134,7 @@ struct MemberCommands: SessionPart {
             { _ = try await client.compact(revision, isPhysical: true, options: CallOptions(timeout: Self.longLimit)) }
         ) {
             // A compaction keeps its own revision, but not the one before.
-            let before = RangeQuery(.single(Key([0])), revision: revision - 1)
+            let before = RangeQuery(.single(scope.prefix ?? Key([0])), revision: revision - 1)
             do { _ = try await client.range(before) } catch let error as EtcdError where error.isService(.compacted) {
                 return .done(())
             }

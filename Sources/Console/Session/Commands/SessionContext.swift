@@ -23,7 +23,10 @@ final class SessionContext: Sendable {
     ) throws {
         let options = try Observer.Options(.console, connection)
         do {
-            client = try EtcdClient(configuration: connection.configurationForMembers())
+            var configuration = try connection.configurationForMembers()
+            (configuration.separatesPinnedCalls, configuration.waitsForFullLink) = (true, true)
+            configuration.keyGuard = connection.keyGuard
+            client = try EtcdClient(configuration: configuration)
         } catch {
             throw CommandFailure(description: "\(error)")
         }

@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckModel
 import QuarterdeckPlayground
+import QuarterdeckSystem
 import Synchronization
 
 /// The console's own traffic: the canary and the workload.
@@ -33,9 +34,19 @@ final class TrafficCommands: SessionPart {
 
     func setCanary(_ id: RequestID, isOn: Bool) {
         commands.runNow(id) {
+            if isOn { try checkPrefix() }
+            canary.use(client.learnedConfiguration.endpoints)
             canary.setWished(isOn)
             return .succeeded()
         }
+    }
+
+    /// The session's prefix, if it has one, includes the console's own keys.
+    var mayWrite: Bool { scope.prefix.map(Key(Key.consolePrefix).hasPrefix) ?? true }
+
+    private func checkPrefix() throws {
+        guard !mayWrite else { return }
+        throw CommandFailure(description: "it writes below \(Key.consolePrefix), which is outside of --prefix")
     }
 
     /// A guided experiment is on the screen.
@@ -56,9 +67,11 @@ final class TrafficCommands: SessionPart {
     /// Starts the load, or changes the running one.
     func startLoad(_ settings: WorkloadSettings) throws {
         if let problem = settings.problem { throw NodeHostError(problem) }
+        try checkPrefix()
         if let running = workload.withLock({ $0 }) { return running.change(settings) }
         let new = try Workload(
-            configuration: client.configuration, settings: settings, leader: { [monitor] in monitor.leaderEndpoint() },
+            configuration: client.learnedConfiguration, settings: settings,
+            leader: { [monitor] in monitor.leaderEndpoint() },
             outages: outages,
             post: { [weak self] sample in
                 var sample = sample

@@ -69,7 +69,9 @@ actor KeyPlaces {
                 endpoints: try ListText.words(text).map { try ConnectionOptions.checked(endpoint: $0) })
         }
         try await options.openTunnelInBackground()
-        let client = try EtcdClient(configuration: options.configuration())
+        var configuration = try options.configuration()
+        (configuration.waitsForFullLink, configuration.keyGuard) = (true, options.keyGuard)
+        let client = try EtcdClient(configuration: configuration)
         clients.append(client)
         return ClientKeys(client: client)
     }

@@ -27,6 +27,8 @@ final class KeyReader: Sendable {
         self.time = time
     }
 
+    var access: KeyAccess { scope?.access ?? .all }
+
     func within<Result: Sendable>(_ read: @Sendable (KeyAccess) async throws -> Result) async throws -> Result {
         guard let scope else { return try await read(.all) }
         return try await scope.within(read)

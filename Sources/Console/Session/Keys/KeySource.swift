@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckModel
 import Server
 import Store
 
@@ -43,6 +44,9 @@ struct FileKeys: KeySource {
 
 /// The keys of a range, page by page. All pages have the revision of the query, or else of the first page.
 struct SourcePages {
+    private static let pageBytes = 1 << 20
+    private static let sizes: ClosedRange<Int64> = 4...10_000
+
     private let source: any KeySource
     private var query: RangeQuery
     private var isAtEnd = false
@@ -60,6 +64,15 @@ struct SourcePages {
     var size: Int64 {
         get { query.limit }
         set { query.limit = newValue }
+    }
+
+    /// Like `next`, and sizes the following page. Pages are large, because etcd counts the rest of the range for each.
+    /// They grow in steps, because a few small values say little about the next ones.
+    mutating func nextSized() async throws -> [Client.KeyValue]? {
+        guard let page = try await next() else { return nil }
+        let bytes = page.reduce(0) { $0 + $1.key.count + $1.value.count }
+        size = min(Int64(Self.pageBytes / max(1, bytes / page.count)), 4 * size).clamped(to: Self.sizes)
+        return page
     }
 
     /// nil: there are no more keys.

@@ -85,7 +85,8 @@ struct WriteSampler: Sendable {
                     sample = try await read(access, revisions: max(0, revision.since(before.revision)), upTo: revision, wanted: &wanted)
                     sample.spanMilliseconds = (now - before.at) / 1_000_000
                 }
-                if !access.isAll { sample.failure = "this user may read only \(Format.list(access.keys.intervals.prefix(3).map(\.text)))" }
+                if let prefix = access.prefix { sample.failure = "only --prefix \(Format.text(prefix)) is watched" }
+                if !access.isUnrestricted { sample.failure = "this user may read only \(Format.list(access.keys.intervals.prefix(3).map(\.text)))" }
             } catch {
                 sample.failure = "they cannot be read (\(errorText(error)))"
             }

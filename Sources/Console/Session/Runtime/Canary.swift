@@ -83,6 +83,9 @@ final class Canary: Sendable {
 
     private var isResting: Bool { state.withLock { $0.isResting } }
 
+    /// The next run connects to these.
+    func use(_ endpoints: [Endpoint]) { state.withLock { $0.configuration.endpoints = endpoints } }
+
     func logIn(as user: String, password: String) {
         let client = state.withLock { state in
             (state.configuration.user, state.configuration.password) = (user, password)

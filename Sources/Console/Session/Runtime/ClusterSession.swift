@@ -187,7 +187,9 @@ package final class ClusterSession: CommandRunner, SessionPart {
                 return commands.runNow(request) { .failed("nothing was changed: \(mismatch)") }
             }
             // Start the canary before the change, to show its effect on clients.
-            if playground.needsCanary(for: command, isGuided: traffic.isGuided) { traffic.canary.arm() }
+            if playground.needsCanary(for: command, isGuided: traffic.isGuided), traffic.mayWrite {
+                traffic.canary.arm()
+            }
             journal.began(command)
             route(command)
         }

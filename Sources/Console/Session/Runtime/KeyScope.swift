@@ -9,9 +9,9 @@ import Synchronization
 /// servers report, or else the keys that were found by trying.
 final class KeyScope: Sendable {
     private struct State {
-        var access = KeyAccess.all
+        var access: KeyAccess
         /// The last value that was sent to the console.
-        var reported = KeyAccess.all
+        var reported: KeyAccess
         var tried: [KeyRange] = []
         var learning: ChildTask<KeyAccess>?
         var onChange: @Sendable (KeyAccess) -> Void = { _ in }
@@ -22,12 +22,18 @@ final class KeyScope: Sendable {
 
     private let client: EtcdClient
     private let tasks: TaskTree
-    private let state = Mutex(State())
+    /// All keys, or those of `--prefix`.
+    private let widest: KeyAccess
+    private let state: Mutex<State>
 
     init(client: EtcdClient, in tasks: TaskTree) {
         self.client = client
         self.tasks = tasks
+        widest = KeyAccess.all.limited(to: client.configuration.keyGuard?.prefix)
+        state = Mutex(State(access: widest, reported: widest))
     }
+
+    var prefix: Key? { widest.prefix }
 
     /// - Parameter listener: called after each change, on any thread.
     func onChange(_ listener: @escaping @Sendable (KeyAccess) -> Void) { state.withLock { $0.onChange = listener } }
@@ -40,16 +46,16 @@ final class KeyScope: Sendable {
     var mayBeLimited: Bool { client.configuration.user != nil || client.configuration.tls?.certificateFile != nil }
 
     /// Assumes again that everything is readable, since permissions may have been granted.
-    func forget() { state.withLock { $0.access = .all } }
+    func forget() { state.withLock { $0.access = widest } }
 
     /// Starts again for another user.
     func startAnew() {
         let call = state.withLock { state -> (@Sendable (KeyAccess) -> Void)? in
-            (state.access, state.tried) = (.all, [])
-            defer { state.reported = .all }
-            return state.reported == .all ? nil : state.onChange
+            (state.access, state.tried) = (widest, [])
+            defer { state.reported = widest }
+            return state.reported == widest ? nil : state.onChange
         }
-        call?(.all)
+        call?(widest)
     }
 
     /// Reads many keys within the readable part. If that turns out to be wrong, finds the right part and repeats the
@@ -71,7 +77,7 @@ final class KeyScope: Sendable {
         let task = state.withLock { state -> ChildTask<KeyAccess>? in
             if state.access != refused { return nil }
             if let learning = state.learning { return learning }
-            let task = tasks.start { try await self.learned(.awaiting { try await self.ask() }) }
+            let task = tasks.start { try await self.learned(.awaiting { try await self.ask().limited(to: self.prefix) }) }
             state.learning = task
             return task
         }
@@ -101,17 +107,12 @@ final class KeyScope: Sendable {
     }
 
     private func ask() async throws -> KeyAccess {
-        if try await mayRead(.prefix(Key([]))) { return .all }
+        if try await mayRead(.prefix(prefix ?? Key([]))) { return .all }
         let tried = state.withLock { $0.tried }
         guard let user = client.configuration.user else { return KeyAccess(tried, isCertain: false) }
         do {
-            var ranges: [KeyRange] = []
-            for role in try await client.roles(of: user) {
-                for permission in try await client.permissions(of: role) where permission.kind != .write {
-                    ranges.append(permission.range)
-                }
-            }
-            return KeyAccess(ranges)
+            let permissions = try await client.permissions(ofAll: client.roles(of: user))
+            return KeyAccess(permissions.filter { $0.kind != .write }.map(\.range))
         } catch let error as EtcdError where error.isService(.permissionDenied) {
             return KeyAccess(tried, isCertain: false)
         }
@@ -138,8 +139,9 @@ final class KeyScope: Sendable {
             let (access, call) = state.withLock { state in
                 state.tried.append(range)
                 state.access = KeyAccess(
-                    state.access.isAll ? state.tried : state.access.keys.intervals.map(\.range) + [range],
-                    isCertain: false)
+                    state.access == widest ? state.tried : state.access.keys.intervals.map(\.range) + [range],
+                    isCertain: false
+                ).limited(to: prefix)
                 state.reported = state.access
                 return (state.access, state.onChange)
             }
@@ -147,5 +149,11 @@ final class KeyScope: Sendable {
             return true
         }
         return false
+    }
+}
+
+extension EtcdClient {
+    func permissions(ofAll roles: [String]) async throws -> [Permission] {
+        try await roles.concurrentMap(width: 16) { try await self.permissions(of: $0) }.flatMap(\.self)
     }
 }

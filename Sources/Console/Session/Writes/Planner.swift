@@ -35,6 +35,10 @@ struct Planner: Sendable {
         var set = try intent.draft(from: source)
         // Marks and edited texts have no limit of their own.
         if intent.needsAllKeys, set.keyCount > ChangeSet.keyLimit { throw Self.tooLarge }
+        // Otherwise the first transactions could be written, and a later one refused.
+        if let refusal = set.edits.lazy.compactMap({ keys.access.prefixRefusal(of: $0.key) }).first {
+            throw CommandFailure(description: refusal)
+        }
         let unread = intent.unreadKeys(of: set)
         set.rebase(unread, on: try await read(unread, keys.source, at: .zero), wereSeen: intent.hasExpectations)
         let effect = WriteEffect(
@@ -81,13 +85,7 @@ struct Planner: Sendable {
     private func writableKeys(of user: String) async throws -> KeyRangeSet {
         let roles = try await client.roles(of: user)
         if roles.contains("root") { return KeyAccess.all.keys }
-        var keys = KeyRangeSet()
-        for role in roles {
-            for permission in try await client.permissions(of: role) where permission.kind != .read {
-                keys.insert(permission.range)
-            }
-        }
-        return keys
+        return KeyRangeSet(try await client.permissions(ofAll: roles).filter { $0.kind != .read }.map(\.range))
     }
 
     /// Users and roles also exist while authentication is off. Then anyone may list the roles.
@@ -163,7 +161,9 @@ struct Planner: Sendable {
         var found: [KeyValue] = []
         var sizeBytes = 0
         for chunk in names.chunks(ofCount: Self.width) {
-            let some = try await each(chunk) { try await source.range(RangeQuery(.single($0), revision: revision)).kvs }
+            let some = try await chunk.concurrentMap(width: Self.width) {
+                try await source.range(RangeQuery(.single($0), revision: revision))
+            }.flatMap(\.kvs)
             found += some
             sizeBytes += Self.size(of: some)
             if sizeBytes > ChangeSet.sizeLimitBytes { throw Self.tooLarge }
@@ -195,21 +195,8 @@ struct Planner: Sendable {
     }
 
     private func ended(_ leases: [LeaseID]) async throws -> [LeaseID] {
-        var ended: [LeaseID] = []
-        for chunk in leases.chunks(ofCount: Self.width) {
-            ended += try await each(chunk) { try await client.lease($0).remainingSeconds < 0 ? [$0] : [] }
-        }
-        return ended
-    }
-
-    /// Reads for all items at the same time. The results have no order.
-    private func each<Item: Sendable, Result: Sendable>(
-        _ items: ArraySlice<Item>, _ read: @escaping @Sendable (Item) async throws -> [Result]
-    ) async throws -> [Result] {
-        try await withThrowingTaskGroup(of: [Result].self) { group in
-            for item in items { group.addTask { try await read(item) } }
-            return try await group.reduce(into: []) { $0 += $1 }
-        }
+        let states = try await leases.concurrentMap(width: Self.width) { try await client.lease($0) }
+        return zip(leases, states).filter { $1.remainingSeconds < 0 }.map(\.0)
     }
 
     private static func keyValue(_ record: TransferRecord) -> KeyValue {
