@@ -111,13 +111,15 @@ struct SpeedRules {
         let inCluster = { (slot: Slot) in slot.histogram.mean.map { $0 - distance } }
         // On an idle cluster, only further probes can show a slow disk.
         _ = level(of: probes, above: min(limit, thresholds.diskMicroseconds), inCluster)
-        let probe = level(of: probes, above: limit, inCluster)
+        let probe = level(of: probes, above: limit, inCluster).map {
+            distance < Thresholds.farMicroseconds ? Self.text($0 + distance) : "\(Self.text($0)) in the cluster"
+        }
         let (writes, reads) = (slowest([.put, .txn, .del]), slowest([.get]))
         // Many quick reads must not hide a few large ones.
         let lists = members.compactMap {
             level(of: slots(.reading, of: $0), above: limit) { $0.histogram.estimate(0.9) }
         }
-        return writes.map { "Writes take \(Self.text($0))" } ?? probe.map { "A test commit takes \(Self.text($0))" }
+        return writes.map { "Writes take \(Self.text($0))" } ?? probe.map { "A test commit takes \($0)" }
             ?? reads.map { "Reads take \(Self.text($0))" } ?? lists.max().map { "Some reads take \(Self.text($0))" }
     }
 

@@ -47,6 +47,8 @@ package struct Thresholds: Hashable, Sendable {
 
     /// From this share of the quota on there is something to do before writes are refused.
     static let fullPercent: Int64 = 80
+    /// From this round trip on, the console's own link is shown apart from the cluster's times.
+    static let farMicroseconds = 5_000
     /// etcd's own rule is critical from here on.
     static let nearlyFullPercent: Int64 = 95
     /// A member that is further behind than this is worth a line.

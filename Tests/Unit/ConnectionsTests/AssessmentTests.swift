@@ -11,6 +11,7 @@ import Testing
         var cluster: ClusterState
         var history: ClusterHistory
         var thresholds = Thresholds()
+        var linkMilliseconds = 1
         var now = Moment(milliseconds: 1_800_000_000_000)
 
         init(_ kind: ClusterState.Kind = .attached) {
@@ -38,7 +39,7 @@ import Testing
                 edit(&sample)
                 history.receive(.cluster(cluster), at: now)
                 history.receive(.metrics([sample]), at: now)
-                history.record(.status, of: 2, microseconds: 1_000, at: now)
+                history.record(.status, of: 2, microseconds: linkMilliseconds * 1_000, at: now)
                 for (what, time) in probes { history.record(what, of: 1, microseconds: time * 1_000, at: now) }
                 cluster.metricAlerts = Assessment(history, thresholds, at: now).alerts
             }
@@ -61,6 +62,18 @@ import Testing
         #expect(script.cluster.metricAlerts?.map(\.severity) == [.critical])
         script.run(13, probes: [.ownWrite: 3]) { $0.walFsync = times(2) }
         #expect(script.rules.isEmpty)
+    }
+
+    @Test func aLongLinkIsNotASlowCommit() {
+        var script = Script()
+        script.run(5, probes: [.ownWrite: 3])
+        script.linkMilliseconds = 600
+        for _ in 0..<8 {
+            script.run(1, probes: [.ownWrite: 624])
+            #expect(script.rules.isEmpty)
+        }
+        script.run(5, probes: [.ownWrite: 900])
+        #expect(script.reason.hasPrefix("A test commit takes 300 ms in the cluster"))
     }
 
     @Test func harmlessLevelsAndOneStallAreNoProblem() {

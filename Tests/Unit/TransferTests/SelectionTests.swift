@@ -60,6 +60,9 @@ private func map(_ rules: String...) throws -> KeyMapping { KeyMapping(try rules
         }
         #expect(pace.rest(after: .milliseconds(40), keys: 128, elapsed: elapsed) > .milliseconds(300))
         #expect(pace.rest(after: .seconds(9), keys: 128, elapsed: elapsed) == .seconds(5))
+        var far = Pace()
+        far.link = .milliseconds(150)
+        #expect(far.rest(after: .milliseconds(154), keys: 128, elapsed: .zero) == .zero)
         var hurried = Pace(isHurried: true)
         #expect(hurried.rest(after: .seconds(1), keys: 128, elapsed: .zero) == .zero)
         // 1,000 keys a second, whatever the cluster could do.

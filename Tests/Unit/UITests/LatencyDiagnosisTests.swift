@@ -94,6 +94,21 @@ import Testing
         }
     }
 
+    @Test func theConsolesRoundTripIsNotChargedToAMember() {
+        var run = Run(.etcdExtensive)
+        run.play(seconds: 10) { event in
+            guard case .timings(var timings) = event else { return event }
+            for index in timings.indices {
+                timings[index].localMicroseconds += 150_000
+                timings[index].readMicroseconds? += 150_000
+            }
+            return .timings(timings)
+        }
+        func time(_ kind: LatencySuspect.Kind) -> Int? { run.diagnosis.suspects.first { $0.kind == kind }?.now }
+        #expect(time(.link).map { $0 / 1_000 } == 150)
+        #expect(time(.process).map { $0 / 1_000 } == 0)
+    }
+
     @Test func twoCausesShareTheAddedTimeWithTheUnexplainedRest() {
         var run = Run(.ours)
         run.play(seconds: 8)

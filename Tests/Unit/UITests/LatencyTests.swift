@@ -190,7 +190,7 @@ extension Sample {
         }
         session.press(KeyPress("+"))
         let screen = session.screen
-        #expect(LatencySuspect.Kind.allCases.allSatisfy { screen.contains("\n\($0 == .disk ? "!" : " ") \($0) ") })
+        #expect(LatencySuspect.Kind.allCases.filter { $0 != .link }.allSatisfy { screen.contains("\n\($0 == .disk ? "!" : " ") \($0) ") })
         #expect(["p50", "p99", "max", "failed", "Timed by"].allSatisfy { screen.contains($0) }, "\(screen)")
     }
 

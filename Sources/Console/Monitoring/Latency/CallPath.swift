@@ -22,7 +22,6 @@ struct CallPath {
 
     /// A smaller share is not worth naming.
     private static let leastPercent = 15
-    private static let leastLinkMicroseconds = 5_000
     private static let sharedDelay = "the way from this console, or the process of every member"
 
     private let history: LatencyHistory
@@ -274,7 +273,7 @@ struct CallPath {
         var link = LatencySuspect(kind: .link, owner: "this console", phrase: Self.sharedDelay, keys: [key])
         let levels = [before, now].map { history.slots([key], $0).compactMap(\.histogram.mean).min() }
         (link.before, link.now) = (levels[0], levels[1])
-        guard link.now ?? 0 >= Self.leastLinkMicroseconds else { return nil }
+        guard link.now ?? 0 >= Thresholds.farMicroseconds else { return nil }
         probes.before = probes.before.mapValues { max(0, $0 - (link.before ?? 0)) }
         probes.now = probes.now.mapValues { max(0, $0 - (link.now ?? 0)) }
         return link

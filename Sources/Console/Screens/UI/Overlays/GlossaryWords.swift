@@ -218,6 +218,8 @@ extension Glossary {
             "The time to carry out committed writes. Large transactions and many watches make it longer.",
         "read | @latency":
             "The time to collect the keys of a get, once the leader is confirmed. Large ranges make it longer.",
+        "my link | @latency":
+            "The round trip from this console to the nearest member. Programs near the cluster do not wait for it.",
         "process | @latency":
             "The wait until a node takes up a call. It grows when the node lacks processor time.",
         "load | @latency":
