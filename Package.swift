@@ -55,7 +55,7 @@ let core =
     shipped + [.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release, traits: whole))]
 /// In the server they cost an eighth of a call's instructions. The quick build, which the tests use, keeps them.
 let hot = isQuick ? shipped : core
-/// Every request passes through the loops of `Base`, so even `./run` and a debug build optimize it.
+/// Even `./run` and a debug build optimize the loops that every request or every key passes through.
 let alwaysOptimized: [SwiftSetting] = [.unsafeFlags(keepsStoresFlags + ["-Xfrontend", "-O"])]
 /// The tests' own code needs no optimization.
 let unoptimized: [SwiftSetting] = [.unsafeFlags(["-Onone"], .when(configuration: .release))]
@@ -181,7 +181,8 @@ let console = [
     cModule("Console/Support/CProcesses"),
     cModule("Console/Support/CNcurses", ["CProcesses"], links: ["ncursesw", "tinfo"]),
     cModule("Console/Support/CResolver", links: ["resolv"]),
-    module("Console/Model", ["Auth", "Base", "Client", "Faults", "Frames", "Ledger", "Algorithms"]),
+    module("Console/Support/KeyIndex", ["Base", "Algorithms"], settings: core + alwaysOptimized),
+    module("Console/Model", ["Auth", "Base", "Client", "Faults", "Frames", "KeyIndex", "Ledger", "Algorithms"]),
     module("Console/Monitoring", ["Base", "Ledger", "Model", "Algorithms"]),
     module("Console/Support/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
     module("Console/Support/YAML", ["CYAML"]),
@@ -271,7 +272,7 @@ let console = [
         [
             "Auth", "Base", "CProcesses", "Client", "Connections", "GRPC", "HTTP", "Incidents", "Kubernetes",
             "Ledger", "Model", "Monitoring", "Platform", "Playground", "Processes", "Replica", "Server", "Simulation",
-            "Store", "System", "Transfer", "Shop", "Values", "YAML", "Algorithms", "DequeModule", "HeapModule",
+            "Store", "System", "Transfer", "Shop", "Values", "YAML", "Algorithms", "DequeModule",
         ]),
     module(
         "Console/Terminal",

@@ -3,8 +3,8 @@ import Base
 /// A job for the `CommandRunner`: the session with a cluster, the player of a recording, or the reader of a snapshot. It must not block its caller.
 public indirect enum ClusterCommand: Hashable, Sendable {
     // MARK: Reads
-    /// Answer: `.directory`.
-    case loadDirectory(DirectoryRequest)
+    /// Answer: `.names`.
+    case loadNames(RequestID, NameRequest)
     /// Answer: `.value`.
     case loadValue(RequestID, key: Key, at: KeyPoint)
     /// Answer: `.preview`.
@@ -13,13 +13,11 @@ public indirect enum ClusterCommand: Hashable, Sendable {
     case loadHistory(RequestID, key: Key, modRevision: Revision, limit: Int)
     /// Answer: `.lease`.
     case loadLease(LeaseID)
-    /// Scan for keys under `prefix` that match the pattern (an empty one matches all), as of `revision` (0: now), in pages of bounded size, until `limit` keys
-    /// are found or the prefix ends. Answers: `.searchResults`, any number, the last with `isFinished`. A new search cancels the running one.
-    /// A search for words reads all keys, and reports each one that is among the best `limit` so far.
-    case search(RequestID, prefix: Key, pattern: KeyPattern, limit: Int, revision: Revision)
+    /// Answers: `.search`, until it is cancelled or another one replaces it.
+    case search(RequestID, SearchRequest)
     case cancelSearch
-    /// Follow changes of all keys that may be read (no values). Answers: `.changes`, batched by frame, and `.following`.
-    case followKeys(Bool)
+    /// Watch these keys in place of those before. Answers: `.changes`, batched by frame, and `.following`.
+    case followKeys([KeyBounds], after: Revision)
     /// The servers do not report what this user may read: try this key, or all keys that begin with it. Answer: `.access` if it is readable, else `.notice`.
     case tryAccess(Key)
     /// Read values, versions, counts and searches from one member from now on, or stop that. Such reads need no leader, and may return old data.
@@ -156,7 +154,7 @@ extension ClusterCommand {
         case .setWorkload(let id, let settings): Change(request: id, title: settings == nil ? "workload off" : "workload on")
         case .leases(let command): command.change
         case .access(let command): command.change
-        case .loadDirectory, .loadValue, .loadHistory, .loadLease, .search, .cancelSearch, .followKeys, .tryAccess,
+        case .loadNames, .loadValue, .loadHistory, .loadLease, .search, .cancelSearch, .followKeys, .tryAccess,
             .readOld, .openWatch, .closeWatch,
             .saveEvents, .scrapeMetrics, .registry, .bookmarks, .record, .readLog, .endLog, .replay, .report,
             .refresh, .lesson, .preview, .keys, .past, .transfer,

@@ -300,90 +300,6 @@ public struct ClusterEvent: Hashable, Codable, Sendable {
     }
 }
 
-/// A key without its value, as lists show it.
-public struct KeySummary: Hashable, Sendable {
-    public var key: Key
-    public var createRevision: Revision
-    public var modRevision: Revision
-    public var version: Int64
-    /// 0: no lease.
-    public var lease: LeaseID
-    /// nil when listed keys-only.
-    public var valueSizeBytes: Int?
-
-    public init(key: Key, createRevision: Revision, modRevision: Revision, version: Int64, lease: LeaseID = 0, valueSizeBytes: Int? = nil) {
-        self.key = key
-        self.createRevision = createRevision
-        self.modRevision = modRevision
-        self.version = version
-        self.lease = lease
-        self.valueSizeBytes = valueSizeBytes
-    }
-}
-
-/// One row of a directory listing.
-public enum DirectoryEntry: Hashable, Sendable {
-    case key(KeySummary)
-    /// `prefix` ends with the separator; `keyCount` counts all keys below (count-only range), nil when not asked.
-    case directory(prefix: Key, keyCount: Int64?)
-
-    public var path: Key {
-        switch self {
-        case .key(let summary): summary.key
-        case .directory(let prefix, _): prefix
-        }
-    }
-}
-
-/// Asks for direct children of `prefix`, in key order: keys without a further separator, and one entry for each directory.
-/// With `separator == nil` every key under the prefix is a child (flat list). Carried out by skip-scan with limits: never more
-/// than 1,000 keys in one request.
-public struct DirectoryRequest: Hashable, Sendable {
-    public enum Direction: Hashable, Sendable { case forward, backward }
-
-    public var prefix: Key
-    public var separator: UInt8?
-    public var direction: Direction
-    /// Exclusive lower bound: start after this child, and after everything below it if it is a directory. nil: from the start.
-    public var after: Key?
-    /// Exclusive upper bound; nil: to the end of the prefix. `.backward` fills from this end.
-    public var before: Key?
-    /// Most entries to answer with.
-    public var limit: Int
-    /// A serializable read is enough: it needs no leader, and may return old data.
-    public var mayBeOld = false
-    /// The revision to read at. 0: now.
-    public var revision: Revision = 0
-
-    public init(prefix: Key, separator: UInt8?, direction: Direction = .forward, after: Key? = nil, before: Key? = nil, limit: Int) {
-        self.prefix = prefix
-        self.separator = separator
-        self.direction = direction
-        self.after = after
-        self.before = before
-        self.limit = limit
-    }
-}
-
-/// The answer to a `DirectoryRequest`: `entries` ascending, whatever the direction; `isComplete` when nothing is left between
-/// the bounds asked for beyond these entries.
-public struct DirectoryPage: Hashable, Sendable {
-    public var request: DirectoryRequest
-    public var entries: [DirectoryEntry]
-    public var isComplete: Bool
-    /// The revision the page was read at (changes up to it are contained).
-    public var revision: Revision
-    public var failure: String?
-
-    public init(request: DirectoryRequest, entries: [DirectoryEntry], isComplete: Bool, revision: Revision, failure: String? = nil) {
-        self.request = request
-        self.entries = entries
-        self.isComplete = isComplete
-        self.revision = revision
-        self.failure = failure
-    }
-}
-
 /// A version of a key in the History panel.
 public struct KeyVersion: Hashable, Sendable {
     public var revision: Revision
@@ -400,17 +316,6 @@ public struct KeyVersion: Hashable, Sendable {
         self.value = value
         self.lease = lease
         self.at = at
-    }
-}
-
-/// A change of a key, from a watch over the whole key space.
-public struct KeyChange: Hashable, Sendable {
-    public var summary: KeySummary
-    public var isDelete: Bool
-
-    public init(summary: KeySummary, isDelete: Bool) {
-        self.summary = summary
-        self.isDelete = isDelete
     }
 }
 

@@ -166,7 +166,7 @@ public indirect enum DataEvent: Sendable {
     /// The time before this console was opened, from a recorder. It fills the graphs.
     case recentPast([RecordedEvent])
     case report(Report.Topic, Report)
-    case directory(DirectoryPage)
+    case names(RequestID, NameResponse)
     case preview(PreviewNews)
     /// `value` and `failure` both nil: the key does not exist (at that revision).
     case value(RequestID, key: Key, value: KeyValue?, failure: String?)
@@ -182,15 +182,17 @@ public indirect enum DataEvent: Sendable {
     case differences(RequestID, DifferenceNews)
     /// The bookmarks of this cluster, in key order.
     case bookmarks([Key])
-    case searchResults(RequestID, keys: [KeySummary], scanned: Int64, isFinished: Bool, failure: String?)
+    case search(RequestID, SearchNews)
     /// In revision order; put `revision` of the newest.
     case changes([KeyChange], revision: Revision)
     /// The state of the stream of `changes`.
     case following(FollowState)
     /// The readable keys, when they turn out to differ from those before.
     case access(KeyAccess)
-    /// The stream of changes missed some (it started late, or its revision was compacted). Listed keys have to be read again.
+    /// The stream of changes missed some, or another user has logged in. Listed keys have to be read again.
     case keysStale
+    /// The changes arrive seconds after they happened.
+    case keysBehind
     /// The store was restored or replaced, and is at this revision. The earlier revisions mean nothing in it.
     case newHistory(reason: String, revision: Revision)
     case watch(WatchID, WatchUpdate)

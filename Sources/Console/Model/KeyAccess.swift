@@ -74,14 +74,14 @@ public struct KeyAccess: Hashable, Sendable {
     }
 
     /// The common prefix of all keys between two bounds.
-    private static func sharedPrefix(_ bounds: KeyBounds) -> [UInt8] {
+    package static func sharedPrefix(_ bounds: KeyBounds) -> [UInt8] {
         let start = bounds.start
         guard !bounds.isOneKey else { return start }
         guard let end = bounds.end else { return [] }
         var shared = 0
         while shared < start.count, shared < end.count, start[shared] == end[shared] { shared += 1 }
         // For `a/` to `a0`: the end is exclusive.
-        if shared < start.count, end.count == shared + 1, end[shared] == start[shared] + 1 { shared += 1 }
+        if shared < start.count, end.count == shared + 1, end[shared] == start[shared] &+ 1 { shared += 1 }
         return Array(start[..<shared])
     }
 

@@ -1,5 +1,6 @@
 @_exported import struct Client.KeyValue
 @_exported import struct Client.WatchEvent
+@_exported import QuarterdeckKeyIndex
 
 import Base
 

@@ -55,19 +55,6 @@ public struct KeyPreview: Hashable, Sendable {
     }
 }
 
-/// The content of a selected directory.
-public struct DirectoryContent: Hashable, Sendable {
-    /// Its first children.
-    public var page: DirectoryPage
-    /// All keys below it, if its directories or its JSON documents are alike. Otherwise empty.
-    public var keys: [KeyPreview]
-
-    public init(page: DirectoryPage, keys: [KeyPreview] = []) {
-        self.page = page
-        self.keys = keys
-    }
-}
-
 /// The values of a key on both sides of a comparison. nil: it does not exist there.
 public struct ValuePair: Hashable, Sendable {
     /// A list compares a screenful of values at once, so larger ones are not sent.
@@ -91,13 +78,16 @@ public struct ValuePair: Hashable, Sendable {
 public enum PreviewCommand: Hashable, Sendable {
     /// Revision 0 means now.
     case values(RequestID, [Key], revision: Revision)
-    case directory(RequestID, DirectoryRequest)
+    /// Reads the values below a directory, if its directories or its JSON documents are alike.
+    case table(RequestID, prefix: Key, names: [Key], separator: UInt8, revision: Revision)
+    case endTable
     case pairs(RequestID, [Key], with: KeyPoint)
 }
 
 public enum PreviewNews: Hashable, Sendable {
     /// Keys that do not exist or could not be read are left out.
     case values(RequestID, [KeyPreview])
-    case directory(RequestID, DirectoryContent)
+    /// Empty if the keys do not make a table.
+    case table(RequestID, [KeyPreview])
     case pairs(RequestID, [ValuePair])
 }

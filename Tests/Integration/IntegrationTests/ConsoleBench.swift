@@ -27,6 +27,7 @@ final class ConsoleBench {
     /// Commands are delayed while this is not nil, as by a slow network.
     private var delayed: [ClusterCommand]?
     private var commandCount = 0
+    private(set) var nameRequestCount = 0
 
     /// - Parameter timeout: for each command; nil: as for people.
     convenience init(_ endpoints: [String], user: String? = nil, mode: WriteMode = .ask, timeout: Duration? = nil) throws {
@@ -60,6 +61,7 @@ final class ConsoleBench {
             switch command {
             case .cluster(let command):
                 commandCount += 1
+                if case .loadNames = command { nameRequestCount += 1 }
                 if delayed == nil { runner.perform(command) } else { delayed?.append(command) }
             case .console(.copyToClipboard(let id, let text)):
                 copied.append(text)

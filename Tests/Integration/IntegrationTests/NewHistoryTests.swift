@@ -107,7 +107,7 @@ extension Integration.NewHistoryTests {
             bench.type("2")
             try await bench.wait("the keys of a plain read") {
                 let keys = bench.model.screens[KeysScreen.self]
-                return keys.tree.rows.filter { !$0.isDirectory }.map(\.path) == plain.kvs.map(\.path)
+                return keys.tree.filter { !$0.isDirectory }.map(\.path) == plain.kvs.map(\.path)
                     && keys.following == .live && bench.model.cluster.revision == plain.header.revision
                     && bench.screen.contains("second")
             }

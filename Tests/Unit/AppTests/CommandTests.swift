@@ -360,28 +360,6 @@ import Testing
     }
 }
 
-@Suite struct ReadHelperTests {
-    @Test func midpointLiesBetween() {
-        for (low, high) in [("a", "b"), ("abc", "abd"), ("", "z"), ("/x/1", "/x/2"), ("key0000001", "key9999999")] {
-            let middle = KeyReader.midpoint(Array(low.utf8), Array(high.utf8))
-            guard let middle else { Issue.record("no midpoint of \(low) and \(high)"); continue }
-            #expect(Key(low) < Key(middle) && Key(middle) < Key(high))
-        }
-        #expect(KeyReader.midpoint([1, 2], [1, 2]) == nil)
-    }
-
-    @Test func halvingAlwaysEnds() {
-        var low: [UInt8] = [], steps = 0
-        let high = Array("zzzz".utf8)
-        while let middle = KeyReader.midpoint(low, high), steps < 1_000 {
-            #expect(Key(low) < Key(middle))
-            low = middle
-            steps += 1
-        }
-        #expect(steps < 100)
-    }
-}
-
 @Suite struct MailboxTests {
     @Test func oldStatesAreReplacedAndTheRestKeepsItsOrder() {
         let mailbox = Mailbox()

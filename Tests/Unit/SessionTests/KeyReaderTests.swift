@@ -48,16 +48,24 @@ import Testing
         }
 
         func search(_ pattern: KeyPattern, limit: Int = 10) async -> [KeySummary] {
-            let events = await events { await $0.search(RequestID(number: 1), Key([]), pattern, limit, revision: 0) }
-            var found: [KeySummary] = []
-            for case .searchResults(_, let keys, _, _, nil) in events { found += keys }
-            return found
+            await search(SearchRequest(prefix: Key([]), pattern: pattern, limit: limit))
+        }
+
+        func search(_ request: SearchRequest) async -> [KeySummary] {
+            let events = await events { await $0.search(RequestID(number: 1), request) }
+            return if case .search(_, .found(let keys, _, true))? = events.last { Array(keys) } else { [] }
+        }
+
+        func page(_ request: NameRequest) async -> NamePage? {
+            let events = await events { await $0.loadNames(RequestID(number: 1), request) }
+            return if case .names(_, .page(let page))? = events.last { page } else { nil }
         }
 
         func table() async -> [KeyPreview]? {
-            let request = DirectoryRequest(prefix: Key("/d/"), separator: UInt8(ascii: "/"), limit: 60)
-            let events = await events { await $0.load(.directory(RequestID(number: 1), request)) }
-            return if case .preview(.directory(_, let content))? = events.first { content.keys } else { nil }
+            let command = PreviewCommand.table(
+                RequestID(number: 1), prefix: Key("/d/"), names: all.map(\.path), separator: 0x2f, revision: 0)
+            let events = await events { await $0.load(command) }
+            return if case .preview(.table(_, let keys))? = events.first { keys } else { nil }
         }
     }
 
@@ -78,6 +86,51 @@ import Testing
             let found = await keys.search(KeyPattern(Array(text.utf8), kind: kind, isInValues: true))
             #expect(found.map(\.key) == [Key("/a")])
         }
+    }
+
+    @Test func aSearchRequestsOnlyTheNamesThatTheIndexLacks() async throws {
+        let keys = Keys((100..<400).map { ("/\($0)", "") })
+        var request = SearchRequest(prefix: Key([]), pattern: KeyPattern(Array("77".utf8)), limit: 10)
+        request.index = KeyIndex(readable: KeyAccess.all.keys)
+        for (prefix, requestCount) in [("/2", 2), ("", 0)] {
+            let page = await keys.page(NameRequest(KeyBounds(prefix: Key(prefix)), limit: 1_000))
+            request.index?.insert(try #require(page), missed: [])
+            keys.answers.withLock { $0 = [] }
+            #expect(await keys.search(request).map(\.key) == [Key("/177"), Key("/277"), Key("/377")])
+            #expect(keys.answers.withLock { $0.count } == requestCount)
+        }
+    }
+
+    @Test(arguments: [10, 16, 36]) func theLastNamesAreFoundWithoutReadingTheOthers(radix: Int) async throws {
+        let keys = Keys((0..<3_000).map { ("/a/long/shared/beginning-000" + String($0 * 7, radix: radix), "") })
+        let page = try #require(await keys.page(NameRequest(.everything, limit: 300, isFromEnd: true)))
+        #expect((200...300).contains(page.keys.count))
+        #expect(page.keys.map(\.key) == keys.all.suffix(page.keys.count).map(\.path))
+        #expect(page.restCount == 3_000 - Int64(page.keys.count))
+    }
+
+    /// The key has changed in bursts, between long pauses.
+    @Test(arguments: 1...10 as ClosedRange<UInt64>) func fortyVersionsTakeAFewRoundTrips(seed: UInt64) throws {
+        var random = SeededGenerator(seed: seed)
+        var versions = [KeyValue(key: [1], value: [], createRevision: 2, modRevision: 2, version: 1)]
+        for _ in 0..<200 {
+            var next = versions[0]
+            next.version += 1
+            next.modRevision.rawValue += Int64.random(in: 1...(random.next() % 20 == 0 ? 100_000 : 30), using: &random)
+            versions.insert(next, at: 0)
+        }
+        var (cache, next, roundTrips) = (VersionCache(), versions[0].modRevision, 0)
+        for place in 0..<40 {
+            if cache[next] == nil {
+                roundTrips += 1
+                for revision in [next] + cache.guesses(below: next, count: 40 - place, above: 0) {
+                    cache.add(try #require(versions.first { $0.modRevision <= revision }), readAt: revision)
+                }
+            }
+            #expect(cache[next] == versions[place])
+            next = versions[place].modRevision - 1
+        }
+        #expect(roundTrips <= 10)
     }
 
     @Test func aReversedSearchFindsTheLastKeysThatPassItsFilter() async {

@@ -30,19 +30,19 @@ import Testing
             ClusterState(name: "c", kind: .attached), ConnectionOptions(endpoints: endpoints))
         let session = opened.runner
         session.start()
-        session.perform(.followKeys(true))
+        session.perform(.followKeys([.everything], after: 1))
         session.perform(.scrapeMetrics(true))
         session.perform(.openWatch(WatchID(number: 1), target: .prefix(Key("")), fromRevision: nil))
         session.perform(.setCanary(RequestID(number: 1), isOn: true))
         session.perform(.setWorkload(RequestID(number: 2), settings: WorkloadSettings()))
         let commands = 300
         for number in 0..<commands {
-            session.perform(.loadDirectory(DirectoryRequest(prefix: Key("/\(number)/"), separator: nil, limit: 10)))
+            session.perform(.loadNames(RequestID(number: 0), NameRequest(KeyBounds(prefix: Key("/\(number)/")), limit: 10)))
         }
         var (pages, hasLoad) = (0, false)
         try await opened.mailbox.wait("all pages, and a sample of the workload") {
             for event in opened.mailbox.take() {
-                if case .directory = event { pages += 1 }
+                if case .names = event { pages += 1 }
                 if case .workload = event { hasLoad = true }
             }
             return pages == commands && hasLoad

@@ -65,6 +65,6 @@ import Testing
         for index in 0..<9 { session.cluster.put("/mixed/\(index)", #"{"id":1,"a\#(index)":1,"b\#(index)":2}"#) }
         session.type("2:go /mixed/\n")
         session.wait(400)
-        #expect(session.model.keys.directory?.page != nil && session.model.keys.directory?.table == nil)
+        #expect(session.model.keys.directory?.isSettled == true && session.model.keys.directory?.table == nil)
     }
 }

@@ -22,6 +22,12 @@ struct FakeCluster {
     var seenByConsole: [ConsoleCommand] = []
     /// Changes not told yet.
     var changes: [KeyChange] = []
+    private var log: [KeyChange] = []
+    var watched: [KeyBounds] = []
+    var valueSearch: (RequestID, KeyMatcher)?
+    /// Small pages give a few keys the gaps of a large cluster.
+    var pageLimit = Int.max
+    var readsOld = false
     var now = Moment(milliseconds: 0)
     /// Why reads fail that need a leader.
     var failure: String?
@@ -71,6 +77,7 @@ struct FakeCluster {
         }
         past[key, default: []].insert(KeyVersion(revision: revision, version: summary.version, value: value, lease: lease, at: now), at: 0)
         changes.append(KeyChange(summary: summary, isDelete: false))
+        log.append(changes[changes.count - 1])
         return revision
     }
 
@@ -82,34 +89,32 @@ struct FakeCluster {
         entries.remove(at: position(key))
         past[key, default: []].insert(KeyVersion(revision: revision, version: 0, value: [], at: now), at: 0)
         changes.append(KeyChange(summary: KeySummary(key: key, createRevision: 0, modRevision: revision, version: 0), isDelete: true))
+        log.append(changes[changes.count - 1])
     }
 
-    /// Direct children of a prefix between bounds, ascending.
-    func directory(_ request: DirectoryRequest) -> DirectoryPage {
-        if let failure, !request.mayBeOld { return DirectoryPage(request: request, entries: [], isComplete: false, revision: 0, failure: failure) }
-        let tops = access.tops(separator: request.separator)
-        if !tops.isEmpty, request.prefix.bytes.isEmpty {
-            let counted = tops.map { top in DirectoryEntry.directory(prefix: top, keyCount: Int64(entries.count { $0.summary.key.hasPrefix(top) && access.allows($0.summary.key) })) }
-            return DirectoryPage(request: request, entries: counted, isComplete: true, revision: revision)
-        }
-        var children: [DirectoryEntry] = []
-        for entry in entries where entry.summary.key.hasPrefix(request.prefix) && access.allows(entry.summary.key) {
-            let key = entry.summary.key
-            if let separator = request.separator, let cut = key.bytes[request.prefix.bytes.count...].firstIndex(of: separator) {
-                let path = Key(Array(key.bytes[...cut]))
-                if case .directory(path, let count)? = children.last { children[children.count - 1] = .directory(prefix: path, keyCount: (count ?? 0) + 1) } else { children.append(.directory(prefix: path, keyCount: 1)) }
-            } else {
-                children.append(.key(entry.summary))
+    func names(_ request: NameRequest) -> NameResponse {
+        if let failure, !readsOld { return .failed(failure) }
+        guard access.keys.covers(request.bounds.range) else { return .failed("etcdserver: permission denied") }
+        let then = at(request.revision), limit = min(request.limit, pageLimit)
+        let end = request.bounds.end.map { then.position(Key($0)) } ?? then.entries.count
+        let all = then.entries[then.position(Key(request.bounds.start))..<end]
+        let keys = (request.isFromEnd ? all.suffix(limit) : all.prefix(limit)).map(\.summary)
+        let revision = request.revision == 0 ? revision : request.revision
+        return .page(NamePage(keys, of: request.bounds, count: Int64(all.count), isFromEnd: request.isFromEnd, at: revision))
+    }
+
+    /// The events of the watch since the last call.
+    mutating func takeChanges() -> [DataEvent] {
+        let new = exchange(&changes, with: []).filter { change in watched.contains { $0.contains(change.summary.key.bytes) } }
+        guard !new.isEmpty else { return [] }
+        let judged = valueSearch.map { id, matcher in
+            let keys = new.compactMap { change in
+                let version = past[change.summary.key]?.first { $0.revision == change.summary.modRevision }
+                return matcher.judge(change, value: version?.value ?? [])
             }
+            return [DataEvent.search(id, .changed(keys))]
         }
-        children.removeAll { child in
-            if let after = request.after, !(after < child.path) { return true }
-            if let before = request.before, !(child.path < before) { return true }
-            return false
-        }
-        let isComplete = children.count <= request.limit
-        let page = request.direction == .forward ? Array(children.prefix(request.limit)) : Array(children.suffix(request.limit))
-        return DirectoryPage(request: request, entries: page, isComplete: isComplete, revision: revision)
+        return (judged ?? []) + [.changes(new, revision: revision)]
     }
 
     /// Does what a command says and returns the answers.
@@ -138,18 +143,24 @@ struct FakeCluster {
         }
         switch command {
         case .lesson: return []
-        case .loadDirectory(let request): return [.directory(at(request.revision).directory(request))]
-        case .preview(let command): return [.preview(preview(command))]
+        case .loadNames(let id, let request): return [.names(id, names(request))]
+        case .followKeys(let ranges, let start):
+            (watched, changes) = (ranges, ranges.isEmpty ? [] : log.filter { $0.summary.modRevision > start })
+            return []
+        case .readOld(let isOn):
+            readsOld = isOn
+            return []
+        case .preview(let command): return preview(command).map { [.preview($0)] } ?? []
         case .loadValue(let id, let key, let point):
             if let failure { return [.value(id, key: key, value: nil, failure: failure)] }
             let then = self.point(point) ?? self
             return [.value(id, key: key, value: then.entry(key).map { KeyValue(summary: $0.summary, value: $0.value) }, failure: nil)]
-        case .loadHistory(let id, let key, _, let limit):
-            let all = past[key] ?? [], versions = isCompacted ? Array(all.prefix(1)) : all
+        case .loadHistory(let id, let key, let newest, let limit):
+            let all = (past[key] ?? []).filter { $0.revision <= newest }, versions = isCompacted ? Array(all.prefix(1)) : all
             let compacted = isCompacted ? versions.first.map { $0.revision - 1 } : nil
             return [.history(id, key: key, versions: Array(versions.prefix(limit)), isComplete: versions.count <= limit, compactRevision: compacted, failure: nil)]
         case .loadLease(let id): return [.lease(LeaseState(id: id, grantedSeconds: 30, leftSeconds: 27, sampledAt: now))]
-        case .search(let id, let prefix, let pattern, let limit, _): return [search(id, prefix, pattern, limit: limit)]
+        case .search(let id, let request): return [.search(id, search(id, request))]
         case .keys(let command): return carryOut(command)
         case .leases(let command): return carryOut(command)
         case .access(let command): return carryOut(command)
@@ -174,7 +185,7 @@ struct FakeCluster {
             return [.bookmarks(bookmarks.sorted())]
         case .members(let command): return isBusy ? [] : done(command.request)
         case .setGuide: return []
-        case .scrapeMetrics, .followKeys, .tryAccess, .readOld, .cancelSearch, .closeWatch, .refresh, .replay: return []
+        case .scrapeMetrics, .tryAccess, .cancelSearch, .closeWatch, .refresh, .replay: return []
         }
     }
 }
@@ -198,15 +209,11 @@ struct Session {
     var consoleCommands: [ConsoleCommand] { cluster.seenByConsole }
 
     /// Runs an action and everything that follows from it.
-    mutating func act(_ action: Action) {
-        var queue = update(&model, action, at: model.now)
+    mutating func act(_ action: Action, at time: Moment? = nil) {
+        var queue = update(&model, action, at: time ?? model.now)
         while !queue.isEmpty {
-            for answer in cluster.carryOut(queue.removeFirst()) { queue += update(&model, .data(answer), at: model.now) }
-            if !cluster.changes.isEmpty {
-                let changes = cluster.changes
-                cluster.changes = []
-                queue += update(&model, .data(.changes(changes, revision: cluster.revision)), at: model.now)
-            }
+            let events = cluster.carryOut(queue.removeFirst()) + cluster.takeChanges()
+            for event in events { queue += update(&model, .data(event), at: model.now) }
         }
     }
 
@@ -218,8 +225,7 @@ struct Session {
         while left > 0 {
             let step = min(max(50, milliseconds / 4), left)
             cluster.now = model.now.advanced(byMilliseconds: step)
-            var queue = update(&model, .tick, at: cluster.now)
-            while !queue.isEmpty { for answer in cluster.carryOut(queue.removeFirst()) { queue += update(&model, .data(answer), at: model.now) } }
+            act(.tick, at: cluster.now)
             left -= step
         }
     }
@@ -227,9 +233,7 @@ struct Session {
     /// Someone else writes.
     mutating func meanwhile(_ change: (inout FakeCluster) -> Void) {
         change(&cluster)
-        let changes = cluster.changes
-        cluster.changes = []
-        act(.data(.changes(changes, revision: cluster.revision)))
+        for event in cluster.takeChanges() { tell(event) }
     }
 
     mutating func press(_ keys: KeyPress...) { for key in keys { act(.key(key)) } }

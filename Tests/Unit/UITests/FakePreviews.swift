@@ -4,23 +4,21 @@ import QuarterdeckValues
 @testable import QuarterdeckModel
 
 extension FakeCluster {
-    /// The screen ranks the results, so all of them are sent.
-    func search(_ id: RequestID, _ prefix: Key, _ pattern: KeyPattern, limit: Int) -> DataEvent {
-        let filter = try? Filter(pattern)
-        let below = entries.filter { $0.summary.key.hasPrefix(prefix) }
-        var found = below.filter { entry in
-            let key = entry.summary.key.bytes
-            return filter?.passes(FilterRow(keys: [key], value: entry.value)) == true
-                && (pattern.kind != .words || WordSearch(pattern).rank(key) != nil)
-        }
-        if pattern.isReversed { found.reverse() }
-        let keys = found.prefix(pattern.kind == .words || pattern.kind == .largest ? .max : limit).map {
-            pattern.isInValues ? KeyValue(summary: $0.summary, value: $0.value).summary : $0.summary
-        }
-        return .searchResults(id, keys: keys, scanned: Int64(below.count), isFinished: true, failure: nil)
+    mutating func search(_ id: RequestID, _ request: SearchRequest) -> SearchNews {
+        guard let matcher = try? KeyMatcher(request.pattern, below: request.prefix) else { return .failed("bad filter") }
+        valueSearch = request.pattern.isInValues && request.revision == 0 ? (id, matcher) : nil
+        let bounds = KeyBounds(prefix: request.prefix)
+        let gaps = KeyRangeSet(bounds: request.skipsGaps ? [] : request.index?.missing(in: bounds) ?? [bounds])
+        let indexed = request.index.map { Array($0.keys[$0.keys.positions(in: bounds)]) } ?? []
+        let tested =
+            indexed.filter { !gaps.contains($0.key.bytes) }.map { Entry(summary: $0, value: []) }
+            + at(request.revision).entries.filter { gaps.contains($0.summary.key.bytes) && access.allows($0.summary.key) }
+        var matches = matcher.emptyMatches(limit: request.limit)
+        for entry in tested { matches.update(entry.summary, rank: matcher.rank(entry.summary.key, value: entry.value)) }
+        return .found(matches, scanned: Int64(tested.count), isFinished: true)
     }
 
-    func preview(_ command: PreviewCommand) -> PreviewNews {
+    func preview(_ command: PreviewCommand) -> PreviewNews? {
         func preview(_ entry: Entry) -> KeyPreview { KeyPreview(KeyValue(summary: entry.summary, value: entry.value)) }
         switch command {
         case .values(let id, let keys, let revision):
@@ -28,11 +26,9 @@ extension FakeCluster {
         case .pairs(let id, let keys, let other):
             let then = point(other)
             return .pairs(id, keys.map { ValuePair(key: $0, other: then?.entry($0)?.value, present: entry($0)?.value) })
-        case .directory(let id, let request):
-            let then = at(request.revision)
-            let below = then.entries.filter { $0.summary.key.hasPrefix(request.prefix) }
-            let keys = below.count <= AlikeDirectories.keyLimit ? below.map(preview) : []
-            return .directory(id, DirectoryContent(page: then.directory(request), keys: keys))
+        case .table(let id, let prefix, _, _, let revision):
+            return .table(id, at(revision).entries.filter { $0.summary.key.hasPrefix(prefix) }.map(preview))
+        case .endTable: return nil
         }
     }
 }

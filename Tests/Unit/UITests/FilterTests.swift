@@ -147,6 +147,8 @@ import Testing
 
     @Test func typingWaitsForTheCompletion() {
         var session = Self.keys()
+        // Without a watch, the index has to read the names again.
+        session.tell(.following(.stopped(since: session.model.now, reason: "lost", nextTry: nil)))
         session.type("//conf")
         let held = update(&session.model, .key(KeyPress(.tab)), at: session.model.now)
         session.type("pr\t")

@@ -28,19 +28,13 @@ import Testing
         return rows
     }
 
-    static func shown(_ tree: KeyTree) -> [String] {
-        tree.rows.compactMap { row in
+    static func shown(_ tree: some Sequence<KeyRow>) -> [String] {
+        tree.compactMap { row in
             switch row.kind {
             case .directory(_, let count): "\(row.depth) \(Format.text(row.path)) \(count ?? -1)"
             case .key: "\(row.depth) \(Format.text(row.path))"
             case .gap: nil
             }
-        }
-    }
-
-    static func checkOrder(_ tree: KeyTree, _ note: String) {
-        for (a, b) in zip(tree.rows, tree.rows.dropFirst()) {
-            if !(a.path < b.path || (a.path == b.path && a.rank < b.rank)) { Issue.record("\(note): \(a) before \(b)") }
         }
     }
 
@@ -54,24 +48,6 @@ import Testing
         return Key(key.isEmpty ? "k" : key)
     }
 
-    /// From one of the ends, or up to some child in the middle, which need not exist.
-    static func load(_ tree: inout KeyTree, _ index: Int, _ cluster: FakeCluster, _ random: inout Seeded) -> DirectoryRequest? {
-        guard case .gap(let gap) = tree.rows[index].kind, Bool.random(using: &random) else { return tree.load(gap: index, fromEnd: Bool.random(using: &random)) }
-        for _ in 0..<20 {
-            var key = randomKey(&random)
-            guard key.hasPrefix(gap.prefix), key != gap.prefix else { continue }
-            var isDirectory = false
-            if let separator = tree.separator, let cut = key.bytes[gap.prefix.bytes.count...].firstIndex(of: separator) {
-                key = Key(Array(key.bytes[...cut]))
-                isDirectory = true
-            }
-            if let after = gap.after, !(after < key) { continue }
-            if let before = gap.before, !(key < before) { continue }
-            return tree.load(gap: index, upTo: key, isDirectory: isDirectory)
-        }
-        return nil
-    }
-
     @Test func lookingForAKeyThatIsNotThereEnds() {
         var session = Session()
         session.tell(.cluster(session.model.cluster))
@@ -83,139 +59,59 @@ import Testing
             session.press(.enter)
             session.wait(1_500)
             #expect(session.model.keys.reveal == nil)
-            #expect(session.model.keys.tree.rows.allSatisfy { !$0.isGap }, "all of it is small enough to be loaded")
+            #expect(session.model.keys.tree.allSatisfy { !$0.isGap }, "all of it is small enough to be loaded")
         }
         #expect(session.commands.count < 60)
     }
 
-    /// Loads every gap, from alternating ends, with small pages.
-    static func loadAll(_ tree: inout KeyTree, _ cluster: FakeCluster, _ random: inout Seeded, limit: Int) {
-        for _ in 0..<10_000 {
-            guard let gap = tree.rows.firstIndex(where: \.isGap) else { return }
-            guard var request = tree.load(gap: gap, fromEnd: Bool.random(using: &random)) else { Issue.record("gap is stuck"); return }
-            let issued = request
-            request.limit = limit
-            var page = cluster.directory(request)
-            page.request = issued
-            if !tree.insert(page) { Issue.record("page dropped") }
-        }
-        Issue.record("loading does not end")
-    }
-
-    @Test(arguments: [11, 12, 13, 14, 15, 16, 17, 18] as [UInt64])
-    func loadedTreeIsTheKeySpace(seed: UInt64) {
+    @Test(arguments: Seeds.range(4)) func sortedKeysAreASortedDictionary(seed: UInt64) {
         var random = Seeded(seed)
-        var cluster = FakeCluster()
-        for _ in 0..<Int.random(in: 0...120, using: &random) { cluster.put(Self.randomKey(&random), [1]) }
-        for separator in [UInt8(ascii: "/"), UInt8(ascii: "."), nil] {
-            var tree = KeyTree(root: Key([]), separator: separator)
-            var expanded: Set<Key> = []
-            Self.loadAll(&tree, cluster, &random, limit: 3)
-            for _ in 0..<8 {
-                let directories = tree.rows.indices.filter { if case .directory(false, _) = tree.rows[$0].kind { true } else { false } }
-                guard let index = directories.randomElement(using: &random) else { break }
-                expanded.insert(tree.rows[index].path)
-                tree.expand(index)
-                Self.loadAll(&tree, cluster, &random, limit: Int.random(in: 1...5, using: &random))
-                Self.checkOrder(tree, "seed \(seed)")
-                #expect(Self.shown(tree) == Self.oracle(cluster.entries.map(\.summary.key), separator: separator, expanded: expanded), "seed \(seed)")
+        var (keys, model) = (SortedKeys(), [Key: KeySummary]())
+        for step in 1...3_000 {
+            let key = Key("k\(Int.random(in: 0..<2_000, using: &random))")
+            if Int.random(in: 0..<8, using: &random) == 0 {
+                keys.remove(KeyBounds(prefix: key))
+                model = model.filter { !$0.key.hasPrefix(key) }
+            } else {
+                let summary = KeySummary(key: key, createRevision: 1, modRevision: Revision(Int64(step)), version: 1)
+                keys.put(summary)
+                model[key] = summary
             }
         }
+        #expect(Array(keys) == model.values.sorted { $0.key < $1.key })
+        #expect(keys.sizeBytes == model.keys.reduce(0) { $0 + $1.bytes.count + 40 })
     }
 
-    @Test(arguments: [21, 22, 23, 24, 25, 26, 27, 28, 29, 30] as [UInt64])
-    func treeFollowsChangesAlsoBetweenPages(seed: UInt64) {
+    /// Pages and changes overtake each other. Every second seed has an index that is too small for all names.
+    @Test(arguments: Seeds.range(16)) func theRowsInSightAreThoseOfAPlainModel(seed: UInt64) {
         var random = Seeded(seed)
-        var cluster = FakeCluster()
-        for _ in 0..<80 { cluster.put(Self.randomKey(&random), [1]) }
-        cluster.changes = []
-        let separator: UInt8? = seed % 3 == 0 ? nil : UInt8(ascii: "/")
-        var tree = KeyTree(root: Key([]), separator: separator)
-        /// Pages read but not arrived yet: changes overtake them.
-        var flying: [DirectoryPage] = []
-        for step in 0..<400 {
-            switch Int.random(in: 0..<10, using: &random) {
-            case 0...3:
-                var batch: [KeyChange] = []
-                for _ in 0..<Int.random(in: 1...12, using: &random) {
-                    if Int.random(in: 0..<3, using: &random) == 0, let victim = cluster.entries.randomElement(using: &random) { cluster.delete(victim.summary.key) } else { cluster.put(Self.randomKey(&random), [2]) }
-                    batch += cluster.changes
-                    cluster.changes = []
-                }
-                tree.apply(batch, now: Moment(milliseconds: Int64(step)))
-            case 4, 5, 6:
-                let gaps = tree.rows.indices.filter { tree.rows[$0].isGap }
-                if let gap = gaps.randomElement(using: &random), let issued = Self.load(&tree, gap, cluster, &random) {
-                    var request = issued
-                    request.limit = Int.random(in: 1...6, using: &random)
-                    var page = cluster.directory(request)
-                    page.request = issued
-                    flying.append(page)
-                }
-            case 7, 8:
-                if !flying.isEmpty { _ = tree.insert(flying.remove(at: Int.random(in: 0..<flying.count, using: &random))) }
-            default:
-                let directories = tree.rows.indices.filter { if case .directory = tree.rows[$0].kind { true } else { false } }
-                if let index = directories.randomElement(using: &random) {
-                    if case .directory(true, _) = tree.rows[index].kind { tree.collapse(index) } else { tree.expand(index) }
-                }
+        let names = (0..<200).map { _ in Self.randomKey(&random) }
+        var link = SlowLink(names, delay: 0...120, seed: seed, limitBytes: seed % 2 == 0 ? 3_000 : 1 << 20)
+        link.session.cluster.pageLimit = Int.random(in: 2...12, using: &random)
+        link.type("2")
+        for step in 1...60 {
+            for _ in 0..<Int.random(in: 0...6, using: &random) {
+                let victim = link.session.cluster.entries.randomElement(using: &random)?.summary.key
+                if let victim, Bool.random(using: &random) { link.session.cluster.delete(victim) }
+                link.session.cluster.put(Self.randomKey(&random), [2])
             }
-            Self.checkOrder(tree, "seed \(seed) step \(step)")
+            if link.session.model.console.typeAhead == nil {
+                link.type(["j", "jj", "k", "l", "l", "h", "G", "g", "⇟", "⇞", "s"].randomElement(using: &random)!)
+            }
+            if Int.random(in: 0..<20, using: &random) == 0 { link.act(.data(.keysStale)) }
+            link.wait(Int64.random(in: 0...200, using: &random))
+            guard step % 15 == 0 else { continue }
+            link.rest()
+            if link.session.model.console.typeAhead != nil { link.type("⎋") }
+            let (tree, cursor) = (link.keys.tree, link.keys.cursor)
+            let all = link.session.cluster.entries.map(\.summary)
+            let plain = Self.oracle(all.map(\.key), separator: tree.separator, expanded: Set(tree.filter(\.isOpen).map(\.path)))
+            let visible = Array(tree.dropFirst(cursor.top).prefix(cursor.visible))
+            #expect(visible.allSatisfy { !$0.isGap })
+            #expect(plain.contains(Self.shown(visible)), "step \(step)")
+            #expect(Set(visible.compactMap(\.summary)).isSubset(of: all))
+            #expect(tree.index.count(in: .everything) == Int64(all.count))
+            if seed % 2 == 1 { #expect(Self.shown(tree) == plain) }
         }
-        for page in flying { _ = tree.insert(page) }
-        Self.loadAll(&tree, cluster, &random, limit: 4)
-        let expanded = Set(tree.rows.compactMap { row -> Key? in if case .directory(true, _) = row.kind { row.path } else { nil } })
-        #expect(Self.shown(tree) == Self.oracle(cluster.entries.map(\.summary.key), separator: separator, expanded: expanded), "seed \(seed)")
-    }
-
-    @Test func pageOfAClosedDirectoryIsDropped() {
-        var tree = KeyTree(root: Key([]), separator: UInt8(ascii: "/"))
-        let first = tree.load(gap: 0, fromEnd: false)!
-        let isTaken = tree.insert(DirectoryPage(request: first, entries: [.directory(prefix: Key("a/"), keyCount: 3)], isComplete: true, revision: 5))
-        #expect(isTaken)
-        tree.expand(0)
-        let inner = tree.load(gap: 1, fromEnd: false)!
-        tree.collapse(0)
-        let isTakenAfterClosing = tree.insert(DirectoryPage(request: inner, entries: [], isComplete: true, revision: 5))
-        #expect(!isTakenAfterClosing)
-        #expect(tree.rows.count == 1)
-    }
-
-    @Test func failedPageSaysSoAndCanBeAskedForAgain() {
-        var tree = KeyTree(root: Key([]), separator: nil)
-        let request = tree.load(gap: 0, fromEnd: false)!
-        let second = tree.load(gap: 0, fromEnd: false)
-        #expect(second == nil, "one request at a time")
-        let isTaken = tree.insert(DirectoryPage(request: request, entries: [], isComplete: false, revision: 0, failure: "no leader"))
-        #expect(isTaken)
-        let third = tree.load(gap: 0, fromEnd: false)
-        #expect(third == nil, "not again by itself")
-        tree.retry(gap: 0)
-        let fourth = tree.load(gap: 0, fromEnd: false)
-        #expect(fourth != nil)
-    }
-
-    /// A million keys in one directory: what is held stays bounded while a person pages through all of it.
-    @Test func rowsStayBoundedInAHugeDirectory() {
-        var tree = KeyTree(root: Key([]), separator: UInt8(ascii: "/"))
-        func key(_ number: Int) -> Key { Key("k" + String(repeating: "0", count: 7 - String(number).count) + String(number)) }
-        var next = 0
-        var keep = 0
-        while next < 60_000 {
-            let gap = tree.rows.lastIndex(where: { $0.isGap })!
-            let request = tree.load(gap: gap, fromEnd: false)!
-            let entries = (next..<next + request.limit).map { DirectoryEntry.key(KeySummary(key: key($0), createRevision: 1, modRevision: 1, version: 1)) }
-            if !tree.insert(DirectoryPage(request: request, entries: entries, isComplete: false, revision: 1)) { Issue.record("page dropped") }
-            next += request.limit
-            keep = tree.rows.count - 2
-            keep -= tree.trim(around: keep)
-            #expect(tree.rows.count <= KeyTree.rowLimit + KeyTree.pageSize + 2)
-            #expect(tree.rows[keep].path == key(next - 1))
-        }
-        Self.checkOrder(tree, "huge")
-        // What was given back can be loaded again, from its end.
-        #expect(tree.rows[0].isGap)
-        let back = tree.load(gap: 0, fromEnd: true)!
-        #expect(back.before == tree.rows[1].path)
     }
 }

@@ -16,7 +16,7 @@ import Testing
         return session
     }
 
-    static func directoryLoads(_ session: Session) -> Int { session.commands.count { if case .loadDirectory = $0 { true } else { false } } }
+    static func directoryLoads(_ session: Session) -> Int { session.commands.count { if case .loadNames = $0 { true } else { false } } }
 
     static func cluster(_ session: Session, hasLeader: Bool) -> ClusterState {
         var state = session.model.cluster
@@ -88,6 +88,19 @@ import Testing
         #expect(session.screen.contains("/now"))
     }
 
+    @Test(arguments: [false, true]) func aPortForwardIsNormalButALostMemberIsNot(wasReached: Bool) {
+        var session = Session(kind: .attached)
+        var state = session.model.cluster
+        for index in 0..<2 {
+            state.members[index].health = .unreachable(since: session.model.now, reason: "no connection")
+            if !wasReached { state.members[index].sampledAt = nil }
+        }
+        session.tell(.cluster(state))
+        #expect(session.screen.contains("cannot be reached"))
+        session.type("2")
+        #expect(session.screen.contains("cannot be reached") == wasReached, "\(session.screen)")
+    }
+
     // MARK: Without a leader
 
     @Test func keysComeBackWithTheLeaderByThemselves() {
@@ -132,8 +145,8 @@ import Testing
         session.wait()
         #expect(session.commands.contains(.readOld(false)))
         #expect(session.screen.contains("registry") && !session.screen.contains("may be old"))
-        let loads = session.commands.compactMap { if case .loadDirectory(let request) = $0 { request } else { nil } }
-        #expect(loads.last?.mayBeOld == false, "read again from the cluster")
+        let later = session.commands.drop { $0 != .readOld(false) }
+        #expect(later.contains { if case .loadNames = $0 { true } else { false } }, "read again from the cluster")
         session.press(KeyPress("o"))
         #expect(session.screen.contains("a leader answers: nothing here is old"))
     }
@@ -172,7 +185,7 @@ import Testing
 
     @Test func theTreeBeginsWithWhatMayBeRead() {
         var session = Self.limited()
-        #expect(session.model.keys.tree.rows.map(\.path) == [Key("/app/web/"), Key("/svc/api/")])
+        #expect(session.model.keys.tree.map(\.path) == [Key("/app/web/"), Key("/svc/api/")])
         #expect(session.screen.contains("› /app/web/") && session.screen.contains("You may read only") && session.screen.contains(" 16 keys "))
         session.press(KeyPress(":"))
         session.type("go /app/web/cfg/motd\n")
@@ -259,8 +272,8 @@ import Testing
         session.wait(3_000)
         #expect(session.model.keys.selectedKey == Key("registry"))
         #expect(Self.directoryLoads(session) - before <= 4)
-        let index = session.model.keys.tree.index(ofDirectory: Key("/big/one/"))
-        #expect(index.map { session.model.keys.tree.rows[$0].kind } == .directory(isExpanded: true, keyCount: 5_000), "it stays open")
+        let index = session.model.keys.tree.row(of: Key("/big/one/"))
+        #expect(index.map { session.model.keys.tree[$0].kind } == .directory(isExpanded: true, keyCount: 5_000), "it stays open")
     }
 
     @Test func titleAndRowsCountTheSameKeys() {

@@ -100,7 +100,7 @@ import Testing
         session.type("a")
         session.meanwhile { $0.put("/j/b", "running") }
         session.type("Dy")
-        #expect(session.screen.contains("2 conflicts"), "\(session.screen)")
+        #expect(session.screen.contains("1 conflict"), "the first key had left the list: \(session.screen)")
         session.type("ty")
         #expect(session.values(below: "/j/") == ["a": "running", "b": "running"])
     }

@@ -61,18 +61,17 @@ import Testing
         #expect(session.screen.contains("memory budget") && session.screen.contains("watch events"))
     }
 
-    @Test func directoriesOpenLazilyAndOnlyWhatIsSeenIsAsked() {
+    @Test func oneRequestAtTheFirstVisitServesAllDirectories() {
         var session = Session()
         session.tell(.cluster(session.model.cluster))
         #expect(session.commands.isEmpty)
         session.press(KeyPress("2"))
         session.wait()
-        let first = session.commands.compactMap { if case .loadDirectory(let request) = $0 { request } else { nil } }
-        #expect(first.map(\.prefix) == [Key([]), Key("/")], "the only directory is open")
-        #expect(session.commands.contains(.followKeys(true)))
+        #expect(session.model.keys.tree.filter(\.isOpen).map(\.path) == [Key("/")], "the only directory is open")
+        #expect(session.cluster.watched.map(\.isEverything) == [true])
         session.press(KeyPress("j"), KeyPress("l"))
-        let later = session.commands.compactMap { if case .loadDirectory(let request) = $0 { request } else { nil } }
-        #expect(later.map(\.prefix) == [Key([]), Key("/"), Key("/app/")])
+        #expect(session.model.keys.tree.filter(\.isOpen).map(\.path) == [Key("/"), Key("/app/")])
+        #expect(KeyTrustTests.directoryLoads(session) == 1)
         session.press(KeyPress("h"))
         #expect(!session.screen.contains("▸ api/"))
     }
@@ -235,7 +234,7 @@ import Testing
         session.press(KeyPress("/"))
         session.type("/svc/")
         session.wait()
-        #expect(session.commands.contains { if case .search(_, Key("/svc/"), KeyPattern([]), _, _) = $0 { true } else { false } }, "a path is asked as a prefix")
+        #expect(session.commands.contains { if case .search(_, let request) = $0 { request.prefix == Key("/svc/") } else { false } }, "a path is asked as a prefix")
         session.press(.escape)
         #expect(session.model.keys.search == nil)
     }
@@ -293,14 +292,15 @@ import Testing
 
     @Test func bottomOfALongListIsLoadedFromItsEnd() {
         var session = Session()
-        for index in 1_000..<3_000 { session.cluster.put("k\(index)", "x") }
+        session.model.screens[KeysScreen.self].present = IndexLoader(.all, limitBytes: 1 << 20)
+        for index in 10_000..<60_000 { session.cluster.put("k\(index)", "x") }
         session.cluster.changes = []
         session.press(KeyPress("2"))
         session.wait()
         session.press(KeyPress("G"))
         session.wait()
         #expect(session.model.keys.selectedKey == Key("registry"))
-        #expect(session.model.keys.tree.rows.count < 700)
+        #expect(session.model.keys.tree.count < 13_000)
         for _ in 0..<40 { session.press(.pageUp) }
         session.wait()
         #expect(session.model.keys.selectedRow?.isGap == false)

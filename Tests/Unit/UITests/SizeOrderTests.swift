@@ -42,9 +42,9 @@ import Testing
     @Test func aScanShowsItsProgressAndEscapeStopsIt() throws {
         var session = Self.atJobs()
         session.type("f")
-        session.wait(400)
+        _ = update(&session.model, .tick, at: session.model.now.advanced(byMilliseconds: 400))
         let request = try #require(session.model.keys.search?.request)
-        session.tell(.searchResults(request, keys: [], scanned: 2, isFinished: false, failure: nil))
+        session.tell(.search(request, .found(KeyMatches(limit: 1), scanned: 2, isFinished: false)))
         #expect(session.screen.contains("scanned 2 of 3…"), "\(session.screen)")
         session.press(.escape)
         #expect(session.commands.contains(.cancelSearch))

@@ -91,18 +91,14 @@ import Testing
         #expect(session.model.world.leader == nil && !session.model.lacksLeader)
     }
 
-    @Test func onlyAChangedCountReadsALargeDirectoryAgain() {
-        let (prefix, now) = (Key("/"), Moment(milliseconds: 0))
-        var pane = DirectoryPane(prefix: prefix, due: now)
-        let request = DirectoryRequest(prefix: prefix, separator: UInt8(ascii: "/"), limit: 60)
-        let entries = [DirectoryEntry.directory(prefix: Key("/a/"), keyCount: 100_000)]
-        let page = DirectoryPage(request: request, entries: entries, isComplete: true, revision: 5)
-        pane.receive(DirectoryContent(page: page, keys: []), at: now)
-        pane.due = nil
-        for (version, due) in [(2, nil), (1, 5_500)] as [(Int64, Int64?)] {
-            let key = KeySummary(key: Key("/a/x"), createRevision: 2, modRevision: 6, version: version)
-            pane.apply([KeyChange(summary: key, isDelete: false)], at: now)
-            #expect(pane.due?.milliseconds == due)
-        }
+    @Test func aLargeDirectoryFollowsChangesWithoutARequest() {
+        var link = SlowLink((0..<6_000).map { Key("/big/\($0 % 2)/\($0)") } + [Key("/other")], delay: 0...0)
+        link.type(":go /big/\n")
+        link.rest()
+        let count = link.session.commands.count
+        link.session.cluster.put("/big/1/new", "x")
+        link.wait(20_000)
+        #expect(link.session.screen.contains("3,001 keys"))
+        #expect(link.session.commands.count == count)
     }
 }

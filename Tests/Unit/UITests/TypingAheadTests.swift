@@ -85,6 +85,8 @@ import Testing
         session.press(.control("s"))
         session.meanwhile { $0.put("/app/api/quota/eu", "theirs") }
         let undoing = update(&session.model, .key(KeyPress("U")), at: session.model.now)
+        // The user has seen that the undo takes long.
+        session.wait(1_500)
         session.type("Anew")
         answer(undoing, in: &session)
         #expect(session.model.overlay is Form && session.screen.contains("undo refused"), "\(session.screen)")
@@ -97,10 +99,20 @@ import Testing
         answer(waiting, in: &session)
         session.type("DyC")
         #expect(session.model.overlay == nil && !session.commands.contains { $0.change != nil })
+        session.wait(400)
         session.press(.escape)
         #expect(session.screen.contains("cancelled: nothing was written"))
         session.press(KeyPress(":"))
         #expect(session.model.overlay != nil)
+    }
+
+    @Test func anEscapeThatIsTypedAheadDropsTheKeysAfterItToo() {
+        var session = SessionTests.at("/app/web/cfg/limits")
+        let waiting = typeUnanswered([KeyPress("e"), KeyPress(.escape)].map(Action.key), in: &session)
+        answer(waiting, in: &session)
+        session.type("Dy")
+        #expect(session.writes.isEmpty)
+        #expect(session.screen.contains("your typing was dropped"))
     }
 
     @Test func textIsNotTypedIntoTheNeighbourOfADeletedKey() {

@@ -7,9 +7,6 @@ import QuarterdeckWidgets
 
 /// Tab completes a key in filters, forms and the palette, as a shell completes a file.
 extension Model {
-    /// More names do not fit into the row of the last action.
-    private static let candidateLimit = 40
-
     private var separator: UInt8? { screens[KeysScreen.self].separator }
 
     /// The start of a key before the cursor.
@@ -18,43 +15,49 @@ extension Model {
         return shownScreen.typedPath(separator: separator, in: self)
     }
 
-    /// Asks the cluster for the names. Returns false if Tab has its other meaning here.
+    /// Takes the keyboard until the index has the names. Returns false if Tab has its other meaning here.
     mutating func beginCompletion() -> Bool {
         guard replay == nil, let path = typedPath, path != console.ambiguousPath,
             let bytes = try? KeyNotation.read(path, isPart: true), !bytes.isEmpty
         else { return false }
-        let keys = screens[KeysScreen.self]
-        var request = DirectoryRequest(prefix: Key(bytes), separator: separator, limit: Self.candidateLimit)
-        request.mayBeOld = true
-        if screen == .keys { request.revision = keys.tree.revision }
-        console.typeAhead = TypeAhead(.completion(request, path: path))
-        ask(.loadDirectory(request))
+        console.typeAhead = TypeAhead(.completion(Key(bytes), path: path))
+        KeysScreen.act(in: &self) { $0.refreshNames(in: KeyBounds(prefix: Key(bytes))) }
         return true
     }
 
+    /// nil: they are being read.
+    mutating func completions(of prefix: Key) -> KeyTree? {
+        KeysScreen.act(in: &self) { screen in
+            let sight = screen.completions(of: prefix)
+            screen.load([sight])
+            return sight.isComplete || screen.names.isPaused ? sight.tree : nil
+        }
+    }
+
     /// Adds the text that all names share. Returns false if the path is no longer typed.
-    mutating func complete(_ path: String, with page: DirectoryPage) -> Bool {
+    mutating func complete(_ path: String, with found: KeyTree) -> Bool {
         guard typedPath == path else { return false }
-        let typed = page.request.prefix.bytes
-        let names = page.entries.map(\.path.bytes).filter { $0.starts(with: typed) }
-        // The names that were not read may share less.
-        let shared = page.isComplete ? Self.sharedStart(of: names).dropFirst(typed.count) : []
+        let typed = found.root.bytes
+        let failure = found.hasGaps ? KeysScreen.seen(in: self).names.failure : nil
+        let names = found.hasGaps ? [] : found.map(\.path.bytes)
+        // The names that are not listed may share less.
+        let shared = found.isCut ? [] : Self.sharedStart(of: names).dropFirst(typed.count)
         console.toast = nil
         if !shared.isEmpty {
             // A proposed text would be replaced.
             dispatch(KeyPress(.end))
             paste(overlay == nil ? Filter.word(shared) : KeyNotation.write(shared))
         }
-        if let failure = page.failure {
+        if let failure {
             say("not completed: \(failure)", .dim)
         } else if names.count > 1 {
             let start = separator.flatMap(typed.lastIndex).map { $0 + 1 } ?? 0
             let list = names.map { KeyNotation.drawn($0.dropFirst(start)) }.filter { !$0.isEmpty }
-            say(list.joined(separator: "  ") + (page.isComplete ? "" : "  …"), .text)
+            say(list.joined(separator: "  ") + (found.isCut ? "  …" : ""), .text)
             console.ambiguousPath = shared.isEmpty ? path : nil
         }
         if shared.isEmpty, names.count <= 1 {
-            if names.isEmpty, page.failure == nil { say("no key begins with \(Format.fittedTail(path, 50))", .dim) }
+            if names.isEmpty, failure == nil { say("no key begins with \(Format.fittedTail(path, 50))", .dim) }
             dispatch(KeyPress(.tab))
         }
         return true

@@ -253,8 +253,9 @@ extension Model {
     /// The stream of changes that has stopped, in two words for the footer. nil: all of them are live.
     private var streamTrouble: String? {
         let keys = screens[KeysScreen.self], watch = screens[WatchScreen.self]
-        if keys.tree.isOld, screen == .keys { return "may be old" }
+        if keys.isOld, screen == .keys { return "may be old" }
         if case .stopped? = keys.following { return "keys have stopped" }
+        if keys.isPartlyWatched, screen == .keys { return "partly live" }
         let stopped = watch.sessions.count(where: \.isInterrupted)
         if stopped > 0 { return stopped == 1 ? "a watch has stopped" : "\(stopped) watches have stopped" }
         return lacksLeader && (screen == .keys || screen == .watch) ? "no leader" : nil

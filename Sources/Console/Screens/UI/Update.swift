@@ -54,7 +54,7 @@ extension DataEvent {
     fileprivate var isOfStream: Bool {
         switch self {
         case .cluster, .events, .raft, .samples, .frames, .time, .metrics, .timings, .workload, .canary, .canaryCheck,
-            .logs, .changes, .watch, .clients:
+            .logs, .changes, .watch, .clients, .search(_, .changed):
             true
         default: false
         }

@@ -59,7 +59,6 @@ extension Model {
             for screen in Screens.all where screen.hears(event) { screen.hear(event, in: &self) }
         case .notice(let text, let isBad): say(text, isBad ? .bad : .dim)
         default:
-            if case .directory(let page) = event, resumeCompletion(with: page) { return }
             if case .changes(_, let revision) = event {
                 world.cluster.revision = max(cluster.revision ?? revision, revision)
                 world.rates.observe(revision: cluster.revision)

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
@@ -15,7 +16,12 @@ extension Model {
     }
 
     mutating func take(_ input: TypeAhead.Input) {
-        guard !hold(input) else { return }
+        let previous = exchange(&console.lastInputAt, with: world.now)
+        deliver(input, isInBurst: now - previous < Self.reactionMilliseconds)
+    }
+
+    private mutating func deliver(_ input: TypeAhead.Input, isInBurst: Bool = false) {
+        guard !hold(input, isInBurst: isInBurst) else { return }
         console.inputCount += 1
         switch input {
         case .key(let key): press(key)
@@ -24,10 +30,14 @@ extension Model {
     }
 
     /// Returns false if the input acts now.
-    private mutating func hold(_ input: TypeAhead.Input) -> Bool {
+    private mutating func hold(_ input: TypeAhead.Input, isInBurst: Bool) -> Bool {
         let now = now
         switch (input, console.typeAhead?.wait) {
         case (.key(.control("z")), _), (.key(.control("l")), _): return false
+        case (.key(KeyPress(.escape)), .some) where isInBurst:
+            // This Esc was typed ahead too, and so are the keys after it.
+            waitForPause(after: now)
+            say("cancelled: your typing was dropped", .dim)
         case (.key(KeyPress(.escape)), .escape?):
             console.typeAhead = nil
             say("cancelled: your typing was dropped", .dim)
@@ -43,14 +53,14 @@ extension Model {
         case (_, nil):
             guard keyboard == .waiting else { return false }
             console.typeAhead = TypeAhead(.answer(since: now))
-            console.typeAhead?.keep(input, at: now)
+            console.typeAhead?.keep(input)
         case (_, .pause(let until)?) where until <= now:
             console.typeAhead = nil
-            return hold(input)
+            return hold(input, isInBurst: isInBurst)
         case (_, .pause?): waitForPause(after: now)
         case (_, .escape(let reason)?): waitForEscape(reason)
         case (_, .data?), (_, .answer?), (_, .completion?):
-            console.typeAhead?.keep(input, at: now)
+            console.typeAhead?.keep(input)
             if console.typeAhead?.sizeBytes ?? 0 > Self.typeAheadLimitBytes {
                 waitForEscape("too much was typed before the cluster answered")
             }
@@ -60,10 +70,11 @@ extension Model {
 
     /// Returns true if the action must wait for data. It has the keyboard from now on.
     mutating func awaitData(for entry: CatalogueEntry) -> Bool {
-        guard !entry.changes || readOnlyReason == nil, let what = shownScreen.awaited(by: entry.verb, in: self) else {
-            return false
-        }
-        console.typeAhead = TypeAhead(.data(entry, subject: shownScreen.subject(of: entry.verb, in: self), what: what))
+        guard entry.verb.mayWait, !entry.changes || readOnlyReason == nil,
+            let what = shownScreen.awaited(by: entry.verb, in: self)
+        else { return false }
+        let subject = shownScreen.subject(of: entry.verb, in: self)
+        console.typeAhead = TypeAhead(.data(TypeAhead.Action(entry, in: console, subject: subject, awaited: what)))
         return true
     }
 
@@ -71,48 +82,68 @@ extension Model {
     mutating func resumeTypeAhead() {
         guard let held = console.typeAhead else { return }
         switch held.wait {
-        case .data(let entry, let subject, _):
-            // A lesson can change the screen, and a refused login can open its form.
-            guard overlay == nil, entry.context.screen == screen else { return waitForEscape("the screen has changed") }
-            guard subject == nil || shownScreen.subject(of: entry.verb, in: self) == subject else {
-                return waitForEscape("the key is gone or no longer selected")
-            }
-            guard shownScreen.awaited(by: entry.verb, in: self) == nil else { return }
-            (console.typeAhead, console.toast) = (nil, nil)
-            perform(entry)
-            settle()
-            if opensExternalEditor || keyboard == .waiting {
-                if !held.typed.isEmpty { say("the keys that you typed before $EDITOR opened were dropped", .warn) }
-            } else if keyboard == .commands, let refusal {
-                waitForEscape(refusal)
-            } else {
-                replay(held.typed)
-            }
+        case .data(let action): resume(action, held.typed)
+        case .completion(let prefix, let path): resumeCompletion(of: prefix, typedAs: path, held.typed)
         case .answer(let since):
             guard keyboard != .waiting else { return }
             let isExpected = keyboard == .commands && refusal == nil && !opensExternalEditor
             guard isExpected, now - since <= Self.reactionMilliseconds else {
                 console.toast?.text += " · your typing since was dropped"
-                return waitForPause(after: held.lastInputAt)
+                return waitForPause(after: console.lastInputAt)
             }
             console.typeAhead = nil
             replay(held.typed)
         case .pause(let until): if until <= now { console.typeAhead = nil }
-        case .escape, .completion: break
+        case .escape: break
         }
     }
 
-    /// Returns false if Tab does not wait for this page.
-    mutating func resumeCompletion(with page: DirectoryPage) -> Bool {
-        guard let held = console.typeAhead, case .completion(page.request, let path) = held.wait else { return false }
-        console.typeAhead = nil
-        if complete(path, with: page) {
-            settle()
-            replay(held.typed)
-        } else {
-            waitForEscape("the screen has changed")
+    private mutating func resume(_ action: TypeAhead.Action, _ typed: [TypeAhead.Input]) {
+        let entry = action.entry
+        // A lesson can change the screen, and a refused login can open its form.
+        guard overlay == nil, action.screen == screen else { return drop(after: entry, "the screen has changed") }
+        if console.toast != action.toast, let refusal { return drop(after: entry, refusal) }
+        let subject = shownScreen.subject(of: entry.verb, in: self)
+        let awaited = shownScreen.awaited(by: entry.verb, in: self)
+        guard action.subject == nil || subject == action.subject || subject == nil && awaited != nil else {
+            return drop(after: entry, "the key is gone or no longer selected")
         }
-        return true
+        if let awaited {
+            var waiting = action
+            (waiting.subject, waiting.awaited) = (action.subject ?? subject, awaited)
+            console.typeAhead?.wait = .data(waiting)
+            return
+        }
+        let receipt = refusal == nil ? console.toast : nil
+        (console.typeAhead, console.toast) = (nil, receipt)
+        // A small window asks before a key changes the cluster.
+        let key = entry.keys.first {
+            isSmall && entry.changes && Catalogue.entry(for: $0, in: contexts)?.verb == entry.verb
+        }
+        if let key { press(key) } else { perform(entry) }
+        settle()
+        if opensExternalEditor {
+            if !typed.isEmpty { say("the keys that you typed before $EDITOR opened were dropped", .warn) }
+        } else if keyboard == .commands, let refusal {
+            drop(after: entry, refusal)
+        } else {
+            replay(typed)
+        }
+    }
+
+    /// After an action, the user may be typing a value blindly, with pauses. After a move, a pause is enough.
+    private mutating func drop(after entry: CatalogueEntry, _ reason: String) {
+        if entry.verb.isOwn || console.typeAhead?.typed.isEmpty == false { return waitForEscape(reason) }
+        waitForPause(after: console.lastInputAt)
+        say("\(reason) · your typing was dropped", .warn)
+    }
+
+    private mutating func resumeCompletion(of prefix: Key, typedAs path: String, _ typed: [TypeAhead.Input]) {
+        guard let names = completions(of: prefix) else { return }
+        console.typeAhead = nil
+        guard complete(path, with: names) else { return waitForEscape("the screen has changed") }
+        settle()
+        replay(typed)
     }
 
     private var refusal: String? { console.toast.flatMap { $0.slot == .warn || $0.slot == .bad ? $0.text : nil } }
@@ -123,8 +154,9 @@ extension Model {
 
     private mutating func replay(_ typed: [TypeAhead.Input]) {
         for input in typed {
-            take(input)
+            deliver(input)
             settle()
+            resumeTypeAhead()
         }
     }
 
@@ -142,7 +174,7 @@ extension Model {
     var typeAheadHints: [Span]? {
         let escape = [Span("Esc", .key, .bold), Span(" cancels  ", .dim)]
         return switch console.typeAhead?.wait {
-        case .data(_, _, let what): escape + [Span("waiting for \(what): your typing is kept", .warn)]
+        case .data(let action): escape + [Span("waiting for \(action.awaited): your typing is kept", .warn)]
         case .completion: escape + [Span("completing the key: your typing is kept", .dim)]
         case .answer: [Span("waiting for the answer: keys have no effect", .warn)]
         case .pause: [Span("keys typed before the answer are dropped", .warn)]

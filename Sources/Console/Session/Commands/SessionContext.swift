@@ -3,6 +3,8 @@ import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlayground
 import QuarterdeckSystem
+import QuarterdeckValues
+import Synchronization
 
 /// The connection, observer and task tree that all parts of a session share.
 final class SessionContext: Sendable {
@@ -15,6 +17,8 @@ final class SessionContext: Sendable {
     let monitor: ClusterMonitor
     /// The pauses before ended streams are opened again.
     let retries = SleepGroup()
+    /// The open search in values. The watch of the keys tests each change against it.
+    let valueSearch = Mutex<(id: RequestID, matcher: KeyMatcher)?>(nil)
 
     /// - Throws: `CommandFailure` if the endpoints or TLS files cannot be used. Does not connect yet.
     init(

@@ -2,6 +2,7 @@ import Base
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckSystem
+import QuarterdeckValues
 import Synchronization
 
 /// Starts the reads of keys, and cancels those that a later command replaces.
@@ -29,7 +30,9 @@ final class KeyCommands: SessionPart {
     private var isOld: Bool { readsOld.load(ordering: .relaxed) }
     func setReadsOld(_ isOn: Bool) { readsOld.store(isOn, ordering: .relaxed) }
 
-    func load(_ request: DirectoryRequest) { commands.start { [reader] in await reader.loadDirectory(request) } }
+    func loadNames(_ id: RequestID, _ request: NameRequest) {
+        commands.start { [reader, isOld] in await reader.loadNames(id, request, isOld: isOld) }
+    }
 
     func loadValue(_ id: RequestID, _ key: Key, _ point: KeyPoint) {
         preview { [reader, isOld] in await reader.loadValue(id, key, point, isOld: isOld) }
@@ -52,10 +55,17 @@ final class KeyCommands: SessionPart {
         commands.replace(slot) { [reader, isOld] in await reader.load(command, isOld: isOld) }
     }
 
-    func search(_ id: RequestID, _ prefix: Key, _ pattern: KeyPattern, _ limit: Int, _ revision: Revision) {
-        commands.replace(.search) { [reader, isOld] in
-            await reader.search(id, prefix, pattern, limit, revision: revision, isOld: isOld)
-        }
+    func search(_ id: RequestID, _ request: SearchRequest) {
+        // First, so that no change after the scan's revision is missed. The scan reports a bad pattern.
+        let isLive = request.pattern.isInValues && request.revision == 0
+        let matcher = isLive ? try? KeyMatcher(request.pattern, below: request.prefix) : nil
+        context.valueSearch.withLock { $0 = matcher.map { (id, $0) } }
+        commands.replace(.search) { [reader, isOld] in await reader.search(id, request, isOld: isOld) }
+    }
+
+    func cancelSearch() {
+        context.valueSearch.withLock { $0 = nil }
+        commands.cancel(.search)
     }
 
     func perform(_ command: BookmarkCommand) { bookmarks.perform(command, telling: mailbox) }

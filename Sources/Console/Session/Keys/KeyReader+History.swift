@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckModel
+import QuarterdeckSystem
 
 /// Reads the versions of one key by point reads. The server finds each in its index, however long the history is.
 extension KeyReader {
@@ -11,11 +12,17 @@ extension KeyReader {
         var next = modRevision
         var compacted: Revision?
         var isComplete = false
+        var (cache, floor) = (VersionCache(), Revision.zero)
         do {
             while versions.count < limit, next > 0 {
-                let found: KeyValue?
+                if cache[next] == nil, !versions.isEmpty {
+                    let guesses = cache.guesses(below: next, count: limit - versions.count, above: floor)
+                    if !guesses.isEmpty { await prefetch(key, at: [next] + guesses, isOld: isOld, &cache, &floor) }
+                }
+                var found = cache[next]
                 do {
-                    found = try await version(of: key, at: next, isOld: isOld)
+                    if found == nil { found = try await version(of: key, at: next, isOld: isOld) }
+                    if let found { cache.add(found, readAt: next) }
                 } catch let error as EtcdError where error.isService(.compacted) {
                     // The current version can always be read, however old it is.
                     if versions.isEmpty, let current = try await version(of: key, at: 0, isOld: isOld), current.modRevision == modRevision {
@@ -46,6 +53,18 @@ extension KeyReader {
                 .history(
                     id, key: key, versions: versions, isComplete: false, compactRevision: compacted,
                     failure: errorText(error)))
+        }
+    }
+
+    /// A failed read only ends the guesses below it. The walk repeats that read if it needs it, and reports the error.
+    private func prefetch(
+        _ key: Key, at revisions: [Revision], isOld: Bool, _ cache: inout VersionCache, _ floor: inout Revision
+    ) async {
+        let found = await revisions.concurrentMap(width: revisions.count) {
+            try? await self.version(of: key, at: $0, isOld: isOld)
+        }
+        for (revision, kv) in zip(revisions, found) {
+            if let kv { cache.add(kv, readAt: revision) } else { floor = max(floor, revision) }
         }
     }
 

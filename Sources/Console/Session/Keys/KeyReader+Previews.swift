@@ -1,14 +1,16 @@
 import Base
 import Client
 import QuarterdeckModel
+import QuarterdeckSystem
 import QuarterdeckValues
 
 /// Summaries of values. etcd cannot send a part of a value, so values are read a few at a time and dropped at once.
 extension KeyReader {
-    private static let parallelReads = 4
+    /// The first values show how many of the others fit into one round trip.
+    private static let parallelReads = 4...64
+    private static let roundTripBytes = 256 << 10
     /// A directory with more bytes of values does not become a table.
     private static let tableLimitBytes = 16 << 20
-    private static let tablePageLimit: Int64 = 32
     private static let firstPageLimit: Int64 = 4
     /// The first documents decide whether the others are read.
     private static let sampleCount = 60
@@ -19,11 +21,12 @@ extension KeyReader {
         case .values(let id, let keys, let revision):
             let previews = await previews(of: keys, revision: revision, isOld: isOld)
             news = .values(id, previews)
-        case .directory(let id, let request):
-            guard let page = await page(request) else { return }
+        case .table(let id, let prefix, let names, let separator, let revision):
+            let query = RangeQuery(.prefix(prefix), revision: revision, isSerializable: isOld)
             // The list of children is still right if the table cannot be read.
-            let keys = try? await tableKeys(page)
-            news = .directory(id, DirectoryContent(page: page, keys: keys ?? []))
+            let keys = try? await tableKeys(query, names, below: prefix, separator: separator)
+            news = .table(id, keys ?? [])
+        case .endTable: return
         case .pairs(let id, let keys, let point):
             let pairs = await pairs(of: keys, with: point)
             news = .pairs(id, pairs)
@@ -33,31 +36,25 @@ extension KeyReader {
 
     /// The value panel shows the reason if a key cannot be read.
     private func previews(of keys: [Key], revision: Revision, isOld: Bool) async -> [KeyPreview] {
-        await withTaskGroup(of: KeyPreview?.self) { group in
-            var found: [KeyPreview] = []
-            for (index, key) in keys.enumerated() where !Task.isCancelled {
-                if index >= Self.parallelReads, case let preview?? = await group.next() { found.append(preview) }
-                group.addTask {
-                    let query = RangeQuery(.single(key), revision: revision, isSerializable: isOld)
-                    let result = try? await self.source.range(query)
-                    return result?.kvs.first.map { KeyPreview($0) }
-                }
-            }
-            for await case let preview? in group { found.append(preview) }
-            return found
-        }
+        await each(of: keys, sizeBytes: { $0?.value.sizeBytes ?? 0 }) { key -> KeyPreview? in
+            let result = try? await self.source.range(RangeQuery(.single(key), revision: revision, isSerializable: isOld))
+            return result?.kvs.first.map { KeyPreview($0) }
+        }.compactMap(\.self)
     }
 
     private func pairs(of keys: [Key], with point: KeyPoint) async -> [ValuePair] {
-        await withTaskGroup(of: ValuePair.self) { group in
-            var found: [ValuePair] = []
-            for (index, key) in keys.enumerated() where !Task.isCancelled {
-                if index >= Self.parallelReads, let pair = await group.next() { found.append(pair) }
-                group.addTask { await self.pair(of: key, with: point) }
-            }
-            for await pair in group { found.append(pair) }
-            return found
+        await each(of: keys, sizeBytes: { ($0.present ?? $0.other)?.count ?? Self.roundTripBytes }) {
+            await self.pair(of: $0, with: point)
         }
+    }
+
+    private func each<Value: Sendable>(
+        of keys: [Key], sizeBytes: (Value) -> Int, _ read: @escaping @Sendable (Key) async -> Value
+    ) async -> [Value] {
+        let least = Self.parallelReads.lowerBound
+        let first = await keys.prefix(least).concurrentMap(width: least, read)
+        let width = (Self.roundTripBytes / max(1, first.map(sizeBytes).max() ?? 0)).clamped(to: Self.parallelReads)
+        return await first + keys.dropFirst(least).concurrentMap(width: width, read)
     }
 
     private func pair(of key: Key, with point: KeyPoint) async -> ValuePair {
@@ -73,28 +70,13 @@ extension KeyReader {
         }
     }
 
-    /// All keys below the page's directory, if they may become a table. Values are read only then.
-    private func tableKeys(_ page: DirectoryPage) async throws -> [KeyPreview] {
-        let request = page.request
-        var nested: Int64 = 0
-        var children: Int64 = 0
-        for entry in page.entries {
-            if case .directory(_, let count) = entry { nested += count ?? 0 } else { children += 1 }
-        }
-        guard let separator = request.separator else { return [] }
-        var query = RangeQuery(.prefix(request.prefix), revision: page.revision)
-        query.isSerializable = request.mayBeOld
-        if children > nested { return try await mayBeDocuments(query) ? previews(query, areDocuments: true) : [] }
-        guard (2...Int64(AlikeDirectories.keyLimit)).contains(nested) else { return [] }
-        var keys: [Key] = []
-        var nameQuery = query
-        nameQuery.keysOnly = true
-        var names = SourcePages(source, nameQuery, pageSize: Self.pageLimit)
-        while let page = try await names.next() {
-            keys += page.map(\.path)
-            if keys.count > AlikeDirectories.keyLimit { return [] }
-        }
-        guard AlikeDirectories(keys, below: request.prefix, separator: separator) != nil else { return [] }
+    /// All keys below a directory, if they may become a table. Values are read only then.
+    private func tableKeys(_ query: RangeQuery, _ names: [Key], below prefix: Key, separator: UInt8) async throws
+        -> [KeyPreview]
+    {
+        let nested = names.count { $0.bytes.dropFirst(prefix.bytes.count).contains(separator) }
+        if names.count > 2 * nested { return try await mayBeDocuments(query) ? previews(query, areDocuments: true) : [] }
+        guard AlikeDirectories(names, below: prefix, separator: separator) != nil else { return [] }
         return try await previews(query, areDocuments: false)
     }
 
@@ -115,10 +97,9 @@ extension KeyReader {
         var fieldCount = 0
         var isDoubtful = areDocuments
         var values = SourcePages(source, query, pageSize: Self.firstPageLimit)
-        while let page = try await values.next() {
+        while let page = try await values.nextSized() {
             try Task.checkCancellation()
-            let pageBytes = page.reduce(0) { $0 + $1.value.count }
-            sizeBytes += pageBytes
+            sizeBytes += page.reduce(0) { $0 + $1.value.count }
             if sizeBytes > Self.tableLimitBytes { return [] }
             for var preview in page.map(KeyPreview.init) {
                 fieldCount += preview.fields.count
@@ -132,7 +113,6 @@ extension KeyReader {
                 guard AlikeDocuments(previews) != nil else { return [] }
                 isDoubtful = false
             }
-            values.size = pageBytes < 1 << 20 ? min(Self.tablePageLimit, values.size * 2) : Self.firstPageLimit
         }
         return previews
     }

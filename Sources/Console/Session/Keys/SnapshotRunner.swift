@@ -94,17 +94,17 @@ package final class SnapshotRunner: CommandRunner {
         }
         guard let keys else { return }
         switch command {
-        case .loadDirectory(let request): tasks.add { await keys.loadDirectory(request) }
+        case .loadNames(let id, let request): tasks.add { await keys.loadNames(id, request) }
         case .loadValue(let id, let key, let point): tasks.add { await keys.loadValue(id, key, point) }
         case .loadHistory(let id, let key, let modRevision, let limit): tasks.add { await keys.loadHistory(id, key, modRevision, limit) }
         case .preview(let command): tasks.add { await keys.load(command) }
-        case .search(let id, let prefix, let pattern, let limit, let revision): search { await keys.search(id, prefix, pattern, limit, revision: revision) }
+        case .search(let id, let request): search { await keys.search(id, request) }
         case .past(.compare(let id, let prefix, let from, let to, let limit, let filter)): search { await keys.compare(id, prefix, from, to, limit, filter) }
         case .registry(.count(let prefix)): search { await keys.countRegistry(prefix) }
         case .cancelSearch, .past(.endComparison), .registry(.stop): search(nil)
         case .past(.survey): tasks.add { await keys.survey() }
         case .past(.find(let id, _)): answer(id, "a snapshot does not record times: give a revision")
-        case .followKeys(let isOn): if isOn { mailbox.post(.following(.live)) }
+        case .followKeys: mailbox.post(.following(.live))
         case .openWatch(let id, _, _): mailbox.post(.watch(id, .failed("a snapshot does not change")))
         case .leases(.list):
             mailbox.post(.leases(.list(LeaseList(ids: [], count: 0, source: .member, failure: "leases of a snapshot are not shown: they count only in a cluster"))))

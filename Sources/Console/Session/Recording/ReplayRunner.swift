@@ -115,11 +115,10 @@ package final class ReplayRunner: CommandRunner {
         switch command {
         case .replay(let control): carryOut(control)
         case .report(let topic): reports.withLock { $0 }?.report(topic)
-        case .loadDirectory(let request):
-            mailbox.post(.directory(DirectoryPage(request: request, entries: [], isComplete: true, revision: 0, failure: "keys are not part of a recording")))
+        case .loadNames(let id, _): mailbox.post(.names(id, .failed("keys are not part of a recording")))
         case .loadValue(let id, let key, _): mailbox.post(.value(id, key: key, value: nil, failure: "values are not part of a recording"))
         case .loadHistory(let id, let key, _, _): mailbox.post(.history(id, key: key, versions: [], isComplete: true, compactRevision: nil, failure: "values are not part of a recording"))
-        case .search(let id, _, _, _, _): mailbox.post(.searchResults(id, keys: [], scanned: 0, isFinished: true, failure: "keys are not part of a recording"))
+        case .search(let id, _): mailbox.post(.search(id, .failed("keys are not part of a recording")))
         case .openWatch(let id, _, _): mailbox.post(.watch(id, .failed("watches are not part of a recording")))
         case .saveEvents(let id, _, _): answer(id, "watches are not part of a recording")
         case .record(let id, _): answer(id, "this is a recording already")

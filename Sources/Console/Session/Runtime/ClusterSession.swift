@@ -197,13 +197,12 @@ package final class ClusterSession: CommandRunner, SessionPart {
 
     private func route(_ command: ClusterCommand) {
         switch command {
-        case .loadDirectory(let request): keys.load(request)
+        case .loadNames(let id, let request): keys.loadNames(id, request)
         case .loadValue(let id, let key, let point): keys.loadValue(id, key, point)
         case .loadHistory(let id, let key, let revision, let limit): keys.loadHistory(id, key, revision, limit)
         case .preview(let command): keys.perform(command)
-        case .search(let id, let prefix, let pattern, let limit, let revision):
-            keys.search(id, prefix, pattern, limit, revision)
-        case .cancelSearch: commands.cancel(.search)
+        case .search(let id, let request): keys.search(id, request)
+        case .cancelSearch: keys.cancelSearch()
         case .past(let command): keys.perform(command)
         case .registry(let command): keys.perform(command)
         case .bookmarks(let command): keys.perform(command)
@@ -212,7 +211,7 @@ package final class ClusterSession: CommandRunner, SessionPart {
         case .keys(let command): writer.perform(command)
         case .transfer(let command): KeyExport(context: context).perform(command)
 
-        case .followKeys(let isOn): watches.setFollowsKeys(isOn)
+        case .followKeys(let ranges, let revision): watches.follow(ranges, after: revision)
         case .openWatch(let id, let target, let revision): watches.open(id, target, from: revision)
         case .closeWatch(let id): watches.close(id)
         case .saveEvents(let id, let path, let events): commands.run(id) { try EventLines.save(events, to: path) }
@@ -255,7 +254,7 @@ package final class ClusterSession: CommandRunner, SessionPart {
                 mailbox.post(.clients(.authors(authors)))
             }
         case .refresh:
-            scope.forget()
+            scope.refresh()
             context.retries.wakeAll()
             monitor.refresh()
             recording.past.reports?.list()

@@ -48,6 +48,11 @@ final class KeyScope: Sendable {
     /// Assumes again that everything is readable, since permissions may have been granted.
     func forget() { state.withLock { $0.access = widest } }
 
+    /// Finds the readable part now.
+    func refresh() {
+        if mayBeLimited || reported != widest { tasks.add { _ = try? await self.learn(insteadOf: self.access) } }
+    }
+
     /// Starts again for another user.
     func startAnew() {
         let call = state.withLock { state -> (@Sendable (KeyAccess) -> Void)? in

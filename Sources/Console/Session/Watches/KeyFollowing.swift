@@ -4,12 +4,12 @@ import QuarterdeckConnections
 import QuarterdeckModel
 import Synchronization
 
-/// The watches of the key tree: one for each readable range, combined into one stream.
+/// The watches of the key index: one for each range, combined into one stream.
 struct KeyFollowing: SessionPart {
     let context: SessionContext
 
-    /// The largest number of followed ranges. Each takes a stream to a server.
-    private static let followLimit = 64
+    /// A change, and what the open search in values has found in it.
+    private typealias Item = (change: KeyChange, search: RequestID?, match: RankedKey?)
 
     /// The combined state of the streams: live if all of them are.
     private final class Board: Sendable {
@@ -17,9 +17,8 @@ struct KeyFollowing: SessionPart {
             /// nil: no report yet.
             var streams: [FollowState?]
             var reported: FollowState?
-            /// Reload the list when all streams are live: pages may be older than the start of the streams, or changes
-            /// may have been lost.
-            var isStale = true
+            /// Changes were lost. The names are read again when all streams are live.
+            var isStale = false
         }
 
         private let state: Mutex<State>
@@ -58,45 +57,64 @@ struct KeyFollowing: SessionPart {
         }
     }
 
-    func run() async {
-        // Otherwise the first result would be a refusal.
-        if scope.mayBeLimited { _ = try? await scope.learn(insteadOf: scope.access) }
-        guard !Task.isCancelled else { return }
+    func run(_ ranges: [KeyBounds], after revision: Revision) async {
         let access = scope.reported
-        let all = access.keys.intervals, followed = all.prefix(Self.followLimit)
-        if followed.count < all.count {
-            mailbox.post(
-                .notice("\(all.count) ranges may be read: changes are followed in \(followed.count)", isBad: true))
-        }
-        let mailbox = mailbox, scope = scope, tasks = tasks
-        let board = Board(streams: followed.count, mailbox)
-        let batcher = FrameBatcher<KeyChange>(in: tasks) { changes in
-            // The changes of several streams may be out of order.
-            let revision = changes.reduce(0) { max($0, $1.summary.modRevision) }
-            mailbox.post(.changes(changes, revision: revision))
-        }
-        let watches = followed.enumerated().map { index, keys in
-            LastingWatch(context, range: keys.range) { news in
+        let board = Board(streams: ranges.count, mailbox)
+        let batcher = FrameBatcher<Item>(in: tasks, post)
+        let meter = Meter()
+        let watches = ranges.enumerated().map { index, keys in
+            LastingWatch(context, range: keys.range, from: revision + 1) { news in
+                guard !Task.isCancelled else { return }
                 batcher.flush()
                 board.receive(index, news)
-                // The user has lost a permission. The scope finds the readable ranges, and the watches start again.
+                // The user has lost a permission. The scope reports the readable ranges, and the screen follows those.
                 if case .stopped(_, isRefusal: true, _) = news {
                     tasks.add { _ = try? await scope.learn(insteadOf: access) }
                 }
             } deliver: { batch in
-                guard !batch.isProgress else { return }
-                batcher.add(
-                    batch.events.map { event in
-                        KeyChange(
-                            summary: KeySummary(event.kv, valueSize: event.kv.value.count),
-                            isDelete: event.kind == .delete)
-                    })
+                guard let first = batch.events.first?.kv.modRevision, !Task.isCancelled else { return }
+                batcher.add(items(of: batch.events))
+                let bytes = batch.events.reduce(0) {
+                    $0 + $1.kv.key.count + $1.kv.value.count + KeyChange.overheadBytes
+                }
+                let isBehind = meter.lag.withLock { $0.received(from: first, bytes: bytes, at: Clock.uptime) }
+                if isBehind { mailbox.post(.keysBehind) }
                 await mailbox.room()
             }
         }
-        await withTaskGroup { group in
-            group.addTask { await scope.poll() }
+        await withDiscardingTaskGroup { group in
             for watch in watches { group.addTask { await watch.run() } }
+            while (try? await Clock.sleep(for: WatchLag.interval)) != nil {
+                let now = Clock.uptime
+                guard meter.lag.withLock({ $0.tick(at: now) }) else { continue }
+                group.addTask {
+                    let query = RangeQuery(.single(ranges[0].range.start), isSerializable: true, countOnly: true)
+                    let revision = try? await client.range(query).header.revision
+                    meter.lag.withLock { $0.read(revision ?? 0, sentAt: now, at: Clock.uptime) }
+                }
+            }
         }
+    }
+
+    private final class Meter: Sendable {
+        let lag = Mutex(WatchLag())
+    }
+
+    private func items(of events: [WatchEvent]) -> [Item] {
+        let search = context.valueSearch.withLock { $0 }
+        return events.map { event in
+            let change = KeyChange(summary: event.kv.summary, isDelete: event.kind == .delete)
+            return (change, search?.id, search?.matcher.judge(change, value: event.kv.value))
+        }
+    }
+
+    @Sendable private func post(_ items: [Item]) {
+        if let id = context.valueSearch.withLock({ $0?.id }) {
+            let matches = items.compactMap { $0.search == id ? $0.match : nil }
+            if !matches.isEmpty { mailbox.post(.search(id, .changed(matches))) }
+        }
+        // The changes of several streams may be out of order.
+        let revision = items.reduce(0) { max($0, $1.change.summary.modRevision) }
+        mailbox.post(.changes(items.map(\.change), revision: revision))
     }
 }

@@ -146,6 +146,8 @@ final class LastingWatch: SessionPart {
             if batch.isAccepted {
                 // A member without later revisions owes no event. Otherwise its events or its progress will follow.
                 guard state.withLock({ batch.header.revision < $0.next }) else { continue }
+                // Newer servers ignore the progress requests of such a watch, so its silence must be checked too.
+                if start > batch.header.revision { state.withLock { $0.isAnswering = true } }
                 stream.requestProgress()
             }
             try await received(batch)

@@ -8,6 +8,7 @@ final class WatchCommands: SessionPart {
     private struct State {
         var pumps: [WatchID: (pump: WatchPump, task: ChildTask<Void>)] = [:]
         var following: ChildTask<Void>?
+        var pollsScope = false
     }
 
     let context: SessionContext
@@ -16,9 +17,9 @@ final class WatchCommands: SessionPart {
     init(_ context: SessionContext) { self.context = context }
 
     func start() {
+        if scope.prefix != nil { mailbox.post(.access(scope.reported)) }
         scope.onChange { [weak self] access in
             self?.mailbox.post(.access(access))
-            self?.restartFollowing()
             self?.context.retries.wakeAll()
         }
     }
@@ -35,31 +36,26 @@ final class WatchCommands: SessionPart {
 
     func close(_ id: WatchID) { state.withLock { $0.pumps.removeValue(forKey: id) }?.task.cancel() }
 
-    func setFollowsKeys(_ isOn: Bool) {
+    func follow(_ ranges: [KeyBounds], after revision: Revision) {
         state.withLock { state in
-            if isOn { state.following = state.following ?? follow() } else { state.following.take()?.cancel() }
+            if !exchange(&state.pollsScope, with: true) { tasks.add { [scope] in await scope.poll() } }
+            state.following.take()?.cancel()
+            guard !ranges.isEmpty else { return }
+            state.following = tasks.start { [context] in
+                await KeyFollowing(context: context).run(ranges, after: revision)
+            }
         }
     }
 
-    /// Opens all watches again, in a new history.
+    /// Opens the watches of the Watch view again, in a new history. Keys reads its names first.
     func restart(after revision: Revision) {
         state.withLock { state in
             for (id, old) in state.pumps { open(id, old.pump.target, from: revision + 1, &state) }
         }
-        restartFollowing()
+        scope.refresh()
     }
 
     func memberLost(_ member: MemberID) {
         for pump in state.withLock({ $0.pumps.values.map(\.pump) }) { pump.memberLost(member) }
     }
-
-    private func restartFollowing() {
-        state.withLock { state in
-            guard let old = state.following else { return }
-            old.cancel()
-            state.following = follow()
-        }
-    }
-
-    private func follow() -> ChildTask<Void> { tasks.start { [context] in await KeyFollowing(context: context).run() } }
 }

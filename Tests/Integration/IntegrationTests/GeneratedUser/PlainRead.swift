@@ -39,14 +39,15 @@ struct PlainRead {
     func compareKeys(_ model: Model) throws {
         let state = model.screens[KeysScreen.self]
         try equal("live keys", state.following, .live)
+        if let search = state.search { return try compare(search) }
         var missing = keys.map(\.path)
         let visible = state.cursor.top..<state.cursor.top + state.cursor.visible
-        for (index, row) in state.tree.rows.enumerated() {
+        for (index, row) in state.tree.enumerated() {
             let name = Format.text(row.path)
             switch row.kind {
-            case .gap(let gap):
+            case .gap(let gap, _):
                 try Violation.unless(!visible.contains(index), "keys", "\(name) is not loaded: \(gap)")
-                missing.removeAll { $0.hasPrefix(gap.prefix) }
+                missing.removeAll { gap.contains($0.bytes) }
             case .directory(let isExpanded, let count):
                 if let count { try equal("keys", Int(count), keys.count { $0.path.hasPrefix(row.path) }, of: name) }
                 if !isExpanded { missing.removeAll { $0.hasPrefix(row.path) } }
@@ -65,8 +66,41 @@ struct PlainRead {
         try equal("values", state.value.current, keys.first { $0.path == state.selectedKey })
     }
 
+    /// The filters that the generated user types, with their meanings.
+    static let filters: [String: @Sendable (KeyValue) -> Bool] = [
+        "/other/": { $0.keyText.hasPrefix("/other/") },
+        "key:k1 !b1": { $0.keyText.contains("k1") && !$0.keyText.contains("b1") },
+        "~[02]$": { $0.keyText.hasSuffix("0") || $0.keyText.hasSuffix("2") },
+        "=1": { $0.valueText.contains("1") },
+        ">/u/": { $0.keyText.hasPrefix("/u/") },
+    ]
+    static let leaseFilter = "service"
+
+    private func compare(_ search: KeySearch) throws {
+        try Violation.unless(search.isFinished, "filter", "\(search.text) does not end")
+        var plain = keys.filter(Self.filters[search.text]!)
+        if search.isBySize {
+            plain.sort { search.isReversed ? $0.value.count < $1.value.count : $0.value.count > $1.value.count }
+        } else if search.isReversed {
+            plain.reverse()
+        }
+        let shown = (0..<search.rowCount).compactMap { search[$0].summary }
+        try equal("filter", shown.map { Format.text($0.key) }, plain.map(\.keyText), of: search.text)
+        try equal("filter", shown.map(\.modRevision), plain.map(\.modRevision), of: search.text)
+    }
+
     func compareLeases(_ model: Model) throws {
         let state = model.screens[LeasesScreen.self]
+        if state.order == .keys, !isLimited {
+            let counts = state.rows.map { lease in keys.count { $0.lease == lease } }
+            try equal("order of leases", counts, counts.sorted(by: >))
+        }
+        if state.leases.isFiltered {
+            let holders = Set(keys.filter { $0.keyText.contains(Self.leaseFilter) }.map(\.lease))
+            // Older servers name the keys of a lease to any user.
+            if !isLimited { try equal("filter of leases", state.rows.sorted(), holders.subtracting([.none]).sorted()) }
+            return
+        }
         try Violation.unless(state.list != nil && state.list?.failure == nil, "leases", "\(state.list as Any)")
         // Newer servers refuse the list to a user who may not read all keys.
         let own = Set(keys.map(\.lease)).subtracting([.none])

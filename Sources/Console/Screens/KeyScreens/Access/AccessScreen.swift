@@ -65,13 +65,10 @@ package struct AccessScreen: Screen {
     }
 
     package func awaited(by verb: Verb) -> String? {
-        guard case .own(let own) = verb, let verb = own.verb as? AccessVerb,
-            [.password, .deleteUser, .deleteRole, .editRights, .authentication].contains(verb)
-        else { return nil }
         guard let control = state.control else { return "the users and roles" }
         let lacksRights =
             state.subject == .user ? state.user.map { $0.roles == nil } : state.role.map { $0.rights == nil }
-        return verb == .editRights && lacksRights == true && control.failure == nil ? "the permissions" : nil
+        return verb == .own(OwnVerb(AccessVerb.editRights)) && lacksRights == true && control.failure == nil ? "the permissions" : nil
     }
 
     package func hint(of verb: Verb) -> String? { verb == .own(OwnVerb(AccessVerb.undo)) ? undoHint : nil }

@@ -21,7 +21,7 @@ struct ComparisonForm: FormContent {
         }
         if bytes.last == separator { return Key(bytes) }
         let prefix = Key(bytes + [separator])
-        return bytes.contains(separator) && state.tree.index(ofDirectory: prefix) != nil ? prefix : nil
+        return bytes.contains(separator) && state.hasKeys(below: prefix) ? prefix : nil
     }
 
     func submit(in model: inout Model) throws(Refusal) {

@@ -8,17 +8,30 @@ import QuarterdeckWidgets
 extension KeysScreen {
     /// Called after a write of this console.
     /// - Parameter key: the cursor goes to it.
-    mutating func wrote(_ key: Key? = nil) {
+    mutating func wrote(_ set: ChangeSet, at revision: Revision?, goingTo key: Key?) {
+        let now = now
+        if !state.isWhollyWatched {
+            // The tree would not show the write.
+            let keys = set.edits.map(\.key)
+            if let first = keys.min(), let last = keys.max() {
+                state.present.invalidate(KeyBounds(start: first.bytes, end: last.bytes + [0]))
+            }
+            if let prefix = set.directory?.prefix { state.present.invalidate(KeyBounds(prefix: prefix)) }
+            state.search?.askAt = now
+            state.isRereading = true
+        } else if let revision, revision > state.watch.revision {
+            let until = now.advanced(byMilliseconds: Self.ownWriteMilliseconds)
+            state.ownWrite = KeysState.OwnWrite(revision: revision, until: until)
+        }
         if state.comparison != nil { return compareAgain() }
         if state.past != nil { return schedulePreview() }
-        // Without a watch, the tree would not show the write.
-        if state.isFollowing, state.following != nil, state.following != .live { reload() }
+        state.isValueOutdated = set.edits.contains { $0.key == state.value.key }
         if let key, state.selectedKey != key, state.focusedTable == nil || state.directory?.selectedPath != key,
             screen == .keys, state.search == nil, !lacksRight(toRead: key)
         {
             state.reveal = key
         }
-        if let key, state.selectedKey == key { state.search?.written = key }
+        if let key { state.search?.written = key }
         state.history.key = nil
         state.value.version = nil
         schedulePreview()
@@ -36,7 +49,7 @@ extension KeysScreen {
     mutating func noteRevisions(of keys: [KeySummary]) {
         if state.marks.isEmpty { state.markedRevisions = [:] }
         for key in keys where !state.isMarked(key.key) {
-            state.markedRevisions[key.key] = state.search?.matchedRevisions[key.key] ?? key.modRevision
+            state.markedRevisions[key.key] = key.modRevision
         }
     }
 
@@ -114,7 +127,7 @@ extension KeysScreen {
     /// Marks the results of a search, or the differences of a comparison.
     mutating func markAll() {
         var all =
-            state.comparison?.tree.shown.map(\.key) ?? state.search?.results.filter { $0.version > 0 }.map(\.key) ?? []
+            state.comparison?.tree.shown.map(\.key) ?? state.search?.results.map(\.key) ?? []
         // Marks of an earlier search would be written unseen.
         let (kept, hiddenCount) = (all.filter(state.isMarked), state.hiddenMarkCount)
         var remark = ""
@@ -125,7 +138,7 @@ extension KeysScreen {
         } else if let search = state.search {
             (all, remark) = search.toMark(of: all, isMarked: state.isMarked)
         }
-        noteRevisions(of: state.search?.results ?? [])
+        noteRevisions(of: state.search.map { Array($0.results) } ?? [])
         state.marks = Set(kept + all).sorted()
         if hiddenCount > 0 { remark += " · \(Format.plural(Int64(hiddenCount), "hidden mark")) taken off" }
         say("\(Format.count(state.marks.count)) marked" + remark)
@@ -147,7 +160,9 @@ struct NewKey: FormContent {
 
     func submit(in model: inout Model) throws(Refusal) {
         let new = try key.key()
-        if model.screens[KeysScreen.self].tree.index(ofKey: new) != nil {
+        let state = model.screens[KeysScreen.self]
+        if let refusal = state.access.prefixRefusal(of: new) { throw key.refusal(refusal) }
+        if state.isWhollyWatched, state.hasKey(new) {
             throw key.refusal("this key exists: Esc, then e edits it")
         }
         KeysScreen.act(in: &model) { $0.openEditor(EditorState(key: new, base: nil)) }

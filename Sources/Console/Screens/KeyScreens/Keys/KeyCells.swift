@@ -7,6 +7,7 @@ import QuarterdeckWidgets
 /// The parts of a key's row that the tree, the search and the table share.
 struct KeyCells {
     private let listed: ListedValues
+    private let changes: RecentChanges?
     private let isBySize: Bool
     private let console: Console
     private let now: Moment
@@ -15,6 +16,7 @@ struct KeyCells {
 
     init(_ screen: KeysScreen) {
         (listed, isBySize, console) = (screen.state.listed, screen.state.search?.isBySize == true, screen.console)
+        changes = screen.state.past == nil ? screen.state.changes : nil
         (now, leases, rescue) = (screen.world.now, screen.world.leases, screen.world.cluster.rescue)
     }
 
@@ -29,7 +31,6 @@ struct KeyCells {
 
     /// The summary of a key's value. One of an earlier version is faint until the new one has been read.
     func listedValue(of key: KeySummary, width: Int) -> [Span] {
-        guard key.version > 0 else { return [Span("deleted", .faint)] }
         guard let preview = listed[key.key] else { return [] }
         return spans(of: preview.value, width: width, preview.key.modRevision < key.modRevision ? .faint : .dim)
     }
@@ -80,12 +81,13 @@ struct KeyCells {
 
     /// nil: no change in the last minute.
     func changeSlot(_ row: KeyRow) -> Slot? {
-        row.changedAt.flatMap { now - $0 < 5_000 ? .change : now - $0 < 60_000 ? .dim : nil }
+        changes?[row.path].flatMap { now - $0 < 5_000 ? .change : now - $0 < 60_000 ? .dim : nil }
     }
 
     func ageSpan(_ row: KeyRow) -> Span {
         Span(
-            changeSlot(row).map { _ in " Δ" + Format.age(milliseconds: now - (row.changedAt ?? now)).leftPadded(4) }
+            changeSlot(row).map { _ in " Δ" + Format.age(milliseconds: now - (changes?[row.path] ?? now)).leftPadded(4)
+            }
                 ?? "", changeSlot(row) ?? .dim)
     }
 

@@ -3,28 +3,37 @@ import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckValues
 
-/// A search over the key space, typed after `/`.
+/// A filter over the keys, typed after `/`. The session finds the matches, and changes then enter and leave them.
 package struct KeySearch: Hashable, Sendable {
     package var cursor = ListCursor(holdsKey: true, facts: .search)
     /// The text that the results are for, or will be.
     package var text = ""
     /// The search starts after a pause in typing.
     var askAt: Moment?
-    package var request: RequestID?
-    private(set) var results: [KeySummary] = []
-    /// For a search in values: the revisions that matched. `results` follows later changes, which may not match.
-    private(set) var matchedRevisions: [Key: Revision] = [:]
-    var scanned: Int64 = 0
-    var isFinished = true
-    package var failure: String?
-    /// The last result that the user changed. The cursor goes there when the search ends.
+    package private(set) var request: RequestID?
+    private(set) var results = KeyMatches(limit: limit)
+    /// The results as a tree. nil: they are a list.
+    private(set) var tree: KeyTree?
+    private(set) var scanned: Int64 = 0
+    package private(set) var failure: String?
+    /// The last key that the user changed. The cursor goes there when the search ends.
     var written: Key?
-    /// The pattern that ranks the results. nil: they are in the order of their keys.
-    private var ranking: KeyPattern?
-    private var testsValues = false
+    /// When the selected key has left the results.
+    var lostAt: Moment?
     var isReversed = false
+    /// Without its index, which would keep old names in memory.
+    private var running: SearchRequest?
+    /// The changes since the scan began, which its reports may lack. nil: it has ended.
+    private var changed: [Key: RankedKey]?
+    /// The pages that the index had at that time.
+    private var pageCount = 0
+    /// The same search runs again, and its earlier results stay until it ends.
+    private var isRepeat = false
 
     package static let limit = 1_000
+    /// A tree has no best matches, and shows far more.
+    static let treeLimit = 50_000
+    private static let changedLimit = 100_000
 
     init() { cursor.startFilter() }
 
@@ -39,55 +48,97 @@ package struct KeySearch: Hashable, Sendable {
 
     var isBySize: Bool { text.hasPrefix(">") }
 
-    /// - Parameter request: nil if there is nothing to search for.
-    package mutating func begin(_ request: RequestID?, _ pattern: KeyPattern? = nil) {
-        self.request = request
-        ranking = pattern?.kind == .words || pattern?.kind == .largest ? pattern : nil
-        testsValues = pattern.map { $0.isInValues && !$0.filter.isEmpty } ?? false
-        askAt = nil
-        results = []
-        matchedRevisions = [:]
-        scanned = 0
-        isFinished = request == nil
+    /// The results are all matches, or the first of them.
+    var isFinished: Bool { changed == nil && awaitedPrefix == nil }
+    /// The index has yet to read names that begin with this.
+    var awaitedPrefix: Key? { running.flatMap { $0.skipsGaps ? $0.prefix : nil } }
+    var isRanked: Bool { running?.pattern.kind == .words }
+    var rowCount: Int { tree?.count ?? results.count }
+    var selectedRow: KeyRow? { cursor.selection < rowCount ? self[cursor.selection] : nil }
+
+    subscript(row: Int) -> KeyRow { tree?[row] ?? KeyRow(path: results[row].key, depth: 0, kind: .key(results[row])) }
+
+    /// The index has more names by now, or most of a cut list has left it.
+    func isOutdated(by loader: IndexLoader, isFilling: Bool) -> Bool {
+        guard changed == nil, askAt == nil, running != nil else { return false }
+        if awaitedPrefix != nil { return loader.pageCount != pageCount || !isFilling }
+        return results.isCut && results.count < results.limit / 2
     }
 
-    /// - Parameter keepsSelection: the cursor stays on its key. Otherwise it stays on its row.
-    mutating func add(_ found: [KeySummary], keepsSelection: Bool) {
-        if testsValues { for key in found { matchedRevisions[key.key] = key.modRevision } }
-        guard let ranking, !found.isEmpty else {
-            results += found.prefix(max(0, Self.limit - results.count))
-            return
+    // MARK: Results
+
+    /// - Parameter keepsSelection: the cursor stays on its key. Otherwise it goes to the first one.
+    mutating func show(_ matches: KeyMatches, scanned: Int64, isFinished: Bool, keepsSelection: Bool) {
+        guard let changed else { return }
+        self.scanned = scanned
+        if isFinished { self.changed = nil } else if isRepeat { return }
+        var matches = matches
+        for key in changed.values.sorted(by: { $0.summary.key < $1.summary.key }) {
+            matches.update(key.summary, rank: key.rank)
         }
-        let selected = keepsSelection ? results.dropFirst(cursor.selection).first?.key : nil
-        results += found
-        rank(by: ranking)
-        cursor.resize(to: results.count, selecting: results.firstIndex { $0.key == selected })
+        let selected = keepsSelection ? selectedRow?.path : nil
+        results = matches
+        tree?.replaceIndex(with: matches.index)
+        let row = selected.flatMap { tree == nil ? matches.row(of: $0) : tree?.row(of: $0) }
+        cursor.resize(to: rowCount, selecting: row ?? tree?.firstIndex { !$0.isDirectory })
     }
 
-    /// Filters the results in sight at once. The answer replaces them.
-    mutating func narrow(to pattern: KeyPattern) { if pattern.kind == .words { rank(by: pattern) } }
-
-    private mutating func rank(by pattern: KeyPattern) {
-        let search = WordSearch(pattern)
-        let ranked = results.compactMap { summary in
-            let rank = pattern.kind == .largest ? summary.valueSizeBytes ?? 0 : search.rank(summary.key.bytes)
-            return rank.map { (summary, rank: pattern.isReversed ? -$0 : $0) }
-        }
-        results = ranked.sorted { $0.rank > $1.rank }.prefix(Self.limit).map(\.0)
+    mutating func fail(_ reason: String) {
+        (failure, changed, running) = (reason, nil, nil)
+        clear()
     }
 
-    /// Follows changes of the results, so that the list does not show an old value.
+    /// Tests the changes against a filter of names. The session does that for a filter of values.
     mutating func apply(_ changes: [KeyChange]) {
-        let places = Dictionary(results.enumerated().map { ($0.element.key, $0.offset) }) { first, _ in first }
-        for change in changes {
-            guard let index = places[change.summary.key] else { continue }
-            if results[index].modRevision < change.summary.modRevision { results[index] = change.summary }
-        }
+        guard let running, !running.pattern.isInValues,
+            let matcher = try? KeyMatcher(running.pattern, below: running.prefix)
+        else { return }
+        apply(
+            changes.compactMap { change in
+                // A new value does not change the rank of a name.
+                guard changed == nil, !change.isDelete, change.summary.version > 1 else { return matcher.judge(change) }
+                return results.rank(of: change.summary.key).map { RankedKey(change.summary, rank: $0) }
+            })
     }
+
+    mutating func apply(_ keys: [RankedKey]) {
+        guard running != nil else { return }
+        let selected = selectedRow?.path
+        for key in keys {
+            changed?[key.summary.key] = key
+            results.update(key.summary, rank: key.rank)
+        }
+        if tree == nil { cursor.resize(to: results.count, selecting: selected.flatMap(results.row)) }
+        if changed?.count ?? 0 > Self.changedLimit { fail("too many keys have changed during the search: F5 repeats it") }
+    }
+
+    mutating func settle() {
+        let index = results.index
+        tree?.change(keeping: &cursor) { $0.show(index) }
+        cursor.resize(to: rowCount)
+    }
+
+    /// - Parameter separator: nil shows a list.
+    mutating func showAsTree(on separator: UInt8?) {
+        let selected = selectedRow?.path
+        tree = separator.map { KeyTree(results.index, separator: $0, opensAll: true) }
+        if tree != nil { isReversed = false }
+        cursor.resize(to: rowCount)
+        cursor.select(selected.flatMap { tree?.row(of: $0) ?? results.row(of: $0) } ?? 0)
+    }
+
+    mutating func toggle(_ row: KeyRow) { tree?.change(keeping: &cursor) { $0.toggle(row) } }
+
+    private mutating func clear() {
+        results = KeyMatches(limit: Self.limit)
+        tree?.replaceIndex(with: results.index)
+    }
+
+    // MARK: The pattern
 
     var filter: Filter { Filter(text, for: .search) }
 
-    /// Plain words are ranked as in fzf, unless the search reads values. The session applies the other words.
+    /// Plain words are ranked as in fzf, unless the search reads values or fills a tree.
     var pattern: KeyPattern {
         get throws {
             let filter = filter
@@ -95,7 +146,7 @@ package struct KeySearch: Hashable, Sendable {
             var pattern = KeyPattern([], isInValues: filter.needsValues)
             pattern.isReversed = isReversed
             if let prefix = filter.sizePrefix { (pattern.bytes, pattern.kind, pattern.isInValues) = (prefix, .largest, true) }
-            let plain = pattern.isInValues ? [] : filter.terms.filter(\.isPlain).map(\.word)
+            let plain = pattern.isInValues || tree != nil ? [] : filter.terms.filter(\.isPlain).map(\.word)
             pattern.filter = filter.terms.map(\.word).filter { !plain.contains($0) }.joined(separator: " ")
             guard !plain.isEmpty else { return pattern }
             pattern.kind = .words
@@ -110,27 +161,37 @@ package struct KeySearch: Hashable, Sendable {
         guard cursor.filter.text != text else { return }
         text = cursor.filter.text
         askAt = now.advanced(byMilliseconds: 2 * KeysState.restMilliseconds)
-        if let pattern = try? pattern { narrow(to: pattern) }
+        if isBySize { tree = nil }
         cursor.select(0)
     }
 
     /// - Returns: the command that searches for the text, or that ends the search if there is nothing to find.
-    mutating func start(in tree: KeyTree, separator: UInt8?, at revision: Revision, newRequest: () -> RequestID) -> ClusterCommand {
+    mutating func start(
+        _ id: RequestID, _ loader: IndexLoader, usesIndex: Bool, isFilling: Bool, separator: UInt8?
+    ) -> ClusterCommand {
         var pattern = KeyPattern([])
         failure = nil
         do { pattern = try self.pattern } catch { failure = "\(error)" }
         let isEmpty = pattern.bytes.isEmpty && pattern.filter.isEmpty && pattern.kind != .largest
         var prefix = Key(pattern.kind == .largest ? pattern.bytes : [])
-        // A text that starts like a path is a prefix: one range request instead of a scan. Further words are searched below it.
+        // A text that starts like a path is a prefix. Further words are searched below it.
         if pattern.kind != .largest, let start = filter.leadingText, !start.isEmpty,
-            start.first == separator || isReversed && tree.index(ofDirectory: Key(start)) != nil
+            start.first == separator || isReversed && start.last == separator
         {
             prefix = Key(start)
             if pattern.bytes == start { (pattern.bytes, pattern.words, pattern.kind) = ([], [], .part) }
         }
-        begin(isEmpty ? nil : newRequest(), pattern)
-        guard let request else { return .cancelSearch }
-        return .search(request, prefix: prefix, pattern: pattern, limit: KeySearch.limit, revision: revision)
+        var next = SearchRequest(prefix: prefix, pattern: pattern, limit: tree == nil ? Self.limit : Self.treeLimit)
+        let readsIndex = usesIndex && !pattern.isInValues
+        next.revision = loader.revision
+        next.skipsGaps = readsIndex && isFilling && !loader.index.missing(in: KeyBounds(prefix: prefix)).isEmpty
+        isRepeat = running.map { ($0.prefix, $0.pattern, $0.revision) == (prefix, pattern, next.revision) } ?? false
+        // The index answers within a frame or two, so its list does not blink.
+        if isEmpty || !isRepeat && !readsIndex { clear() }
+        (askAt, scanned, pageCount) = (nil, 0, loader.pageCount)
+        (request, running, changed) = isEmpty ? (nil, nil, nil) : (id, next, [:])
+        if readsIndex { next.index = loader.index }
+        return isEmpty ? .cancelSearch : .search(id, next)
     }
 
     /// The results that `a` marks, and a remark on the others.
@@ -141,7 +202,7 @@ package struct KeySearch: Hashable, Sendable {
         if exact.count < all.count, !exact.allSatisfy(isMarked) {
             return (exact, " · a again adds \(Format.count(all.count - exact.count)) that only have the letters")
         }
-        return (all, results.count >= Self.limit ? " · the search ended at its limit, and more keys may match" : "")
+        return (all, results.isCut ? " · the search ended at its limit, and more keys may match" : "")
     }
 
     private static func folded(_ text: [UInt8]) -> [UInt8] {

@@ -18,16 +18,18 @@ struct RetryPlan: Hashable, Sendable {
 
     mutating func begin() { due = nil }
     mutating func clockWasSet(to time: Moment) { if due != nil { due = time } }
+    mutating func shortenPause() { if due == nil { pause = 0 } }
     mutating func worked() { self = RetryPlan() }
 }
 
 /// The trust in the keys on the screen: whether changes arrive, which keys may be read, and whether one member or the cluster answered.
 extension KeysScreen {
-    /// The number of keys that this user may read. A tree that is loaded and followed knows it first. nil: not known now.
+    /// The number of keys that this user may read. A watched index knows it first. nil: not known now.
     package var keyCount: Int64? {
-        if lacksLeader, !state.tree.isOld { return nil }
-        if state.following == .live, let count = state.tree.keyCount { return count }
-        return state.access.isAll ? cluster.keyCount : nil
+        if lacksLeader, !state.isOld { return nil }
+        let isCurrent = state.past != nil || state.following == .live && state.isWhollyWatched
+        if isCurrent, let count = state.loader.index.count(in: .everything) { return count }
+        return state.access.isAll && state.past == nil ? cluster.keyCount : nil
     }
 
     /// This user may read nothing of a key, or of a directory, which ends with the separator.
@@ -39,7 +41,7 @@ extension KeysScreen {
     package mutating func receive(_ access: KeyAccess) {
         guard access != state.access else { return }
         state.access = access
-        reload()
+        forgetNames()
         if let wanted = state.wanted, !lacksRight(toRead: wanted) { state.reveal = wanted }
         state.wanted = nil
     }
@@ -49,17 +51,27 @@ extension KeysScreen {
         endComparison()
         closeSearch()
         (state.past, state.keptFrom, state.following) = (nil, nil, nil)
-        reload()
+        forgetNames()
         // The selected key may not exist any more, and that is not worth a message.
         state.browser.isRevealOptional = true
         (state.value, state.history) = (ValuePane(), HistoryPane())
     }
 
+    private mutating func forgetNames() {
+        state.present = IndexLoader(state.access, limitBytes: state.present.limitBytes)
+        (state.changes, state.ownWrite) = (RecentChanges(), nil)
+        let limit = state.pastNames?.limitBytes ?? 0
+        state.pastNames = state.past.map { IndexLoader(state.access, at: $0.revision, limitBytes: limit) }
+        replaceTree()
+        if state.watch.phase != .off { reload() }
+    }
+
     /// Repeats failed reads at once when there is a leader again.
     package mutating func leaderIsBack() {
-        if state.tree.isOld {
+        if state.isOld {
             ask(.readOld(false))
-            reload(isOld: false)
+            state.isOld = false
+            reload()
             say("a leader is back: reads are linearizable again")
         }
         if state.retry.due != nil { retry() }
@@ -68,7 +80,8 @@ extension KeysScreen {
     /// Repeats failed reads. The failure stays on the screen until the answer.
     mutating func retry() {
         state.retry.begin()
-        state.tree.retryFailed()
+        state.present.retry()
+        state.pastNames?.retry()
         if case .failed = state.value.content { schedulePreview() }
         if state.search?.failure != nil { state.search!.askAt = now }
     }
@@ -76,6 +89,7 @@ extension KeysScreen {
     /// The user lacks the right to read the key. If the permissions are not known for certain, a read finds out.
     mutating func refuseReveal(_ target: Key) {
         state.reveal = nil
+        if let refusal = state.access.prefixRefusal(of: target) { return say(refusal, .warn) }
         guard state.access.isCertain else {
             state.wanted = target
             ask(.tryAccess(target))
@@ -85,16 +99,17 @@ extension KeysScreen {
     }
 
     mutating func toggleOldReads() {
-        let isOld = !state.tree.isOld
+        let isOld = !state.isOld
         ask(.readOld(isOld))
-        reload(isOld: isOld)
+        state.isOld = isOld
+        reload()
         say(isOld ? "read from one member: it may be behind" : "linearizable reads only", isOld ? .warn : .dim)
     }
 
     /// Shown instead of a list or a value that could not be read.
     func failureLines(_ reason: String) -> [[Span]] {
         if replay != nil { return [[Span(reason, .dim)]] }
-        guard lacksLeader, !state.tree.isOld else { return [[Span(reason, .bad)], [Span("It is read again soon.", .dim)], [Span("F5", .key, .bold), Span(" now", .dim)]] }
+        guard lacksLeader, !state.isOld else { return [[Span(reason, .bad)], [Span("It is read again soon.", .dim)], [Span("F5", .key, .bold), Span(" now", .dim)]] }
         return [[Span("no leader: no linearizable reads", .bad)], [Span("o", .key, .bold), Span(" reads one member", .dim)]]
     }
 

@@ -44,7 +44,7 @@ package struct KeysScreen: Screen {
         KeysVerb.row(.valueMode, "value-mode", .keys, "m", "mode", "show the value as json, text, hex or decoded base64", rank: 40),
         ReadingVerb.uncoverRow(in: .keys),
         ReadingVerb.sizeRow,
-        KeysVerb.row(.flatList, "flat-list", .keys, "s", "tree/flat", "tree or flat list", rank: 41),
+        KeysVerb.row(.flatList, "flat-list", .keys, "s", "tree/flat", "tree or flat list, also of the matches", rank: 41),
         KeysVerb.row(.copy, "copy-key", .keys, "y", "copy", "copy the etcdctl line that reads this key", rank: 42),
         KeysVerb.row(.export, "export-keys", .keys, "x", nil, "write the marked or selected keys out"),
         KeysVerb.row(.load, "import-keys", .keys, "I", nil, "import keys from a file, after a review", rank: 46),
@@ -122,7 +122,8 @@ package struct KeysScreen: Screen {
         ].contains(verb), let pastObstacle {
             return pastObstacle
         }
-        if awaited(by: verb) != nil { return nil }
+        if awaited(by: .own(OwnVerb(verb))) != nil { return nil }
+        if let reason = filterObstacle(to: verb) { return reason }
         switch verb {
         case .edit where missingCell != nil: return nil
         case .edit, .externalEdit, .lease: return state.editObstacle
@@ -144,7 +145,7 @@ package struct KeysScreen: Screen {
             guard case .revision = state.point else { return "the versions there are not known here" }
             return state.selectedKey == nil ? "a directory has no history: select a key" : nil
         case .copy, .copyPart, .duplicate: return isNothing ? "select a key" : nil
-        case .oldReads: return hasLeader && !state.tree.isOld ? "a leader answers: nothing here is old" : nil
+        case .oldReads: return hasLeader && !state.isOld ? "a leader answers: nothing here is old" : nil
         case .valueMode: return state.value.current == nil ? "no value to show" : nil
         case .restoreVersion:
             guard let version = state.historyVersion else { return "no earlier version selected" }
@@ -167,40 +168,6 @@ package struct KeysScreen: Screen {
 
     package var keyboard: KeyboardUse {
         state.editor?.savingRequest != nil || textRequest != nil ? .waiting : state.editor == nil ? .commands : .text
-    }
-
-    package func subject(of verb: Verb) -> Key? {
-        let needsKey = ![KeysVerb.markAll, .compare].contains { verb == .own(OwnVerb($0)) }
-        guard needsKey, state.search?.askAt == nil else { return nil }
-        return state.reveal ?? state.selectedRow.flatMap { $0.isGap ? nil : $0.path }
-    }
-
-    /// An action was asked for before any result was there. It gets the best result, not the first one to arrive.
-    private var awaitsBestResult: Bool { if case .data(_, nil, _)? = console.typeAhead?.wait { true } else { false } }
-
-    package func awaited(by verb: Verb) -> String? {
-        guard case .own(let own) = verb, let verb = own.verb as? KeysVerb else { return nil }
-        return awaited(by: verb)
-    }
-
-    private func awaited(by verb: KeysVerb) -> String? {
-        let isSearching = state.search.map { !$0.isFinished || $0.askAt != nil } ?? false
-        if verb == .markAll { return isSearching || state.comparison?.isFinished == false ? "all results" : nil }
-        if verb == .mark || verb == .bringBack, state.comparison?.isFinished == false, state.selectedRow == nil {
-            return "the differences"
-        }
-        let needsValue = [.edit, .externalEdit, .lease, .rename].contains(verb)
-        let usesMarks = [.delete, .together, .setValue].contains(verb)
-        guard mode != .readOnly, pastObstacle == nil else { return nil }
-        guard needsValue || usesMarks && state.marks.isEmpty || [.add, .duplicate, .compare].contains(verb) else {
-            return nil
-        }
-        if state.reveal != nil { return "the key" }
-        if state.directory?.hasKeyboard == true, state.directory?.page == nil { return "the directory" }
-        if state.search?.askAt != nil || isSearching && awaitsBestResult { return "all results" }
-        if verb != .add, verb != .compare, state.selectedRow?.isGap ?? isSearching { return "the keys" }
-        if case .missing = state.value.content { return nil }
-        return needsValue && state.selectedKey != nil && state.value.current == nil ? "the value" : nil
     }
 
     package mutating func stepBack() -> Bool {
@@ -236,7 +203,7 @@ package struct KeysScreen: Screen {
 
     package static func hears(_ event: DataEvent) -> Bool {
         switch event {
-        case .directory, .preview, .value, .decoded, .history, .searchResults, .changes, .following, .access,
+        case .names, .preview, .value, .decoded, .history, .search, .keysBehind, .changes, .following, .access,
             .keysStale, .editorClosed, .past, .differences, .bookmarks, .newHistory:
             true
         default: false
@@ -245,7 +212,7 @@ package struct KeysScreen: Screen {
 
     package mutating func hear(_ event: DataEvent) {
         switch event {
-        case .directory(let page): receive(page)
+        case .names(let id, let response): receive(id, response)
         case .preview(let news): receive(news)
         case .value(let request, let key, let value, let failure):
             if var pair = overlay as? SideBySide, pair.receive(request, value, failure) { overlay = pair } else { receiveValue(request, key, value, failure) }
@@ -253,20 +220,11 @@ package struct KeysScreen: Screen {
         case .history(let request, let key, let versions, let isComplete, let compactRevision, let failure):
             if state.deletedRequest == request { return receiveDeleted(key, versions) }
             guard state.history.request == request else { return }
-            state.history = HistoryPane(key: key, versions: versions, isComplete: isComplete, compactRevision: compactRevision, failure: failure, list: state.history.list)
-            state.history.compare()
-            state.history.list.show(versions.map(\.revision), at: now)
-        case .searchResults(let request, let found, let scanned, let isFinished, let failure):
-            guard state.search?.request == request else { return }
-            // Better matches may still come. The cursor follows the best one until the user turns to a key.
-            let isInUse =
-                state.list.selection > 0 || panel != .tree || state.editor != nil || overlay != nil
-                || console.typeAhead != nil && !awaitsBestResult
-            state.search!.add(found, keepsSelection: isInUse)
-            state.search!.scanned = scanned
-            state.search!.isFinished = isFinished
-            state.search!.failure = failure
-            schedulePreview()
+            state.history.receive(
+                versions, of: key, isComplete: isComplete, compactRevision: compactRevision, failure: failure,
+                at: world.now)
+            refreshHistory()
+        case .search(let id, let news): receive(id, news)
         case .past(.kept(let revision)): state.keptFrom = revision
         case .bookmarks(let keys): state.bookmarks = keys
         case .differences(let request, let news): state.comparison?.receive(request, news)
@@ -274,7 +232,8 @@ package struct KeysScreen: Screen {
         case .following(let following): state.following = following
         case .access(let access): receive(access)
         case .newHistory: forgetHistory()
-        case .keysStale: if screen == .keys || state.isFollowing { reload() }
+        case .keysStale: if state.watch.phase != .off { reload() }
+        case .keysBehind: watchIsBehind()
         case .editorClosed(let request, let content, let message):
             if !receiveEditedKeys(request, content, message) { edit { $0.receiveExternal(request, content, message) } }
         default: break
@@ -283,16 +242,17 @@ package struct KeysScreen: Screen {
 
     package mutating func advance() {
         if let due = state.previewDue, due <= now { loadPreview() }
-        if let due = state.search?.askAt, due <= now { runSearch() }
+        if let due = state.ownWrite?.until, due <= now { state.ownWrite = nil }
         if let due = state.retry.due, due <= now { retry() }
         refreshLease()
     }
 
     package var due: Moment? {
-        let directory = state.directory.flatMap { $0.request == nil ? $0.due : nil }
-        return [state.previewDue, state.search?.askAt, state.editor?.judgeAt, state.listed.due, directory].compactMap(
-            \.self
-        ).min()
+        let times = [
+            state.previewDue, state.search?.askAt, state.editor?.judgeAt, state.listed.due, state.directory?.due,
+            state.ownWrite?.until, state.watch.narrowing?.due,
+        ]
+        return times.compactMap(\.self).min()
     }
 
     /// The clock was set back. Reads that wait for the old time are due now.
@@ -301,7 +261,10 @@ package struct KeysScreen: Screen {
         if state.search?.askAt != nil { state.search!.askAt = time }
         state.retry.clockWasSet(to: time)
         state.listed = ListedValues()
-        state.directory?.due = time
+        state.directory?.readAgain(at: time)
+        state.watch.narrowing?.since = time
+        state.watch.narrowing?.due = nil
+        state.ownWrite = nil
     }
 }
 

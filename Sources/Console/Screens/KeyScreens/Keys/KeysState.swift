@@ -4,46 +4,34 @@ import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckValues
 
-struct HistoryPane: Hashable, Sendable {
-    var key: Key?
-    var request: RequestID?
-    var versions: [KeyVersion] = []
-    var isComplete = false
-    var compactRevision: Revision?
-    var failure: String?
-    var list = ListPanel<Revision>()
-    /// The change of each version, in the order of `versions`.
-    private(set) var changes: [ChangeText] = []
-
-    static let limit = 20
-
-    /// Called once for each list of versions, since values cost time to compare.
-    mutating func compare() {
-        let key = key ?? Key([])
-        changes = versions.indices.map { index in
-            let version = versions[index]
-            guard version.version > 0 else { return ChangeText(remark: "deleted") }
-            let hasOlder = index + 1 < versions.count && version.version > 1
-            return ChangeText(hasOlder ? versions[index + 1].value : nil, version.value, of: key)
-        }
-    }
-
-    var hasSecret: Bool { changes.contains(where: \.hasSecret) }
-
-    /// The version before a revision. nil: the key was created there, or the versions are not known.
-    func version(before revision: Revision) -> KeyVersion? {
-        guard let index = versions.firstIndex(where: { $0.revision == revision }), index + 1 < versions.count else { return nil }
-        return versions[index + 1].version == 0 ? nil : versions[index + 1]
-    }
-}
-
 package struct KeysState: Hashable, Sendable {
+    struct OwnWrite: Hashable, Sendable {
+        var revision: Revision
+        var until: Moment
+    }
+
+    /// The names of the keys as they are now. Every list reads them.
+    @Boxed var present = IndexLoader(.all)
+    /// The names at the revision of `past`.
+    @Boxed var pastNames: IndexLoader?
+    @Boxed var watch = IndexWatch()
+    var changes = RecentChanges()
     @Boxed var browser: TreeBrowser
     /// The separator that the person chose. `tree.separator` is nil in flat mode.
     package var separator: UInt8?
     var isFlat = false
-    /// Changes were subscribed to. `following` has the state of that subscription.
-    var isFollowing = false
+    /// A new filter shows its matches as a tree.
+    var filtersTree = false
+    /// The keys are read from one member, and may be old.
+    package var isOld = false
+    /// The rows in sight are known to be out of date.
+    var isRereading = false
+    /// The selected key has changed by this console's write, and its value has not been read since.
+    var isValueOutdated = false
+    /// The watch has yet to report this write of the console.
+    var ownWrite: OwnWrite?
+    /// Since when an unfinished search or comparison has shown rows.
+    var growingSince: Moment?
     package var following: FollowState?
     var access = KeyAccess.all
     /// A key to show when it turns out that this user may read it.
@@ -78,14 +66,33 @@ package struct KeysState: Hashable, Sendable {
 
     package init(separator: UInt8?) {
         self.separator = separator
-        browser = TreeBrowser(tree: KeyTree(root: Key([]), separator: separator))
+        browser = TreeBrowser(tree: KeyTree(IndexLoader(.all).index, separator: separator))
     }
 
-    // `_modify` changes the rows in place.
-    package var tree: KeyTree {
-        get { browser.tree }
-        _modify { yield &browser.tree }
+    /// The names that Keys shows.
+    var loader: IndexLoader {
+        get { pastNames ?? present }
+        _modify { if pastNames != nil { yield &pastNames! } else { yield &present } }
     }
+
+    /// The index is reading all names, or has them.
+    var fillsIndex: Bool { past == nil && watch.narrowing == nil && present.fitsAll && present.failure == nil }
+
+    /// The watch covers only a part of the readable keys.
+    package var isPartlyWatched: Bool {
+        watch.narrowing != nil || access.keys.intervals.count > IndexWatch.rangeLimit.all
+    }
+
+    /// Each change of a readable key reaches the index.
+    var isWhollyWatched: Bool { watch.phase != .off && !isPartlyWatched && following ?? .live == .live }
+
+    var showsTree: Bool { search == nil && comparison == nil }
+    var isListGrowing: Bool { comparison?.isFinished == false || search.map { !$0.isFinished || $0.askAt != nil } == true }
+
+    func hasKey(_ key: Key) -> Bool { loader.index.keys[key] != nil }
+    func hasKeys(below prefix: Key) -> Bool { !loader.index.keys.positions(in: KeyBounds(prefix: prefix)).isEmpty }
+
+    package var tree: KeyTree { browser.tree }
     package var cursor: ListCursor {
         get { browser.cursor }
         _modify { yield &browser.cursor }
@@ -116,12 +123,7 @@ package struct KeysState: Hashable, Sendable {
     /// The row that the keys act on: in the content of a directory while that has the keyboard, else in the list.
     var selectedRow: KeyRow? {
         guard let directory, directory.hasKeyboard else { return listedRow }
-        return switch directory.selectedEntry {
-        case .key(let key): KeyRow(path: key.key, depth: 0, kind: .key(key))
-        case .directory(let path, let count):
-            KeyRow(path: path, depth: 0, kind: .directory(isExpanded: false, keyCount: count))
-        case nil: nil
-        }
+        return directory.selectedRow
     }
 
     /// The selected row of the list.
@@ -134,12 +136,8 @@ package struct KeysState: Hashable, Sendable {
                 }
             }
         }
-        if let search {
-            guard search.results.indices.contains(search.cursor.selection) else { return nil }
-            let summary = search.results[search.cursor.selection]
-            return KeyRow(path: summary.key, depth: 0, kind: .key(summary))
-        }
-        return tree.rows.indices.contains(selection) ? tree.rows[selection] : nil
+        if let search { return search.selectedRow }
+        return selection < tree.count ? tree[selection] : nil
     }
 
     var selectedKey: Key? {
@@ -159,7 +157,7 @@ package struct KeysState: Hashable, Sendable {
     var currentDirectory: Key {
         guard let row = selectedRow ?? listedRow else { return tree.root }
         if case .directory = row.kind { return row.path }
-        if case .gap(let gap) = row.kind { return gap.prefix }
+        if case .gap(_, let directory) = row.kind { return directory }
         guard let separator, let cut = row.path.bytes.lastIndex(of: separator) else { return Key([]) }
         return Key(Array(row.path.bytes[...cut]))
     }
@@ -169,7 +167,7 @@ package struct KeysState: Hashable, Sendable {
     /// The number of marked keys that the search or the comparison does not list.
     var hiddenMarkCount: Int {
         guard !marks.isEmpty else { return 0 }
-        let listed = comparison?.tree.shown.count { isMarked($0.key) } ?? search?.results.count { isMarked($0.key) }
+        let listed = comparison?.tree.shown.count { isMarked($0.key) } ?? search.map { search in marks.count { search.results.rank(of: $0) != nil } }
         return marks.count - (listed ?? marks.count)
     }
 

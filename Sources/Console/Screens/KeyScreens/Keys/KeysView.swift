@@ -26,7 +26,7 @@ extension KeysScreen {
         } else if let comparison = state.comparison {
             ComparisonView(screen: self, comparison: comparison).draw(&canvas, layout.tree)
         } else {
-            TreeView(screen: self, cells: cells).draw(&canvas, layout.tree)
+            TreeView(screen: self, cells: cells, tree: state.tree).draw(&canvas, layout.tree)
         }
         let value = ValueView(screen: self, cells: cells)
         if let directory = state.directory, !layout.value.isEmpty {
@@ -40,7 +40,7 @@ extension KeysScreen {
 
     /// The keys that the tree shows, if they are not all keys as they are now. A cluster that refuses writes is more important.
     package var sentence: Sentence {
-        var sentence = clusterSentence
+        var sentence = dataSentence
         guard let (line, facts) = treeLine else { return sentence }
         if sentence.tone == .bad {
             sentence.next = line
@@ -76,10 +76,27 @@ extension KeysScreen {
             return line(.neutral, "These are the keys at revision \(revision)\(age). They cannot be changed. B brings them back.",
                         "These are the keys at revision \(revision)\(age). They cannot be changed.", "The keys at revision \(revision)\(age)", "Revision \(revision)", key: "Esc", does: "now")
         }
-        if state.tree.isOld { return line(.warning, "These keys are from one member, and may be old.", "May be old: from one member", key: "o", does: "ends that") }
+        if state.isOld { return line(.warning, "These keys are from one member, and may be old.", "May be old: from one member", key: "o", does: "ends that") }
         if case .stopped(let since, let reason, let nextTry)? = state.following {
             let head = "Changes have not been followed for \(Format.age(milliseconds: now - since))", tail = nextTry.map { " Again in \(Format.age(milliseconds: max(0, $0 - now)))." } ?? ""
             return line(.warning, "\(head): \(reason).\(tail)", "\(head).\(tail)", "\(head).", key: "F5", does: "reads again")
+        }
+        if let failure = state.loader.failure, !state.loader.index.old(in: .everything).isEmpty {
+            let head = "These keys may be old"
+            return line(.warning, "\(head): \(failure)", head, key: "F5", does: "reads again")
+        }
+        if let narrowing = state.watch.narrowing {
+            let part = narrowing.isOnlySelection || state.search != nil ? "the selected key is" : "the open keys are"
+            return line(
+                .warning, "Changes came faster than this console could receive them. Only \(part) live now.",
+                "The watch fell behind: only \(part) live.", "Only \(part) live", key: "F5", does: "all")
+        }
+        if state.isPartlyWatched {
+            let part = "\(IndexWatch.rangeLimit.all) of \(state.access.keys.intervals.count)"
+            return line(.warning, "Only \(part) readable ranges are live.", key: "F5", does: "reads all")
+        }
+        if let prefix = state.access.prefix.map({ Format.text($0) }), state.access.isUnrestricted {
+            return line(.neutral, "This session is limited to the keys that begin with \(prefix)", "--prefix \(prefix)")
         }
         if !state.access.isAll, !state.access.keys.isEmpty {
             return line(.neutral, "You may read only \(state.access.text).", "You may read only some of the keys.", "Only what you may read")

@@ -35,8 +35,7 @@ extension KeysScreen {
     package mutating func show(_ past: Past) {
         if let newest = cluster.revision, past.revision >= newest { return returnToNow() }
         if let reason = loss(of: past.revision) { return say(reason, .warn) }
-        state.past = past
-        reload()
+        showKeys(of: past)
     }
 
     /// Why a revision cannot be read. nil: it can.
@@ -46,8 +45,7 @@ extension KeysScreen {
 
     mutating func returnToNow() {
         guard state.past != nil else { return say("this is now", .dim) }
-        state.past = nil
-        reload()
+        showKeys(of: nil)
         say("now", .dim)
     }
 

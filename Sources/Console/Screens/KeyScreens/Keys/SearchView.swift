@@ -16,22 +16,20 @@ struct SearchView {
             let total = scanTotal.map { " of \(Format.count(max($0, search.scanned)))" } ?? ""
             facts = ["scanned \(Format.count(search.scanned))", total + "…"].map { Span($0, .warn) }
         } else if search.isBySize, search.askAt == nil, search.failure == nil {
-            let (all, top) = (Format.plural(search.scanned, "key"), "top \(Format.count(KeySearch.limit))")
-            facts = (search.scanned > KeySearch.limit ? [top, " of " + all] : [all]).map { Span($0, .dim) }
+            let total = search.results.isCut ? scanTotal ?? search.scanned : Int64(search.results.count)
+            let (all, top) = (Format.plural(total, "key"), "top \(Format.count(search.results.count))")
+            facts = (search.results.isCut ? [top, " of " + all] : [all]).map { Span($0, .dim) }
         } else if !search.text.isEmpty, search.askAt == nil, search.failure == nil {
-            let count = search.results.count
-            let part = (try? search.pattern)?.kind == .words && search.text.first != "/" ? "best" : "first"
-            let left = search.results.count { $0.version > 0 }
-            let all = left == 1 ? "1 match" : "\(Format.count(left)) matches"
-            facts = [Span(count >= KeySearch.limit ? "\(part) \(Format.count(KeySearch.limit))" : all, .dim)]
+            let count = Format.count(search.results.count)
+            let part = search.isReversed ? "last" : search.isRanked ? "best" : "first"
+            facts = [
+                Span(search.results.isCut ? "\(part) \(count)" : count == "1" ? "1 match" : "\(count) matches", .dim)
+            ]
         }
         if !screen.state.marks.isEmpty { facts = [Span("\(screen.state.marks.count) marked", .match)] }
         let hiddenCount = screen.state.hiddenMarkCount
         if hiddenCount > 0 {
             facts = [Span("\(screen.state.marks.count) marked, \(hiddenCount) hidden", .warn)]
-        }
-        if search.isReversed, facts.first?.text.hasPrefix("first") == true {
-            facts = [Span("last \(Format.count(KeySearch.limit))", .dim)]
         }
         var empty = [Span(search.isFinished && search.askAt == nil ? "no key matches" : "searching…", .faint)]
         if search.isFinished, search.askAt == nil, !search.filter.needsValues, !search.isBySize {
@@ -42,8 +40,9 @@ struct SearchView {
         }
         if let failure = search.failure { empty = [Span(failure, .bad)] }
         let words = (try? search.pattern).flatMap { $0.kind == .words ? WordSearch($0) : nil }
-        let visible = search.results.dropFirst(search.cursor.first(of: search.cursor.visible)).prefix(
-            search.cursor.visible)
+        let rows = (0..<search.rowCount).dropFirst(search.cursor.first(of: search.cursor.visible))
+            .prefix(search.cursor.visible).map { search[$0] }
+        let visible = rows.compactMap(\.summary)
         let names = KeyCells.nameColumns(visible.map { Format.text($0.key).cellWidth }, in: rect, share: 80)
         let column = Column<KeySummary>("", 10, rank: 0, isFlexible: true) { summary in
             .drawing { canvas, place in
@@ -64,10 +63,18 @@ struct SearchView {
         if secrets.isEmpty || (enter + keys).cellWidth <= rect.content.columns { keys = enter + keys }
         let order =
             search.isBySize ? search.isReversed ? "smallest" : "by size" : search.isReversed ? "reversed" : "filter"
-        let title = [Span("Keys", .title, .bold), Span(hiddenCount > 0 ? "" : " · " + order, .dim)]
-        screen.drawList(
-            &canvas, rect, .tree, title: title, right: facts, keys: keys,
-            Table(search.failure == nil ? search.results : [], [column], empty: [empty]))
+        var title = [Span("Keys", .title, .bold), Span(hiddenCount > 0 ? "" : " · " + order, .dim)]
+        if screen.state.past == nil, !screen.state.isWhollyWatched { title[1] = Span(" · not live", .warn) }
+        let form = [Span("  s", .key, .bold), Span(search.tree == nil ? " tree" : " list", .faint)]
+        if !search.cursor.isFiltering, !search.isBySize, (keys + form).cellWidth <= rect.content.columns {
+            keys += form
+        }
+        func drawList<Rows>(_ table: Table<Rows>) {
+            screen.drawList(&canvas, rect, .tree, title: title, right: facts, keys: keys, table)
+        }
+        guard let tree = search.tree else { return drawList(Table(search.results, [column], empty: [empty])) }
+        let view = TreeView(screen: screen, cells: cells, tree: tree)
+        drawList(Table(tree, [view.column(for: rows, in: rect)], empty: [empty]))
     }
 
     /// The end of a key, with the letters that match.
@@ -81,13 +88,9 @@ struct SearchView {
         }
     }
 
-    /// The number of keys whose sizes are read, if the tree knows it.
+    /// The number of keys whose sizes are read, if the index knows it.
     private var scanTotal: Int64? {
         guard search.isBySize, let prefix = try? search.pattern.bytes else { return nil }
-        guard let index = screen.state.tree.index(ofDirectory: Key(prefix)) else {
-            return prefix.isEmpty ? screen.state.tree.keyCount : nil
-        }
-        return if case .directory(_, let count) = screen.state.tree.rows[index].kind { count } else { nil }
+        return screen.state.loader.index.count(in: KeyBounds(prefix: Key(prefix)))
     }
-
 }

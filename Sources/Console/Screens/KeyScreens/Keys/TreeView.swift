@@ -3,44 +3,39 @@ import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// Draws the tree of keys.
+/// Draws the tree of all keys, or the rows of a filtered one.
 struct TreeView {
     let screen: KeysScreen
     let cells: KeyCells
+    let tree: KeyTree
 
     func draw(_ canvas: inout Canvas, _ rect: Rect) {
         var facts: [Span] = []
         if let count = screen.keyCount { facts.append(Span(Format.plural(count, "key"), .dim)) }
+        let loader = screen.state.loader
+        if screen.state.fillsIndex, !loader.index.isComplete, loader.index.keys.count < loader.keyCount {
+            let percent = 100 * Int64(loader.index.keys.count) / loader.keyCount
+            facts.append(Span((facts.isEmpty ? "" : " · ") + "\(percent) % read", .faint))
+        }
         if !screen.state.marks.isEmpty { facts = [Span("\(screen.state.marks.count) marked", .match)] }
         let hasTitleRow = screen.state.cursor.titleRows > 0
         var title = [Span("Keys", .title, .bold)]
-        if hasTitleRow { title.append(Span(" " + name(screen.state.tree.rows[0]), .title, .bold)) }
+        if hasTitleRow { title.append(Span(" " + name(tree[0]), .title, .bold)) }
         if let past = screen.state.past { title.append(Span(" at rev \(Format.count(past.revision))", .title)) }
         if screen.state.isFlat {
             title.append(Span(" · flat", .dim))
         } else if screen.state.separator != UInt8(ascii: "/") {
             title.append(Span(" · tree \(screen.separatorText)", .dim))
         }
-        var rows = screen.state.tree.rows, empty = screen.emptyTreeLines
-        if rows.count == 1, case .gap(let gap) = rows[0].kind {
-            rows = []
-            empty =
-                gap.failure.map { screen.failureLines($0) } ?? [
-                    [
-                        Span(
-                            screen.hasClusterData && screen.cluster.connection == .connected
-                                ? "loading…" : screen.connectionText, .dim)
-                    ]
-                ]
+        var (rows, empty) = (tree[...], screen.emptyTreeLines)
+        if rows.count == 1, rows[0].isGap {
+            let isConnected = screen.hasClusterData && screen.cluster.connection == .connected
+            let waiting = [[Span(isConnected ? "loading…" : screen.connectionText, .dim)]]
+            (rows, empty) = (tree[..<0], screen.state.loader.failure.map(screen.failureLines) ?? waiting)
         }
-        let visible = rows.dropFirst(screen.state.cursor.first(of: screen.state.cursor.visible)).prefix(
-            screen.state.cursor.visible)
-        let names = KeyCells.nameColumns(
-            visible.map { $0.rank == 2 ? indent($0) + name($0).cellWidth : 0 }, in: rect, share: 66)
-        let column = Column<KeyRow>("", 10, rank: 0, isFlexible: true) { row in
-            .drawing { draw(&$0, row, $1, names: names) }
-        }
-        let listed = visible.compactMap { if case .key(let summary) = $0.kind { summary } else { nil } }
+        let cursor = screen.state.cursor
+        let visible = Array(rows.dropFirst(cursor.first(of: cursor.visible)).prefix(cursor.visible))
+        let (column, listed) = (column(for: visible, in: rect), visible.compactMap(\.summary))
         let keys = screen.slider(room: rect.columns - 8) ?? cells.secretKeys(among: listed)
         let inside = screen.drawList(
             &canvas, rect, .tree, title: title, right: facts, keys: keys, Table(rows, [column], empty: empty))
@@ -63,7 +58,13 @@ struct TreeView {
         }
     }
 
-    private func indent(_ row: KeyRow) -> Int { 2 * max(0, row.depth - screen.state.cursor.titleRows) }
+    func column(for visible: [KeyRow], in rect: Rect) -> Column<KeyRow> {
+        let widths = visible.map { $0.summary == nil ? 0 : indent($0) + name($0).cellWidth }
+        let names = KeyCells.nameColumns(widths, in: rect, share: 66)
+        return Column("", 10, rank: 0, isFlexible: true) { row in .drawing { draw(&$0, row, $1, names: names) } }
+    }
+
+    private func indent(_ row: KeyRow) -> Int { 2 * max(0, row.depth - screen.state.list.titleRows) }
 
     private func draw(_ canvas: inout Canvas, _ row: KeyRow, _ place: Rect, names: Int) {
         let x = place.column + min(indent(row), place.columns / 2), y = place.row, end = place.endColumn
@@ -95,22 +96,23 @@ struct TreeView {
             if isMarked {
                 canvas.background(Rect(column: place.column - 1, row: y, columns: place.columns + 2, rows: 1), .mark)
             }
-        case .gap(let gap):
+        case .gap:
+            let failure = screen.state.loader.failure
             canvas.text(
-                gap.failure.map { "! \($0) · ↵ again" } ?? "loading…", x + 2, y, width: end - x - 2,
-                .ink(gap.failure == nil ? .faint : .bad))
+                failure.map { "! \($0) · ↵ again" } ?? "loading…", x + 2, y, width: end - x - 2,
+                .ink(failure == nil ? .faint : .bad))
         }
     }
 
     private func name(_ row: KeyRow) -> String {
         // The whole path, because a user who may read only some directories needs to know where they are.
-        if row.depth == 0, !screen.state.tree.tops.isEmpty { return Format.text(row.path) }
-        guard let separator = screen.state.tree.separator else { return Format.text(row.path) }
-        let body = row.rank == 0 ? row.path.bytes.dropLast() : row.path.bytes[...]
+        if row.depth == 0, !tree.tops.isEmpty { return Format.text(row.path) }
+        guard let separator = tree.separator else { return Format.text(row.path) }
+        let body = row.isDirectory ? row.path.bytes.dropLast() : row.path.bytes[...]
         let cut = body.lastIndex(of: separator)
         let own = body[(cut.map { $0 + 1 } ?? 0)...]
         // The separator is drawn apart, so that a blank at the end of the name is visible.
-        if row.rank == 0 { return KeyNotation.drawn(own) + Format.text([separator]) }
+        if row.isDirectory { return KeyNotation.drawn(own) + Format.text([separator]) }
         return own.isEmpty && cut != nil ? "(same name as the directory)" : KeyNotation.drawn(own)
     }
 

@@ -7,10 +7,10 @@ import QuarterdeckWidgets
 
 extension KeysScreen {
     package mutating func enter() {
-        if !state.isFollowing {
-            state.isFollowing = true
-            ask(.followKeys(true))
+        state.watch.unseenBytes = 0
+        if state.watch.phase == .off {
             ask(.bookmarks(.list))
+            reload()
         }
         schedulePreview()
     }
@@ -20,28 +20,57 @@ extension KeysScreen {
         panel = .tree
         closeSearch()
         state.reveal = key
+        refreshNames(in: state.browser.bounds(of: key))
     }
 
     package mutating func use(separator: UInt8?) {
         state.separator = separator
         state.isFlat = false
-        reload()
+        if state.search?.tree != nil { state.search?.showAsTree(on: separator) }
+        replaceTree()
         say("tree on \(separatorText)", .dim)
     }
 
-    /// Loads the tree again, and returns to the selected key.
-    /// - Parameter isOld: the keys are read from one member. nil: as before.
-    mutating func reload(isOld: Bool? = nil) {
-        // A key that is still being looked for is the one to return to, not the folder that was reached so far.
-        let selected = state.reveal ?? state.directory?.prefix ?? state.selectedKey ?? state.currentDirectory
-        (state.listed, state.directory) = (ListedValues(), nil)
-        let separator = state.isFlat ? nil : state.separator
-        state.tree = KeyTree(root: Key([]), separator: separator, tops: state.access.tops(separator: separator), isOld: isOld ?? state.tree.isOld,
-                             revision: state.past?.revision ?? 0)
+    /// Reads all names again, and watches all keys. The rows stay on the screen meanwhile.
+    mutating func reload() {
+        state.watch.narrowing = nil
+        restartWatch()
+        state.pastNames?.retry()
         state.retry.worked()
-        state.browser.select(0)
-        state.history.key = nil
-        if !selected.bytes.isEmpty { state.reveal = selected }
+        rereadValues()
+    }
+
+    /// Shows the keys of another revision, or with nil the present ones.
+    mutating func showKeys(of past: Past?) {
+        let selected = selectedPath
+        state.past = past
+        state.pastNames = past.map {
+            IndexLoader(state.access, at: $0.revision, limitBytes: IndexLoader.defaultLimitBytes / 4)
+        }
+        let index = state.loader.index
+        state.browser.replaceIndex(with: index)
+        (state.reveal, state.value, state.directory, state.watch.unseenBytes) = (selected, ValuePane(), nil, 0)
+        if past == nil, state.watch.phase == .off { reload() } else { rereadValues() }
+    }
+
+    /// Makes the tree for another separator or other permissions, and returns to the selected key.
+    mutating func replaceTree() {
+        let (selected, separator) = (selectedPath, state.isFlat ? nil : state.separator)
+        let tree = KeyTree(state.loader.index, separator: separator, tops: state.access.tops(separator: separator))
+        state.browser = TreeBrowser(tree: tree)
+        (state.reveal, state.directory) = (selected, nil)
+    }
+
+    private var selectedPath: Key? {
+        let path = state.reveal ?? state.directory?.prefix ?? state.selectedKey ?? state.currentDirectory
+        return path.bytes.isEmpty ? nil : path
+    }
+
+    private mutating func rereadValues() {
+        let now = now
+        (state.listed, state.history.key) = (ListedValues(), nil)
+        state.directory?.readAgain(at: now)
+        state.search?.askAt = now
         schedulePreview()
     }
 
@@ -57,56 +86,65 @@ extension KeysScreen {
         return part
     }
 
-    /// Loads the gaps in sight, and the value of another selected key.
+    /// Derives the rows from the index, and loads the names and values in sight.
     package mutating func settle() {
         fitLists()
-        if let rows = state.comparison?.tree.rows.count ?? state.search?.results.count { state.list.resize(to: rows) }
+        let index = state.loader.index
+        state.browser.show(index)
         if let target = state.reveal { step(towards: target) }
         state.cursor.titleRows = state.tree.hasOneTop ? 1 : 0
-        state.cursor.resize(to: state.tree.rows.count)
-        if state.search == nil { for request in state.browser.loadVisibleGaps() { ask(.loadDirectory(request)) } }
+        state.cursor.resize(to: state.tree.count)
+        if state.isRereading { state.isRereading = !index.old(in: state.browser.sight.bounds).isEmpty }
+        if let rows = state.comparison?.tree.rows.count { state.list.resize(to: rows) }
+        settleSearch()
+        let hasPartialRows = state.isListGrowing && state.list.count > 0 && state.search?.askAt == nil
+        state.growingSince = hasPartialRows ? state.growingSince ?? now : nil
         settleDirectory()
+        settleWatch()
+        loadNames()
         // The newest version stays selected until the person moves in the list.
         state.history.list.cursor.isUnmarked = panel != .history && state.value.version == nil
         if state.value.key != state.selectedKey {
             state.value = ValuePane(key: state.selectedKey)
-            state.history = HistoryPane()
+            (state.history, state.isValueOutdated) = (HistoryPane(), false)
             state.previewDue = state.selectedKey == nil ? nil : now.advanced(byMilliseconds: KeysState.restMilliseconds)
         }
         // An action waits for this value, so the selection need not rest first.
-        if console.typeAhead != nil, state.value.current == nil, state.previewDue != nil { loadPreview() }
+        if console.typeAhead != nil, state.value.current == nil || state.isValueOutdated, state.previewDue != nil {
+            loadPreview()
+        }
+        settleHistory()
         if let shown = state.value.version?.revision ?? state.value.current?.modRevision, state.history.versions.contains(where: { $0.revision == shown }) {
             state.value.former = state.history.version(before: shown)
         }
         state.value.showsSecrets = console.showsSecrets
         state.value.fit(columns: panels(in: bodyRect).value.content.columns)
         settleListedValues()
-        findAuthors(of: state.history.versions.map(\.revision))
+        findAuthors(of: state.history.versions.dropFirst(state.history.list.top).prefix(60).map(\.revision))
         if overlay == nil, state.editor == nil, state.external == nil { console.hasOldDraft = false }
         if state.editor != nil { edit { $0.settle() } }
         fitOverlay()
     }
 
     private mutating func step(towards target: Key) {
-        if lacksRight(toRead: target) || !state.tree.hasPlace(for: target) { return refuseReveal(target) }
-        switch state.browser.step(towards: target, at: world.now) {
-        case .load(let request): ask(.loadDirectory(request))
-        case .missing:
-            say("\(Format.fittedTail(Format.text(target), 40)) is not there", .dim)
-            lookForDeleted(target)
-        case nil: break
+        if lacksRight(toRead: target) { return refuseReveal(target) }
+        // A directory above those that this user may read has no row.
+        if let top = state.tree.tops.first(where: { $0 != target && $0.hasPrefix(target) }) {
+            state.reveal = top
+            return step(towards: top)
         }
+        guard state.browser.step(towards: target, at: world.now) else { return }
+        say("\(Format.fittedTail(Format.text(target), 40)) is not there", .dim)
+        lookForDeleted(target)
     }
 
-    package mutating func receive(_ page: DirectoryPage) {
-        state.browser.receive(page)
-        if page.failure == nil { state.retry.worked() } else { state.retry.failed(at: now) }
-        if let selected = state.selectedKey, selected != state.value.key { schedulePreview() }
-    }
-
-    package mutating func receive(_ changes: [KeyChange]) {
-        let now = self.now
-        state.browser.apply(changes, at: now)
+    package mutating func receive(_ all: [KeyChange]) {
+        let (changes, tree) = (applyToIndex(all), state.search?.tree ?? state.tree)
+        if state.past == nil {
+            state.changes.note(changes, in: tree, at: world.now)
+            changeResults { $0.apply(changes) }
+        }
+        if state.ownWrite?.revision ?? 0 <= state.watch.revision { state.ownWrite = nil }
         state.editor?.heard(changes)
         followChanges(inPreviews: changes)
         guard state.point == .now, let selected = state.value.key else { return }
@@ -132,7 +170,7 @@ extension KeysScreen {
     mutating func loadPreview() {
         state.previewDue = nil
         guard let key = state.selectedKey, state.value.key == key else { return }
-        if case .loading(_, let since) = state.value.content, now - since < 2_000 {
+        if case .loading(_, let since) = state.value.content, now - since < 15_000 {
             state.previewDue = now.advanced(byMilliseconds: 100)
             return
         }
@@ -142,7 +180,11 @@ extension KeysScreen {
     }
 
     mutating func receiveValue(_ request: RequestID, _ key: Key, _ value: KeyValue?, _ failure: String?) {
-        guard case .loading(request, _) = state.value.content, state.value.key == key else { return }
+        guard case .loading(request, let since) = state.value.content, state.value.key == key else { return }
+        if state.previewDue == nil || value?.modRevision != state.value.current?.modRevision {
+            state.isValueOutdated = false
+        }
+        state.value.wasSlow = now - since > 500 && value?.value.count ?? 0 > 64 << 10
         if let failure {
             state.value.content = .failed(failure)
             state.retry.failed(at: now)
@@ -159,13 +201,12 @@ extension KeysScreen {
         guard case .revision = state.point else { return }
         if state.comparison == nil {
             let preview = KeyPreview(value), now = now
-            state.tree.learn(value.summary)
             state.listed.learn(preview, at: now)
             state.directory?.receive([preview])
         }
         if state.point == .now { state.editor?.heard([KeyChange(summary: value.summary, isDelete: false)]) }
         refreshLease()
-        if state.history.key != key || state.history.versions.first?.revision != value.summary.modRevision { loadHistory() }
+        refreshHistory()
     }
 
     /// Reads the lease of the selected key again before its sample runs out.
@@ -177,14 +218,6 @@ extension KeysScreen {
         guard last.map({ abs(now - $0) >= interval }) ?? true else { return }
         state.leaseAskedAt = [id: now]
         ask(.loadLease(id))
-    }
-
-    private mutating func loadHistory() {
-        guard let current = state.value.current else { return }
-        let request = newRequest()
-        state.history.request = request
-        // Each version costs a read, so few are read until the panel has the focus.
-        ask(.loadHistory(request, key: current.path, modRevision: current.modRevision, limit: panel == .history ? HistoryPane.limit : 8))
     }
 
     package mutating func perform(_ verb: Verb) {
@@ -242,16 +275,16 @@ extension KeysScreen {
             } else {
                 state.value.goToMatch(by: step)
             }
+        case .flatList where state.search != nil: toggleResultTree()
         case .flatList:
             let selected = state.selectedKey
             state.isFlat.toggle()
-            reload()
+            replaceTree()
             state.reveal = selected
             say(state.isFlat ? "flat list" : "tree on \(separatorText)", .dim)
         case .history:
             if state.selectedKey == nil { return say("a directory has no history: select a key", .warn) }
             panel = .history
-            if !state.history.isComplete, state.history.request == nil { loadHistory() }
         case .restoreVersion: restoreVersion()
         case .watch:
             guard let row = state.selectedRow else { return }
@@ -288,13 +321,16 @@ extension KeysScreen {
     package mutating func moved(in panel: Panel) { if panel == .tree { state.reveal = nil } }
 
     private mutating func toggleDirectory() {
-        let row = state.list.selection
-        if state.comparison != nil {
-            state.comparison!.tree.toggle(row)
-        } else if case .directory(isExpanded: true, _) = state.tree.rows[row].kind {
-            state.tree.collapse(row)
+        guard let row = state.listedRow else { return }
+        if let place = state.comparison?.cursor.selection {
+            state.comparison?.tree.toggle(place)
+        } else if state.search != nil {
+            state.search?.toggle(row)
         } else {
-            state.tree.expand(row)
+            state.browser.toggle(row)
+            guard !row.isOpen, state.isPartlyWatched else { return }
+            refreshNames(in: row.bounds)
+            state.isRereading = true
         }
     }
 
@@ -304,9 +340,9 @@ extension KeysScreen {
             panel = .tree
         } else if case .directory(isExpanded: true, _)? = state.selectedRow?.kind {
             toggleDirectory()
-        } else if state.search == nil, state.selectedRow != nil {
+        } else if let tree = state.search == nil ? state.tree : state.search?.tree, state.selectedRow != nil {
             let row = state.list.selection
-            if let parent = state.comparison.map({ $0.tree.parent(of: row) }) ?? state.tree.parent(of: row) { state.list.reveal(parent) }
+            if let parent = state.comparison.map({ $0.tree.parent(of: row) }) ?? tree.parent(of: row) { state.list.reveal(parent) }
         }
     }
 
@@ -332,21 +368,12 @@ extension KeysScreen {
             return
         }
         guard panel == .tree, let row = state.selectedRow else { return }
-        if state.search != nil {
-            closeSearch()
-            state.reveal = row.path
-            return
-        }
+        if state.search != nil, !row.isDirectory { return show(row.path) }
         switch row.kind {
         case .directory: toggleDirectory()
         case .key: panel = .value
-        case .gap: state.tree.retry(gap: state.selection)
+        case .gap: retry()
         }
-    }
-
-    mutating func closeSearch() {
-        if state.search?.request != nil, state.search?.isFinished == false { ask(.cancelSearch) }
-        state.search = nil
     }
 
     package mutating func filtered(_ panel: Panel) {
@@ -363,7 +390,9 @@ extension KeysScreen {
         }
         if state.search == nil {
             state.cursor.clearFilter()
+            let separator = state.filtersTree ? state.separator : nil
             state.search = KeySearch()
+            state.search?.showAsTree(on: separator)
         }
         let now = now
         state.search?.followFilter(at: now)
@@ -380,6 +409,7 @@ extension KeysScreen {
         if state.comparison != nil {
             state.comparison?.tree.reverse()
         } else if state.search != nil {
+            state.search?.showAsTree(on: nil)
             state.search?.isReversed.toggle()
             runSearch()
         } else {
@@ -387,14 +417,6 @@ extension KeysScreen {
             filtered(.tree)
         }
         state.list.select(0)
-    }
-
-    mutating func runSearch() {
-        guard var search = state.search else { return }
-        let (tree, separator, revision) = (state.tree, state.separator, state.past?.revision ?? 0)
-        let command = search.start(in: tree, separator: separator, at: revision) { newRequest() }
-        state.search = search
-        ask(command)
     }
 
     package mutating func openEditor(_ editor: EditorState) {

@@ -20,6 +20,9 @@ package struct ValuePane: Hashable, Sendable {
 
     package var key: Key?
     package var content: Content = .nothing
+    /// The value is large, and its last read took long.
+    var wasSlow = false
+    var hasFailed: Bool { if case .failed = content { true } else { false } }
     /// The value as last read; stays while a newer one loads.
     package var current: KeyValue? {
         didSet { if current?.value != oldValue?.value, version == nil { show() } }

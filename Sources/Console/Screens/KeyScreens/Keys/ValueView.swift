@@ -146,6 +146,7 @@ struct ValueView {
         if history.hasSecret { keys += (keys.isEmpty ? [] : [Span("  ")]) + screen.console.secretKeys(if: true) }
         var empty: [Span] = []
         if let failure = history.failure { empty = [Span(failure, .bad)] } else if history.request != nil { empty = [Span("loading…", .faint)] }
+        if history.isDeferred { empty = [Span("the link is slow for this value: t reads its versions", .faint)] }
         let revisions = versions.map { "rev " + Format.count($0.revision) }
         var columns: [Column<Int>] = [
             Column("", revisions.map(\.cellWidth).max() ?? 1, .right, rank: 0) { .text(revisions[$0], .dim) },
@@ -169,9 +170,10 @@ struct ValueView {
         // The row below the oldest version says where the others are.
         let hasOlder = !history.isComplete || (history.compactRevision != nil && !isWhole)
         var table = Table(0..<versions.count + (!versions.isEmpty && hasOlder ? 1 : 0), columns, empty: [empty])
+        let more = isFocused ? "reading older versions…" : "older versions are not read: t reads more"
         let older =
             history.compactRevision.map { $0 > 0 ? "older versions were compacted, up to revision \(Format.count($0))" : "older versions are not read" }
-            ?? "older versions are not read: t reads more"
+            ?? (history.isFull ? "the list is full: b shows an earlier revision" : more)
         table.remark = { $0 == versions.count ? (0, [Span(older, .faint)]) : nil }
         screen.drawList(&canvas, rect, .history, title: [Span("History", .title, .bold)], right: facts, keys: keys, table)
     }

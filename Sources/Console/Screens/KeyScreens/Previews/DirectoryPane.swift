@@ -5,12 +5,17 @@ import QuarterdeckValues
 
 /// The content of the selected directory: its children, or a table of its directories or documents.
 struct DirectoryPane: Hashable, Sendable {
-    let prefix: Key
-    private(set) var page: DirectoryPage?
+    /// Its first children, from the index.
+    private(set) var children: KeyTree
     private(set) var table: DirectoryTable?
-    var request: RequestID?
-    /// When it is read, or read again.
-    var due: Moment?
+    private(set) var request: RequestID?
+    /// When its values are read, or read again.
+    private(set) var due: Moment?
+    /// The cursor has stayed on the directory, so its names are worth a request.
+    private(set) var hasRested = false
+    private var needsValues = false
+    /// It is known whether there is a table.
+    private var isDecided = false
     var cursor = ListCursor()
     /// An index into `columns`.
     private(set) var column = 0
@@ -25,12 +30,15 @@ struct DirectoryPane: Hashable, Sendable {
     /// Past this number of changed keys, one read of the directory is cheaper than a read of each.
     private static let changedLimit = 50
 
-    init(prefix: Key, due: Moment) {
-        self.prefix = prefix
-        self.due = due
-    }
+    init(_ children: KeyTree, due: Moment) { (self.children, self.due) = (children, due) }
 
-    var rowCount: Int { table?.rows.count ?? page?.entries.count ?? 0 }
+    var prefix: Key { children.root }
+    var rowCount: Int { table?.rows.count ?? children.count }
+    /// Responses no longer move its rows.
+    var isSettled: Bool { isDecided && !children.hasGaps }
+    /// It may be a table, which needs all names below it.
+    var awaitsNames: Bool { needsValues && totalCount ?? .max <= AlikeDirectories.keyLimit }
+    private var totalCount: Int64? { children.index.count(in: KeyBounds(prefix: prefix)) }
 
     /// The columns whose names pass the filter.
     var columns: [DirectoryTable.Column] {
@@ -46,41 +54,50 @@ struct DirectoryPane: Hashable, Sendable {
     }
 
     /// The selected child, or the key of the selected cell.
-    var selectedEntry: DirectoryEntry? {
-        guard let table else { return page?.entries.dropFirst(cursor.selection).first }
-        return selectedPath.flatMap { table[$0] }.map { .key($0.key) }
+    var selectedRow: KeyRow? {
+        guard let table else { return children.dropFirst(cursor.selection).first }
+        return selectedPath.flatMap { table[$0]?.key }.map { KeyRow(path: $0.key, depth: 0, kind: .key($0)) }
     }
 
-    private var rowPaths: [Key] { table?.rows ?? page?.entries.map(\.path) ?? [] }
+    private var rowPaths: [Key] { table?.rows ?? children.map(\.path) }
 
     func isOld(_ cell: KeyPreview) -> Bool { changed[cell.key.key] != nil }
 
     /// The keys whose values it needs from `ListedValues`.
     func wanted(rows: Int) -> [KeySummary] {
         guard table == nil else { return changed.values.sorted { $0.key < $1.key } }
-        let entries = page?.entries.dropFirst(cursor.first(of: rows)).prefix(rows) ?? []
-        return entries.compactMap { if case .key(let summary) = $0 { summary } else { nil } }
+        return children.dropFirst(cursor.first(of: rows)).prefix(rows).compactMap(\.summary)
     }
 
-    /// Begins a read, at the revision and with the consistency of the tree.
-    mutating func read(_ id: RequestID, like tree: KeyTree) -> PreviewCommand {
-        var query = DirectoryRequest(prefix: prefix, separator: tree.separator, limit: Self.childLimit)
-        (query.mayBeOld, query.revision) = (tree.isOld, tree.revision)
-        (request, due) = (id, nil)
-        return .directory(id, query)
+    mutating func show(_ newer: KeyTree) {
+        if table == nil { children.change(keeping: &cursor) { $0 = newer } } else { children = newer }
     }
 
-    mutating func receive(_ content: DirectoryContent, at now: Moment) {
+    mutating func readAgain(at now: Moment) { due = now }
+
+    /// - Parameter isWhole: no filter hides keys of the directory.
+    /// - Returns: its names, if their values are to be read now. The caller must then call `begin`.
+    mutating func plan(isWhole: Bool, at now: Moment) -> [Key]? {
+        if let time = due, time <= now { (due, hasRested, needsValues) = (nil, true, true) }
+        guard needsValues, request == nil else { return nil }
+        let (index, bounds) = (children.index, KeyBounds(prefix: prefix))
+        let known = index.keys.positions(in: bounds)
+        guard isWhole, totalCount ?? 2 >= 2, totalCount ?? Int64(known.count) <= AlikeDirectories.keyLimit else {
+            needsValues = false
+            receive(table: [])
+            return nil
+        }
+        return index.missing(in: bounds).isEmpty ? index.keys[known].map(\.key) : nil
+    }
+
+    mutating func begin(_ id: RequestID) { (request, needsValues) = (id, false) }
+
+    mutating func receive(table keys: [KeyPreview]) {
         let (former, selected) = (table, rowPaths.dropFirst(cursor.selection).first)
         let name = selectedColumn?.name
-        request = nil
-        page = content.page
-        keyCount = content.keys.count
-        changed = changed.filter { $0.value.modRevision > content.page.revision }
-        table = content.page.request.separator.flatMap {
-            DirectoryTable(content.keys, below: prefix, separator: $0, replacing: former)
-        }
-        if content.page.failure != nil { due = now.advanced(byMilliseconds: 5_000) }
+        (request, isDecided, keyCount) = (nil, true, keys.count)
+        table = children.separator.flatMap { DirectoryTable(keys, below: prefix, separator: $0, replacing: former) }
+        receive([])
         cursor.resize(to: rowCount, selecting: rowPaths.firstIndex { $0 == selected })
         column = columns.firstIndex { $0.name == name } ?? 0
         if former == nil, table != nil { goToFirstOddCell() }
@@ -99,19 +116,15 @@ struct DirectoryPane: Hashable, Sendable {
                 if !change.isDelete { continue }
             }
             guard due == nil, isAffected(by: change) else { continue }
-            // A larger table is read less often. So is a larger directory: etcd walks over each key that it counts.
-            due = now.advanced(byMilliseconds: 500 + 2 * Int64(keyCount) + countedKeys / 20)
+            // A larger table is read less often.
+            due = now.advanced(byMilliseconds: 500 + 2 * min(totalCount ?? 0, Int64(AlikeDirectories.keyLimit)))
         }
     }
 
-    private var countedKeys: Int64 {
-        page?.entries.reduce(0) { if case .directory(_, let count?) = $1 { $0 + count } else { $0 } } ?? 0
-    }
-
-    /// Without a table, it shows only the number of keys in each directory.
+    /// Without a table, only other names or a child's value can bring one.
     private func isAffected(by change: KeyChange) -> Bool {
-        guard let page, request == nil, keyCount == 0, !change.isDelete, change.summary.version > 1 else { return true }
-        return page.entries.contains { $0.path == change.summary.key }
+        guard request == nil, keyCount == 0, !change.isDelete, change.summary.version > 1 else { return true }
+        return children.row(of: change.summary.key) != nil
     }
 
     /// Returns false if there is no column on that side.

@@ -32,8 +32,10 @@ struct DirectoryView {
             rect, isFocused: screen.panel == .value, title: [Span(path, .title, .bold)], right: right,
             keys: secretKeys(in: pane))
         if pane.cursor.showsFilter { screen.drawFilter(&canvas, pane.cursor, inside.takeBottom(1), []) }
-        guard inside.rows > 1, let page = pane.page else { return }
-        if let failure = page.failure { return screen.drawLines(screen.failureLines(failure), &canvas, inside) }
+        guard inside.rows > 1 else { return }
+        if pane.children.hasGaps, let failure = screen.state.loader.failure {
+            return screen.drawLines(screen.failureLines(failure), &canvas, inside)
+        }
         let area = screen.listPart(of: .value, inside)
         if let table = pane.table {
             if area.row - inside.row > 1 {
@@ -42,14 +44,14 @@ struct DirectoryView {
             }
             drawTable(&canvas, area, pane, table)
         } else {
-            if !page.isComplete {
-                var text = "The first \(page.entries.count). Open the directory for all."
+            if pane.children.isCut {
+                var text = "The first \(pane.children.count). Open the directory for all."
                 if case .directory(_, let count?)? = screen.state.listedRow?.kind, count > AlikeDirectories.keyLimit {
                     text += " No table: over \(Format.count(AlikeDirectories.keyLimit)) keys."
                 }
                 canvas.text(text, inside.column, inside.row, width: inside.columns, .ink(.faint))
             }
-            drawChildren(&canvas, area, pane, page.entries)
+            drawChildren(&canvas, area, pane, Array(pane.children))
         }
         let first = pane.cursor.first(of: area.rows)
         canvas.scrollMark(rect, offset: first, visible: area.rows, total: pane.rowCount, focused: screen.panel == .value)
@@ -61,13 +63,14 @@ struct DirectoryView {
     }
 
     private func drawChildren(
-        _ canvas: inout Canvas, _ area: Rect, _ pane: DirectoryPane, _ entries: [DirectoryEntry]
+        _ canvas: inout Canvas, _ area: Rect, _ pane: DirectoryPane, _ entries: [KeyRow]
     ) {
-        let width = min(area.columns / 2, (entries.map { name($0.path, in: pane).cellWidth }.max() ?? 0) + 1)
-        let columns: [Column<DirectoryEntry>] = [
-            Column("", width, rank: 0) { .tail(name($0.path, in: pane), .ink(.text)) },
+        let width = min(area.columns / 2, (entries.map { $0.isGap ? 8 : name($0.path, in: pane).cellWidth }.max() ?? 0) + 1)
+        let columns: [Column<KeyRow>] = [
+            Column("", width, rank: 0) { $0.isGap ? .text("loading…", .faint) : .tail(name($0.path, in: pane), .ink(.text)) },
             Column("", 4, rank: 1, isFlexible: true) { entry in
-                switch entry {
+                switch entry.kind {
+                case .gap: .empty
                 case .directory(_, let count): .text(count.map { Format.plural($0, "key") }, .faint)
                 case .key(let key):
                     .drawing {

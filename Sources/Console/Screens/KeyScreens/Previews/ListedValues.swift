@@ -18,7 +18,9 @@ struct ListedValues: Hashable, Sendable {
     }
 
     private static let entryLimit = 2_000
-    /// A read without an answer is replaced after this time. A key that could not be read waits as long.
+    /// A read without a response is replaced after this time, or when its rows have left the screen.
+    private static let timeoutMilliseconds: Int64 = 120_000
+    /// The pause for a key that could not be read.
     private static let retryMilliseconds: Int64 = 5_000
     /// Limits the traffic for large values that change all the time to 1 MB a second.
     private static let bytesPerMillisecond = 1_000
@@ -34,7 +36,10 @@ struct ListedValues: Hashable, Sendable {
 
     /// - Returns: the keys to read now. The caller must call `begin` for them.
     mutating func plan(for visible: [KeySummary], at now: Moment) -> [Key] {
-        if let read, (0..<Self.retryMilliseconds).contains(now - read.since) { return [] }
+        if let read {
+            let isWanted = visible.contains { read.keys.contains($0.key) }
+            if isWanted, (0..<Self.timeoutMilliseconds).contains(now - read.since) { return [] }
+        }
         var wanted: [(key: Key, from: Moment)] = []
         for summary in visible where self[summary.key].map({ $0.key.modRevision < summary.modRevision }) ?? true {
             wanted.append((summary.key, entries[summary.key]?.restsUntil ?? now))
@@ -70,7 +75,9 @@ struct ListedValues: Hashable, Sendable {
         // Only changed keys are read, so the old summary of one that could not be read is wrong.
         for key in read.keys { entries[key] = Entry(preview: nil, restsUntil: retry) }
         let traffic = Int64(previews.reduce(0) { $0 + $1.value.sizeBytes } / Self.bytesPerMillisecond)
-        let until = now.advanced(byMilliseconds: max(Self.restMilliseconds, traffic))
+        // On a slow link they take at most a quarter of the time.
+        let pause = traffic >= 32 ? max(traffic, 3 * (now - read.since)) : 0
+        let until = now.advanced(byMilliseconds: max(Self.restMilliseconds, pause))
         for preview in previews { entries[preview.key.key] = Entry(preview: preview, restsUntil: until) }
         return true
     }

@@ -6,15 +6,22 @@ import QuarterdeckScreenKit
 extension KeysScreen {
     mutating func settleDirectory() {
         let prefix = state.listedRow.flatMap { $0.isDirectory && state.comparison == nil ? $0.path : nil }
+        let children = prefix.map { (state.search?.tree ?? state.tree).children(of: $0, limit: DirectoryPane.childLimit) }
         if state.directory?.prefix != prefix {
+            if state.directory?.request != nil { ask(.preview(.endTable)) }
             let due = now.advanced(byMilliseconds: 2 * KeysState.restMilliseconds)
-            state.directory = prefix.map { DirectoryPane(prefix: $0, due: due) }
+            state.directory = children.map { DirectoryPane($0, due: due) }
         }
-        let hasKeyboard = panel != .tree
-        state.directory?.hasKeyboard = hasKeyboard
-        guard let pane = state.directory, pane.request == nil, let due = pane.due, due <= now else { return }
-        let (id, tree) = (newRequest(), state.tree)
-        if let command = state.directory?.read(id, like: tree) { ask(.preview(command)) }
+        guard let children, let separator = children.separator, var pane = state.directory.take() else { return }
+        pane.hasKeyboard = panel != .tree
+        pane.show(children)
+        if pane.hasKeyboard, !pane.hasRested { pane.readAgain(at: now) }
+        if let names = pane.plan(isWhole: state.search == nil, at: now) {
+            let (id, revision) = (newRequest(), state.loader.revision)
+            pane.begin(id)
+            ask(.preview(.table(id, prefix: pane.prefix, names: names, separator: separator, revision: revision)))
+        }
+        state.directory = pane
     }
 
     mutating func settleListedValues() {
@@ -25,17 +32,16 @@ extension KeysScreen {
         guard !keys.isEmpty else { return }
         let id = newRequest()
         state.listed.begin(id, keys, at: now)
-        ask(.preview(.values(id, keys, revision: state.tree.revision)))
+        ask(.preview(.values(id, keys, revision: state.loader.revision)))
     }
 
     private var keysInSight: [KeySummary] {
         guard state.comparison == nil else { return [] }
         let rows = state.list.visible
         let first = state.list.first(of: rows)
-        if let search = state.search { return search.results.dropFirst(first).prefix(rows).filter { $0.version > 0 } }
         var keys = state.directory.map { $0.wanted(rows: $0.cursor.visible) } ?? []
-        for row in state.tree.rows.dropFirst(first).prefix(rows) {
-            if case .key(let summary) = row.kind, !keys.contains(summary) { keys.append(summary) }
+        for row in (0..<(state.search?.rowCount ?? state.tree.count)).dropFirst(first).prefix(rows) {
+            if let summary = (state.search?[row] ?? state.tree[row]).summary, !keys.contains(summary) { keys.append(summary) }
         }
         return keys
     }
@@ -45,8 +51,8 @@ extension KeysScreen {
         switch news {
         case .values(let id, let previews):
             if state.listed.receive(id, previews, at: now) { state.directory?.receive(previews) }
-        case .directory(let id, let content):
-            if state.directory?.request == id { state.directory?.receive(content, at: now) }
+        case .table(let id, let keys):
+            if state.directory?.request == id { state.directory?.receive(table: keys) }
         case .pairs(let id, let pairs):
             state.comparison?.receive(id, pairs)
         }
@@ -56,7 +62,6 @@ extension KeysScreen {
     mutating func followChanges(inPreviews changes: [KeyChange]) {
         guard state.point == .now else { return }
         let now = now
-        state.search?.apply(changes)
         state.directory?.apply(changes, at: now)
         guard let pane = state.directory, pane.table != nil else { return }
         let known = pane.wanted(rows: 0).compactMap { state.listed[$0.key] }
@@ -66,6 +71,6 @@ extension KeysScreen {
     /// Enter beside the list: folds a value, or goes to the selected key of a directory.
     mutating func openInPage() {
         guard let pane = state.directory else { return state.value.toggleFold() }
-        if let entry = pane.selectedEntry { show(entry.path) }
+        if let row = pane.selectedRow, !row.isGap { show(row.path) }
     }
 }

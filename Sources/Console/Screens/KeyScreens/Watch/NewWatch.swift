@@ -24,7 +24,7 @@ struct NewWatch: FormContent {
         }
         // A text that does not end with the separator may be one key or a prefix: a known key is a key.
         let keys = model.screens[KeysScreen.self]
-        let isKey = keys.selectedKey == order.key || keys.tree.index(ofKey: order.key) != nil
+        let isKey = keys.selectedKey == order.key || keys.hasKey(order.key)
         guard model.enter(.watch) else { return }
         WatchScreen.act(in: &model) { $0.openWatch(isKey ? .key(order.key) : .prefix(order.key), from: order.revision) }
     }

@@ -10,7 +10,7 @@ extension WatchScreen {
 
     package static func hears(_ event: DataEvent) -> Bool {
         switch event {
-        case .watch, .directory, .newHistory: true
+        case .watch, .newHistory: true
         default: false
         }
     }
@@ -22,7 +22,6 @@ extension WatchScreen {
             state.sessions[index].receive(update, at: now)
         case .newHistory(let reason, let revision):
             for index in state.sessions.indices { state.sessions[index].beginHistory(reason, at: revision, now) }
-        case .directory(let page): if let next = state.offers.receive(page) { ask(.loadDirectory(next)) }
         default: break
         }
     }
@@ -33,7 +32,7 @@ extension WatchScreen {
     }
 
     mutating func findOffers() {
-        if replay == nil { ask(.loadDirectory(state.offers.start(separator: others[KeysScreen.self].separator))) }
+        afterwards { KeysScreen.act(in: &$0) { $0.refreshNames(in: .everything) } }
     }
 
     // MARK: Time
@@ -81,7 +80,12 @@ extension WatchScreen {
     package mutating func settle() {
         if exchange(&state.isEntering, with: false), state.sessions.isEmpty { begin() }
         guard let index = state.index else {
-            state.offers.show(others[KeysScreen.self].access)
+            let keys = others[KeysScreen.self]
+            if replay == nil {
+                let sights = state.offers.find(in: keys.present, separator: keys.separator)
+                afterwards { KeysScreen.act(in: &$0) { $0.load(sights) } }
+            }
+            state.offers.show(keys.access)
             panel = .watchList
             return
         }

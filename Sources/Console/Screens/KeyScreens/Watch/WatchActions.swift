@@ -10,6 +10,11 @@ extension WatchScreen {
         if case .prefix(let prefix) = target, prefix.bytes.suffix(2).elementsEqual("/*".utf8) {
             return openWatch(.prefix(Key(Array(prefix.bytes.dropLast()))), from: revision)
         }
+        let access = others[KeysScreen.self].access
+        if let prefix = access.prefix, let refusal = access.prefixRefusal(of: target.bytes) {
+            guard case .prefix(let wider) = target, prefix.hasPrefix(wider) else { return say(refusal, .warn) }
+            return openWatch(.prefix(prefix), from: revision)
+        }
         if let open = state.sessions.first(where: { $0.target == target }), revision == nil {
             state.list.select(open.id)
         } else {

@@ -9,43 +9,41 @@ struct WatchOffers: Sendable {
 
     var list = ListPanel<WatchTarget>()
     private(set) var keyCounts: [WatchTarget: Int64] = [:]
-    private(set) var request: DirectoryRequest?
+    private(set) var isReading = false
     private(set) var failure: String?
     /// The directories have more entries than were read.
     private(set) var hasMore = false
     /// The user may also read ranges of keys, which a watch of this view cannot name.
     private(set) var hasRanges = false
     private var found: [WatchTarget] = []
-    private var depth = 0
 
-    /// - Returns: the read that lists the directories at the top.
-    mutating func start(separator: UInt8?) -> DirectoryRequest {
-        let top = DirectoryRequest(prefix: Key([]), separator: separator ?? 0x2f, limit: Self.pageLimit)
-        (found, keyCounts, depth, failure, hasMore, request) = ([], [:], 0, nil, false, top)
-        return top
-    }
-
-    /// - Returns: the next read, if the page has only one directory.
-    mutating func receive(_ page: DirectoryPage) -> DirectoryRequest? {
-        guard page.request == request else { return nil }
-        (request, failure, hasMore) = (nil, page.failure, !page.isComplete)
-        var directories: [Key] = []
-        for case .directory(let prefix, let count) in page.entries {
-            directories.append(prefix)
-            keyCounts[.prefix(prefix)] = count
+    /// Lists the directories at the top, and those in a lone one.
+    /// - Returns: the names that it needs.
+    mutating func find(in loader: IndexLoader, separator: UInt8?) -> [Sight] {
+        (found, keyCounts, failure) = ([], [:], loader.failure)
+        var sights: [Sight] = []
+        var next: Key? = Key([])
+        while let prefix = next.take(), sights.count < Self.depthLimit {
+            let tree = KeyTree(loader.index, root: prefix, separator: separator ?? 0x2f, limit: Self.pageLimit)
+            let directories = tree.filter(\.isDirectory)
+            for row in directories { keyCounts[.prefix(row.path)] = row.keyCount }
             // A separator alone says no more than "all keys".
-            if prefix.bytes.count > 1 { found.append(.prefix(prefix)) }
+            found += directories.filter { $0.path.bytes.count > 1 }.map { .prefix($0.path) }
+            sights.append(Sight(tree))
+            hasMore = tree.isCut
+            guard !tree.hasGaps, let first = directories.first?.path else { break }
+            if directories.count == 1 || first.bytes.count == 1 { next = first }
         }
-        depth += 1
-        guard depth < Self.depthLimit, let first = directories.first, directories.count == 1 || first.bytes.count == 1
-        else { return nil }
-        request = DirectoryRequest(prefix: first, separator: page.request.separator, limit: Self.pageLimit)
-        return request
+        isReading = failure == nil && !sights.allSatisfy(\.isComplete)
+        return sights
     }
 
     /// A watch on a directory fails if the user may read only a part of it, so such a user gets the permissions.
     mutating func show(_ access: KeyAccess) {
-        guard !access.isAll else { return list.show([.prefix(Key([]))] + found) }
+        guard !access.isUnrestricted else {
+            let top = access.prefix ?? Key([])
+            return list.show([.prefix(top)] + found.filter { $0.bytes != top && $0.bytes.hasPrefix(top) })
+        }
         let ranges = access.keys.intervals.filter { $0.isOneKey || $0.isPrefix }
         hasRanges = ranges.count < access.keys.intervals.count
         list.show(ranges.map { $0.isOneKey ? .key(Key($0.start)) : .prefix(Key($0.start)) })

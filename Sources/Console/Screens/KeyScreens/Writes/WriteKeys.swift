@@ -37,7 +37,9 @@ struct WriteKeys: Request {
                 let isUnknown = if case .unknown = result.outcome { true } else { false }
                 screen.state.editor?.sent(nil, mayBeWritten: isUnknown)
             }
-            if count > 0 { screen.wrote(count == set.keyCount ? destination : nil) } else { screen.schedulePreview() }
+            guard count > 0 else { return screen.schedulePreview() }
+            let revision: Revision? = if case .done(let revision, _) = result.outcome { revision } else { nil }
+            screen.wrote(set, at: revision, goingTo: count == set.keyCount ? destination : nil)
         }
         if model.screen == .leases { LeasesScreen.act(in: &model) { $0.keysChanged() } }
     }

@@ -4,8 +4,23 @@ import QuarterdeckWidgets
 
 extension ClusterReader {
     /// The worst problem of the cluster, or else the worst trouble of a client. The next one is below it.
-    package var clusterSentence: Sentence {
-        var sentence = membersSentence
+    package var clusterSentence: Sentence { addingClients(to: membersSentence) }
+
+    /// The same for a view of keys, to which one member is as good as all. Behind a port-forward the others never
+    /// respond. That is left out while the cluster has a leader, unless a member was reached before.
+    package var dataSentence: Sentence {
+        let wasLost = cluster.members.contains { !$0.isUp && $0.sampledAt != nil }
+        let others = problems.filter { problem in
+            if case .unreachable = problem.kind { false } else { problem.kind != .unseen }
+        }
+        guard leadText.isLed, !wasLost, others.count < problems.count else { return clusterSentence }
+        if others.contains(where: { $0.severity > .note }) { return clusterSentence }
+        let reached = Format.list(cluster.members.filter(\.isUp).map(\.name))
+        return addingClients(to: Sentence(.neutral, "Connected through \(reached). \(leadText.text)", leadText.text))
+    }
+
+    private func addingClients(to members: Sentence) -> Sentence {
+        var sentence = members
         let troubles = headlineTroubles
         guard let worst = troubles.first else { return sentence }
         guard sentence.tone == .good || sentence.tone == .neutral else {

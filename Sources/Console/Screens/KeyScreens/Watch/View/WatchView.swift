@@ -33,7 +33,7 @@ extension WatchScreen {
         ]
         let remark =
             offers.failure.map { Span(" · not listed: \($0)", .warn) }
-            ?? Span(offers.request != nil ? " · reading…" : offers.hasMore ? " · the first prefixes" : "", .dim)
+            ?? Span(offers.isReading ? " · reading…" : offers.hasMore ? " · the first prefixes" : "", .dim)
         let rights = offers.hasRanges ? "This user may read ranges of keys." : "This user may read no prefix."
         let empty = replay != nil ? "A recording has no watches." : rights + " a opens any watch."
         drawList(

@@ -1,0 +1,67 @@
+import Algorithms
+import Base
+
+/// The keys that match a filter: the highest rank first, and then in the order of their names.
+///
+/// Invariant: the list is a beginning of all matches. After a key has not fitted, no later one enters.
+public struct KeyMatches: RandomAccessCollection, Hashable, Sendable {
+    private struct Place: Hashable, Sendable {
+        var rank: Int
+        var key: Key
+    }
+
+    package let limit: Int
+    private let isDescending: Bool
+    private var order: [Place] = []
+    private var ranks: [Key: Int] = [:]
+    private var keys = SortedKeys()
+    private var shape = 0
+    /// The first match that has not fitted.
+    private var cut: Place?
+
+    /// - Parameter isDescending: the last name comes first among keys of one rank.
+    package init(limit: Int, isDescending: Bool = false) { (self.limit, self.isDescending) = (limit, isDescending) }
+
+    public var startIndex: Int { 0 }
+    public var endIndex: Int { order.count }
+    public subscript(row: Int) -> KeySummary { keys[keys.position(of: order[row].key.bytes)] }
+
+    /// More keys have matched than the limit allows.
+    package var isCut: Bool { cut != nil }
+    /// The same keys, for a `KeyTree`.
+    package var index: KeyIndex { KeyIndex(keys, shape: shape) }
+
+    package func rank(of key: Key) -> Int? { ranks[key] }
+    package func row(of key: Key) -> Int? { ranks[key].map { row(of: Place(rank: $0, key: key)) } }
+
+    /// Takes the newest version of a key.
+    /// - Parameter rank: nil: it does not match, or was deleted.
+    package mutating func update(_ summary: KeySummary, rank: Int?) {
+        if let old = ranks[summary.key] {
+            if old == rank { return keys.put(summary) }
+            remove(at: row(of: Place(rank: old, key: summary.key)))
+        }
+        guard let place = rank.map({ Place(rank: $0, key: summary.key) }), cut.map({ precedes(place, $0) }) ?? true
+        else { return }
+        order.insert(place, at: row(of: place))
+        ranks[summary.key] = rank
+        keys.put(summary)
+        shape += 1
+        if count > limit { cut = remove(at: limit) }
+    }
+
+    @discardableResult
+    private mutating func remove(at row: Int) -> Place {
+        let place = order.remove(at: row)
+        ranks[place.key] = nil
+        keys.remove(KeyBounds(key: place.key))
+        shape += 1
+        return place
+    }
+
+    private func row(of place: Place) -> Int { order.partitioningIndex { !precedes($0, place) } }
+
+    private func precedes(_ a: Place, _ b: Place) -> Bool {
+        a.rank != b.rank ? a.rank > b.rank : isDescending ? b.key < a.key : a.key < b.key
+    }
+}
