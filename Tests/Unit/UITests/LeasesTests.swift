@@ -68,6 +68,31 @@ import Testing
     @Test(arguments: Scene.allCases, GoldenTests.sizes)
     func screenIsAsRecorded(scene: Scene, size: Size) { expectGolden(Self.play(scene, size).screen, "leases-\(scene.rawValue)-\(size.columns)x\(size.rows)") }
 
+    @Test func aFilterAndAnOrderReadAllLeases() {
+        var session = Session()
+        let leases = (0..<700).map { session.cluster.leases.grant(3_000 + $0, since: session.cluster.now) }
+        for (number, lease) in leases.enumerated() { session.cluster.put("/services/i\(number)", "", lease: lease) }
+        for number in 0..<30 { session.cluster.put("/many/\(number)", "", lease: leases[600]) }
+        session.type("7ss")
+        #expect(session.model.leases.selected == leases[600])
+        session.type("/i600\n")
+        #expect(session.model.leases.rows == [leases[600]], "it is the 31st key of its lease")
+        #expect(session.screen.contains("1 of 700"))
+        session.cluster.put("/later/i600", "", lease: leases[650])
+        for _ in 0..<45 { session.wait(1_000) }
+        #expect(session.model.leases.rows == [leases[600], leases[650]])
+    }
+
+    @Test func aNewLeaseShowsItsKeyAtOnce() {
+        var session = SessionTests.at("/app/api/quota/eu")
+        let id = session.cluster.leases.grant(60, since: session.cluster.now)
+        let lease = LeaseState(id: id, grantedSeconds: 60, leftSeconds: 60, sampledAt: session.model.now)
+        session.tell(.leases(.granted(lease)))
+        session.cluster.put("/app/api/quota/eu", "12", lease: id)
+        session.type("7")
+        #expect(session.model.leases.selectedFacts?.keys?.count == 1)
+    }
+
     @Test func coloursAreAsRecorded() { expectGolden(Self.play(.few, Size(columns: 80, rows: 24)).grid.styleMap, "leases-few-80x24-styles") }
 
     @Test func everySizeIsDrawnInItsBounds() {

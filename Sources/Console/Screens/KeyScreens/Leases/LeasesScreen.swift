@@ -52,8 +52,10 @@ package struct LeasesScreen: Screen {
     }
 
     package func awaited(by verb: Verb) -> String? {
-        let opensQuestion = [LeasesVerb.attach, .revoke].contains { verb == .own(OwnVerb($0)) }
-        return opensQuestion && state.list == nil ? "the leases" : nil
+        let isSorting = state.unreadSince != nil && !state.unread.isEmpty && !hasSeen(since: state.unreadSince)
+        if verb == .filter || verb == .own(OwnVerb(LeasesVerb.order)) { return nil }
+        if state.list == nil || isSorting { return "the leases" }
+        return panel == .leaseKeys && state.selected != nil && state.selectedFacts == nil ? "its keys" : nil
     }
 
     package func hint(of verb: Verb) -> String? { verb == .own(OwnVerb(LeasesVerb.undo)) ? undoHint : nil }
@@ -70,7 +72,7 @@ package struct LeasesScreen: Screen {
     ]
 
     package func filterFacts(of panel: Panel) -> Filter.Facts? { .keys }
-    package mutating func filtered(_ panel: Panel) { state.rebuild() }
+    package mutating func filtered(_ panel: Panel) { reorder() }
     package mutating func moved(in panel: Panel) { if panel == .leaseList { state.keys = ListPanel() } }
 }
 

@@ -100,7 +100,28 @@ package struct LeasesState: Hashable, Sendable {
     var granted: LeaseID?
 
     /// Leases whose facts are kept at most.
-    private static let factLimit = 4_000
+    static let factLimit = 20_000
+    /// The names that are kept of one lease, and of all together.
+    static let nameLimit = (each: 1_000, all: 200_000)
+
+    /// The leases that the filter or the order still has to read.
+    private(set) var unread: [LeaseID] = []
+    var unreadSince: Moment?
+    /// The others, in the order in which they are read again.
+    var rereading: ArraySlice<LeaseID> = []
+    /// The filter or the order lacks leases or keys, because of the limits.
+    private(set) var isCut = false
+    /// The programs that hold the leases, where the cluster reports them.
+    var holders: [LeaseID: String] = [:]
+
+    /// Only the leader's own order needs no fact about a lease.
+    var needsAll: Bool { leases.isFiltered || order != .ends || list?.source != .leader }
+
+    /// The names that are read of a lease that is not selected.
+    var nameCount: Int {
+        guard leases.isFiltered else { return 3 }
+        return min(Self.nameLimit.each, Self.nameLimit.all / (list?.ids.count ?? 0).clamped(to: 1...Self.factLimit))
+    }
 
     package var selected: LeaseID? { leases.selected }
     var selectedFacts: LeaseFacts? { selected.flatMap { facts[$0] } }
@@ -116,10 +137,24 @@ package struct LeasesState: Hashable, Sendable {
     /// - Parameter now: set if the cluster, and not the person, has changed the rows.
     mutating func rebuild(at now: Moment? = nil) {
         var ids = list?.ids ?? []
+        findUnread(in: ids)
         let filter = leases.cursor.applied
         if !filter.terms.isEmpty { ids = passing(ids, filter) }
         leases.show(isReversed ? sorted(ids).reversed() : sorted(ids), at: now)
         if let granted, leases.select(granted) { self.granted = nil }
+    }
+
+    private mutating func findUnread(in ids: [LeaseID]) {
+        let (wanted, names) = (needsAll ? ids.prefix(Self.factLimit) : [], nameCount)
+        unread = wanted.filter { id in
+            guard let fact = facts[id], fact.keysAt != nil || fact.failure != nil else { return true }
+            return fact.failure == nil && fact.keys.map { $0.first.count < min(names, $0.count) } ?? true
+        }
+        let lacksFacts = wanted.contains { id in
+            facts[id].map { $0.failure != nil || leases.isFiltered && $0.keys?.count ?? 0 > names } ?? false
+        }
+        isCut = needsAll && (lacksFacts || list?.count ?? 0 > wanted.count)
+        if !needsAll { rereading = [] }
     }
 
     /// The digits are made as bytes, not as a string: there may be two hundred thousand leases.
@@ -130,7 +165,8 @@ package struct LeasesState: Hashable, Sendable {
         return ids.filter { id in
             func nibble(_ shift: Int) -> Int { Int(id.rawValue >> shift) & 15 }
             let texts = alphabets.map { digits in stride(from: 60, through: 0, by: -4).map { digits[nibble($0)] } }
-            return filter.passes(FilterRow(keys: facts[id]?.keys?.first.map(\.bytes) ?? [], texts: texts))
+            let holder = holders[id].map { [Array($0.utf8)] } ?? []
+            return filter.passes(FilterRow(keys: facts[id]?.keys?.first.map(\.bytes) ?? [], texts: texts + holder))
         }
     }
 
@@ -169,11 +205,16 @@ package struct LeasesState: Hashable, Sendable {
         for reading in readings {
             facts[reading.id, default: LeaseFacts(heardAt: now)].hear(reading, at: now, electedAt: electedAt)
         }
-        if facts.count > Self.factLimit {
+        if facts.count > Self.factLimit + 2_000 {
             let near = Set(rows[min(rows.count, max(0, leases.top - 500))..<min(rows.count, leases.top + 500)])
-            facts = facts.filter { near.contains($0.key) }
+            let kept = needsAll ? near.union(list?.ids.prefix(Self.factLimit) ?? []) : near
+            facts = facts.filter { kept.contains($0.key) }
         }
         learnUsualTimes(at: now)
+    }
+
+    mutating func forgetAllKeys() {
+        for id in facts.keys { forgetKeys(of: id) }
     }
 
     mutating func forgetKeys(of lease: LeaseID) {

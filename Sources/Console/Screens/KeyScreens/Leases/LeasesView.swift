@@ -6,7 +6,7 @@ import QuarterdeckWidgets
 extension LeasesScreen {
     /// The keys that are about to be deleted since their lease was not renewed.
     package var sentence: Sentence {
-        guard let list = state.list, list.failure == nil || !list.ids.isEmpty, problems.first?.isUrgent != true else { return clusterSentence }
+        guard let list = state.list, list.failure == nil || !list.ids.isEmpty, problems.first?.isUrgent != true else { return dataSentence }
         if let (id, left) = endangered, let fact = state.facts[id] {
             let keys = fact.keys.map { $0.count == 0 ? "No key goes with it" : "\(Format.plural(Int64($0.count), "key")) will be deleted" } ?? "Its keys will be deleted"
             let silence = fact.silentSeconds(at: now).map { ", not renewed for \(LeaseText.age($0))" } ?? ""
@@ -81,6 +81,10 @@ extension LeasesScreen {
 
     /// How many leases have been read, until all have.
     private var listFooter: [Span] {
+        if !state.unread.isEmpty, let all = state.list?.ids.prefix(LeasesState.factLimit).count {
+            return [Span("read \(Format.count(all - state.unread.count)) of \(Format.count(all))…", .warn)]
+        }
+        if state.isCut { return [Span("some leases or keys are not read", .warn)] }
         guard !state.rows.isEmpty else { return [] }
         let asked = state.askedCount
         let filter = [Span("/", .key, .bold), Span(" filter", .faint)]
@@ -92,7 +96,10 @@ extension LeasesScreen {
         if let failure = list.failure {
             return [[Span(failure, replay == nil ? .bad : .dim)]] + (replay == nil ? [[Span("asked again by itself; ", .dim), Span("F5", .key, .bold), Span(" now", .dim)]] : [])
         }
-        if state.leases.isFiltered { return [[Span("no lease has this in its id, or in a key that is known", .dim)]] }
+        if state.leases.isFiltered {
+            let none = state.isCut ? "no match in what was read" : "no lease has this in its ID or its keys"
+            return [[Span(state.unread.isEmpty ? none : "searching…", .dim)]]
+        }
         return [
             [Span("A key that is put with a lease is deleted when the lease ends.", .dim)],
             [Span("A", mode == .readOnly ? .faint : .key, .bold), Span(" grants one", .dim)],
@@ -112,7 +119,7 @@ extension LeasesScreen {
         let idWidth = room >= 100 ? 16 : 8
         var columns: [Column<LeaseID>] = [
             Column("LEASE", idWidth, rank: 0) { .text(String(EtcdctlText.lease($0).leftPadded(16).suffix(idWidth)), state.facts[$0] == nil ? .dim : .text) },
-            Column("TTL", 6, .right, rank: 3) { cell($0) { $0.state.map { ($0.leftSeconds < 0 ? "—" : LeaseText.seconds($0.grantedSeconds), .dim) } } },
+            Column("TTL", 6, .right, rank: 5) { cell($0) { $0.state.map { ($0.leftSeconds < 0 ? "—" : LeaseText.seconds($0.grantedSeconds), .dim) } } },
             Column("LEFT", 6, .right, rank: 1) { id in
                 cell(id, .faint) { fact in fact.isGone ? ("ended", .dim) : fact.leftSeconds(at: now).map { (LeaseText.seconds($0), urgency(fact) ?? .text) } }
             },
@@ -120,14 +127,14 @@ extension LeasesScreen {
                 guard let fact = state.facts[id], !fact.isGone, let left = fact.leftSeconds(at: now), let granted = fact.state?.grantedSeconds else { return .empty }
                 return .drawing { $0.gauge(Int(min(left, granted)), of: Int(max(1, granted)), $1.column, $1.row, width: $1.columns, .ink(urgency(fact) ?? .dim)) }
             },
-            Column("KEYS", 5, .right, rank: 2) { cell($0, .faint) { $0.keys.map { ($0.refusal == nil ? Format.short($0.count) : "?", $0.count == 0 ? .dim : .text) } } },
+            Column("KEYS", 5, .right, rank: 3) { cell($0, .faint) { $0.keys.map { ($0.refusal == nil ? Format.short($0.count) : "?", $0.count == 0 ? .dim : .text) } } },
             Column("RENEWED", 13, rank: 4) { id in
                 guard let fact = state.facts[id], !fact.isGone, let silent = fact.silentSeconds(at: now) else { return .empty }
                 if state.renewing.contains(id) { return .text("from here", .accent) }
                 return urgency(fact).map { .text("silent \(LeaseText.age(silent))", $0) } ?? .text("\(LeaseText.age(silent)) ago", .dim)
             },
-            Column("WHICH KEYS", 10, rank: 5, isFlexible: true) { id in
-                .drawing { $0.text(names(state.facts[id]?.keys, room: $1.columns), $1.column, $1.row, width: $1.columns, .ink(.dim)) }
+            Column("WHICH KEYS", 14, rank: 2, isFlexible: true) { id in
+                .drawing { $0.text(names(of: id, room: $1.columns), $1.column, $1.row, width: $1.columns, .ink(.dim)) }
             },
         ]
         if room >= 100 {
@@ -136,11 +143,13 @@ extension LeasesScreen {
             }
             columns.insert(end, at: 4)
         }
-        return room >= 66 ? columns : Array(columns.dropLast())
+        return columns
     }
 
-    private func names(_ keys: LeaseKeys?, room: Int) -> String {
-        guard let keys, let first = keys.first.first else { return keys?.refusal == nil ? "" : "may not be read" }
+    private func names(of id: LeaseID, room: Int) -> String {
+        guard let keys = state.facts[id]?.keys, let first = keys.first.first else {
+            return state.holders[id].map { "of \($0)" } ?? (state.facts[id]?.keys?.refusal == nil ? "" : "may not be read")
+        }
         let all = keys.first.prefix(3).map { Format.text($0) }.joined(separator: "  ")
         // The end of a key distinguishes it.
         return all.cellWidth <= room ? all : Format.fittedTail(Format.text(first), room)
@@ -155,8 +164,7 @@ extension LeasesScreen {
         switch list.source {
         case .keys(let scanned, let isComplete, let refusal):
             return [Span("list of all: \(Self.reason(refusal))" + (isComplete ? "" : "; looked at \(Format.plural(scanned, "key"))"), .warn)]
-        case .member: return state.rows.isEmpty ? nil : [Span("not from the leader: sorted as far as known", .warn)]
-        case .leader: return nil
+        case .leader, .member: return nil
         }
     }
 

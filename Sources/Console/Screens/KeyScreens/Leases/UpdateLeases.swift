@@ -1,3 +1,4 @@
+import Algorithms
 import QuarterdeckModel
 import QuarterdeckScreenKit
 
@@ -7,6 +8,8 @@ extension LeasesScreen {
     /// Leases in one question, and how far apart these are: 64 leases a second at most.
     private static let batchLeases = 16
     private static let batchMilliseconds: Int64 = 250
+    /// A filter or an order waits for all leases. Their first read goes as fast as the cluster responds.
+    private static let unreadBatchLeases = 512
     /// How old details may get: of the selected lease, of visible ones, of those next to them.
     private static let selectedMilliseconds: Int64 = 2_000
     private static let visibleMilliseconds: Int64 = 5_000
@@ -24,7 +27,9 @@ extension LeasesScreen {
             ask(.leases(.list))
         }
         if batchDue.map({ $0 <= now }) ?? false {
-            let questions = candidates.filter { $0.due <= now }.prefix(Self.batchLeases).map { question(about: $0.id) }
+            var ids = candidates.filter { $0.due <= now }.prefix(Self.batchLeases).map(\.id)
+            while ids.count < Self.batchLeases, let id = state.rereading.popFirst() { ids.append(id) }
+            let questions = (ids + state.unread.prefix(Self.unreadBatchLeases)).uniqued().map(question)
             if !questions.isEmpty {
                 state.batchAskedAt = now
                 state.nextBatch = now.advanced(byMilliseconds: Self.batchMilliseconds)
@@ -50,6 +55,8 @@ extension LeasesScreen {
     /// nil: nothing to ask.
     private var batchDue: Moment? {
         if let asked = state.batchAskedAt { return asked.advanced(byMilliseconds: Self.patienceMilliseconds) }
+        if !state.unread.isEmpty { return now }
+        if !state.rereading.isEmpty { return state.nextBatch }
         return candidates.map(\.due).min().map { max($0, state.nextBatch) }
     }
 
@@ -74,10 +81,11 @@ extension LeasesScreen {
 
     /// A server lists all keys of a lease or none, so that those of large ones are asked for less often.
     private func question(about id: LeaseID) -> LeaseQuestion {
-        let names = id == state.selected ? 1_000 : 3
+        let names = id == state.selected ? LeasesState.nameLimit.each : state.nameCount
         guard let fact = state.facts[id], let keys = fact.keys, let at = fact.keysAt else { return LeaseQuestion(id: id, names: names) }
         let lacksNames = keys.first.count < min(names, keys.count)
-        let wait = keys.refusal == nil ? 10_000 + 10 * Int64(keys.count) : 60_000
+        // A client grants a lease first, and then writes its key.
+        let wait = keys.refusal != nil ? 60_000 : keys.count == 0 ? 0 : 10_000 + 10 * Int64(keys.count)
         return LeaseQuestion(id: id, names: lacksNames || now - at >= wait ? names : nil)
     }
 
@@ -91,13 +99,17 @@ extension LeasesScreen {
         case .list(let list): hear(list)
         case .readings(let readings):
             state.batchAskedAt = nil
-            let isFirst = state.facts.isEmpty
+            // The cursor stays on top while the first reads sort the list.
+            let staysOnTop = state.facts.isEmpty || state.unreadSince != nil && state.leases.selection == 0
             state.hear(readings, at: now, electedAt: cluster.electedAt)
-            // A short list is in order as soon as it is known what that is.
-            if state.rows.count <= Self.sortedAtOnce, state.order != .ends || state.list?.source != .leader { state.rebuild(at: now) }
-            if isFirst { state.leases.cursor.select(0) }
+            // A long list is sorted again with the next list of IDs.
+            let isShort = state.list?.ids.count ?? 0 <= Self.sortedAtOnce
+            if state.needsAll, isShort || !state.unread.isEmpty { state.rebuild(at: now) }
+            if staysOnTop { state.leases.cursor.select(0) }
+            if state.unread.isEmpty { state.unreadSince = nil }
         case .granted(let lease):
-            state.hear([LeaseReading(id: lease.id, state: lease, keys: LeaseKeys(count: 0, first: []))], at: now)
+            state.hear([LeaseReading(id: lease.id, state: lease)], at: now)
+            state.forgetKeys(of: lease.id)
             state.granted = lease.id
             state.listAskedAt = nil
             state.listAt = nil
@@ -120,10 +132,23 @@ extension LeasesScreen {
             state.list!.failure = list.failure
             return
         }
-        state.list = list
+        let isFirst = exchange(&state.list, with: list) == nil
         state.forgetEnded(in: list.ids)
-        state.rebuild(at: now)
+        let held = clients.programs.flatMap { program in program.report.leases.map { ($0.id, program.name) } }
+        state.holders = Dictionary(held) { first, _ in first }
+        if isFirst { reorder() } else { state.rebuild(at: now) }
+        if state.needsAll, state.rereading.isEmpty {
+            let old = state.facts.filter { now - $0.value.heardAt >= Self.nearMilliseconds || $0.value.failure != nil }
+            state.rereading = old.keys.sorted()[...]
+        }
         if let selected, state.leases.selection > 0, !state.rows.contains(selected) { say("lease …\(LeaseText.short(selected)) has ended", .dim) }
+    }
+
+    /// Called after the user has changed the filter or the order.
+    mutating func reorder() {
+        let isForUser = state.granted == nil
+        state.rebuild()
+        state.unreadSince = state.unread.isEmpty || !isForUser ? nil : now
     }
 
     package mutating func forget() {
@@ -140,7 +165,7 @@ extension LeasesScreen {
         switch verb {
         case .reverse:
             state.isReversed.toggle()
-            state.rebuild()
+            reorder()
             state.leases.cursor.select(0)
         case .left: panel = .leaseList
         case .right: if state.selected != nil { panel = .leaseKeys }
@@ -154,6 +179,7 @@ extension LeasesScreen {
             state.listAskedAt = nil
             state.listAt = nil
             state.batchAskedAt = nil
+            if state.needsAll { state.forgetAllKeys() }
         case .own(let own): if let verb = own.verb as? LeasesVerb { perform(verb) }
         default: break
         }
@@ -165,7 +191,7 @@ extension LeasesScreen {
         case .order:
             let all = LeaseOrder.allCases
             state.order = all[(all.firstIndex(of: state.order)! + 1) % all.count]
-            state.rebuild()
+            reorder()
             state.leases.cursor.select(0)
             say("sorted by \(state.order.title)", .dim)
         case .undo: undo()
@@ -183,7 +209,7 @@ extension LeasesScreen {
         case .keep: propose(KeepRenewing(lease: lease, isOn: !state.renewing.contains(lease)))
         case .revoke: askRevoke(lease)
         case .attach:
-            overlay = Form(KeyForLease(lease, others[KeysScreen.self].selectedKey))
+            overlay = Form(KeyForLease(lease, other(KeysScreen.self).settledKey))
         case .copy: send(.copy(EtcdctlText.timeToLive(lease)))
         case .grant, .order, .undo, .redo, .watch: break
         }
