@@ -11,6 +11,10 @@ final class Relay: Sendable {
         var loss = Loss.nothing
         /// gRPC calls that still pass as they are.
         var callsLeft = 0
+        /// For the responses of all connections, in one queue. nil: no limit.
+        var bytesPerSecond: Int?
+        var freeAt = NIODeadline.uptimeNanoseconds(0)
+        var responseBytes = 0
         func isOn(_ kind: Loss) -> Bool { loss == kind && callsLeft < 0 }
     }
 
@@ -54,6 +58,11 @@ final class Relay: Sendable {
     /// Connections taken so far.
     var accepted: Int { state.withLockedValue { $0.accepted } }
 
+    var responseBytes: Int { plan.withLockedValue { $0.responseBytes } }
+
+    /// Makes it a narrow tunnel.
+    func limit(bytesPerSecond: Int) { plan.withLockedValue { $0.bytesPerSecond = bytesPerSecond } }
+
     /// - Parameter calls: gRPC calls that pass before.
     func lose(_ what: Loss, after calls: Int = 0) { plan.withLockedValue { $0 = Plan(loss: what, callsLeft: calls) } }
 
@@ -87,7 +96,16 @@ final class Relay: Sendable {
                 plan.callsLeft -= calls
                 return plan.isOn(kind)
             }
-            if !isLost { other.writeAndFlush(buffer, promise: nil) }
+            guard !isLost else { return }
+            let arrival = plan.withLockedValue { plan -> NIODeadline? in
+                guard kind == .answers else { return nil }
+                plan.responseBytes += buffer.readableBytes
+                guard let rate = plan.bytesPerSecond else { return nil }
+                plan.freeAt = max(plan.freeAt, .now()) + .microseconds(Int64(buffer.readableBytes * 1_000_000 / rate))
+                return plan.freeAt
+            }
+            guard let arrival else { return other.writeAndFlush(buffer, promise: nil) }
+            context.eventLoop.scheduleTask(deadline: arrival) { [other] in other.writeAndFlush(buffer, promise: nil) }
         }
         func channelInactive(context: ChannelHandlerContext) { other.close(promise: nil) }
         func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }

@@ -3,7 +3,9 @@ import Client
 import Foundation
 
 @testable import QuarterdeckConnections
+@testable import QuarterdeckScreenKit
 @testable import QuarterdeckTestProgram
+@testable import QuarterdeckWidgets
 
 /// The events in the cluster. A step that is not possible now does nothing. Each leaves a cluster with a quorum.
 extension GeneratedRun {
@@ -11,11 +13,12 @@ extension GeneratedRun {
     private var canLoseNode: Bool { cluster.nodeCount > 1 && absent?.isRemoved != true }
 
     func perform(_ kind: GeneratedStep.Kind) async throws {
-        if [.write, .burst, .lease].contains(kind), warnings.active.contains(.quota) { try await heal() }
+        if [.write, .burst, .lease, .filter].contains(kind), warnings.active.contains(.quota) { try await heal() }
         switch kind {
         case .change: try await change()
         case .interruptedChange: try await change { try await self.replace() }
         case .browse: try await browse()
+        case .filter: try await filter()
         case .watch: try await openWatch(random.pick(from: ["/", "/other/", "/u/d1/"]))
         case .manageLease: try await manageLease()
         case .compare: try await compare(bench)
@@ -47,6 +50,35 @@ extension GeneratedRun {
         case .restore: try await restore()
         case .replace: try await replace()
         case .moveLeader, .outage, .quota, .addLearner, .removeVoter, .expireTokens, .changeRole: break
+        }
+    }
+
+    /// Opens a filter and an order in Keys and in Leases. Both must still be right after other clients have written.
+    private func filter() async throws {
+        try await compare(bench)
+        let (text, order) = (random.pick(from: PlainRead.filters.keys.sorted()), random.pick(from: ["", "r", "s"]))
+        let leaseKeys = random.pick(from: ["/\(PlainRead.leaseFilter)\n", "ss"])
+        user.note("filters by \(text) \(order), and leases by \(leaseKeys)")
+        for keys in ["7\(leaseKeys)", "2/\(text)\n\(order)"] {
+            bench.type(keys)
+            try await awaitKeyboard()
+        }
+        for kind in [GeneratedStep.Kind.write, .burst, .lease].shuffled(using: &random) { try await perform(kind) }
+        try await compare(bench)
+        if order == "s" { bench.type("s") }
+        try await awaitKeyboard()
+        bench.press(.init(.escape), .init("7"), leaseKeys == "ss" ? .init("s") : .init(.escape), .init("2"))
+    }
+
+    /// Moves wait for their rows. Without a quorum, or after dropped input, the user cancels.
+    func awaitKeyboard() async throws {
+        try await cluster.wait("the keyboard") {
+            switch bench.model.console.typeAhead?.wait {
+            case .escape: bench.press(.init(.escape))
+            case .data where warnings.active.contains(.outage): bench.press(.init(.escape))
+            default: break
+            }
+            return bench.model.console.typeAhead == nil
         }
     }
 

@@ -103,6 +103,7 @@ final class GeneratedRun {
             if warnings.active.contains(.outage) { bench.pump() } else { await bench.idle() }
             bench.press(KeyPress(random.pick(from: keys)))
         }
+        try await awaitKeyboard()
         try Violation.unless(!bench.screen.isEmpty && bench.model.overlay == nil, "browsing", "it opens a question")
     }
 

@@ -4,7 +4,7 @@ import Base
 struct GeneratedStep: CustomStringConvertible {
     enum Kind: String, CaseIterable {
         // The user.
-        case change, interruptedChange, browse, watch, manageLease
+        case change, interruptedChange, browse, filter, watch, manageLease
         // Other clients.
         case write, burst, lease, compact, quiet
         // Faults and operators.
@@ -17,7 +17,7 @@ struct GeneratedStep: CustomStringConvertible {
             switch self {
             case .write, .browse: 8
             case .change, .heal: 5
-            case .compare, .watch, .burst, .lease, .snapshot: 3
+            case .compare, .filter, .watch, .burst, .lease, .snapshot: 3
             case .kill, .restart, .compact, .restore, .replace, .manageLease, .changeRole, .expireTokens: 2
             default: 1
             }

@@ -45,6 +45,7 @@ extension Integration.GeneratedUserTests {
             (0, "moveLeader:1 moveLeader:2 write:1 restore:1"),
             (1, "burst:1 changeRole:1 compare:1 changeRole:2"),
             (1, "write:1 replace:751"),
+            (2, "burst:1 filter:1 filter:2"),
         ] as [(UInt64, String)])
     func anEarlierViolationIsGone(seed: UInt64, steps: String) async throws {
         let failure = try await GeneratedRun.play(GeneratedStep.sequence(steps), seed: seed, isStrict: false)
