@@ -19,17 +19,27 @@ extension Filter {
         (self.text, self.facts) = (text, facts)
         // A search reads values only if it is asked to. `=connection refused` asks for both words.
         var scope: Scope = facts.contains(.changes) ? .all : .names
+        var hasValueWord = false
         for (index, word) in Self.words(of: text).enumerated() {
             do {
                 if index == 0, word.first == ">", facts.contains(.sizes) {
                     sizePrefix = try KeyNotation.read(String(word.dropFirst()), isPart: true)
                     continue
                 }
+                if facts.contains(.deletions), ["is:del", "is:delete", "is:deleted"].contains(word.lowercased()) {
+                    guard sizePrefix == nil else { throw Refusal("deleted keys have no order by size") }
+                    listsDeleted = true
+                    continue
+                }
                 guard word.count(where: { $0 == "\"" }) % 2 == 0 else { throw Refusal("the closing quote is missing") }
                 let isNegated = word.first == "!"
-                let parsed = try test(word.dropFirst(isNegated ? 1 : 0), scope)
+                var parsed = try test(word.dropFirst(isNegated ? 1 : 0), scope)
+                // A pattern selects the same keys in every list, whatever their values are.
+                if case .text(let wildcard, .all) = parsed, wildcard.glob != nil, !hasValueWord {
+                    parsed = .text(wildcard, .names)
+                }
                 terms.append(Term(word: String(word), test: parsed, isNegated: isNegated))
-                if word.first == "=" { scope = .all }
+                if word.first == "=" { (scope, hasValueWord) = (.all, true) }
             } catch {
                 mistake = mistake ?? Mistake(word: String(word), reason: (error as? Refusal)?.reason ?? "\(error)")
             }
@@ -51,7 +61,7 @@ extension Filter {
     /// A key as a word of a filter, or as its end.
     package static func word(_ key: some Collection<UInt8>) -> String {
         KeyNotation.write(key).replacing(" ", with: #"\x20"#).replacing("*", with: #"\x2a"#)
-            .replacing("\"", with: #"\x22"#)
+            .replacing("\"", with: #"\x22"#).replacing("^", with: #"\x5e"#).replacing("$", with: #"\x24"#)
     }
 
     /// The start of a key at the end of a text, for completion. nil: the last word is something else.
@@ -101,6 +111,7 @@ extension Filter {
             throw Refusal("a condition has no blanks, as in .lag>100")
         }
         if let name = after("is:", "kind:") {
+            if facts.contains(.deletions) { throw Refusal("this list has no changes; is:del lists the deleted keys") }
             try require(.kinds, "changes")
             if name == "txn" {
                 try require(.changes, "transactions")

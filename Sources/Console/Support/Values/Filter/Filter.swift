@@ -16,8 +16,10 @@ package struct Filter: Hashable, Sendable {
         package static let writers = Facts(rawValue: 16)
         /// The list can be ordered by the size of the values.
         package static let sizes = Facts(rawValue: 32)
+        /// The list can show deleted keys in place of the present ones.
+        package static let deletions = Facts(rawValue: 64)
 
-        package static let search: Facts = [.keys, .values, .sizes]
+        package static let search: Facts = [.keys, .values, .sizes, .deletions]
         package static let differences: Facts = [.keys, .values, .kinds]
         package static let events: Facts = [.keys, .values, .kinds, .changes]
     }
@@ -63,6 +65,8 @@ package struct Filter: Hashable, Sendable {
     package internal(set) var mistake: Mistake?
     /// The prefix of a first word `>prefix`, which orders the keys below it by size.
     package internal(set) var sizePrefix: [UInt8]?
+    /// A search has the word `is:del`. Its terms then apply to the deleted keys and their last values.
+    package internal(set) var listsDeleted = false
 
     /// Lets every row pass.
     package init() {}
@@ -84,10 +88,19 @@ package struct Filter: Hashable, Sendable {
         }
     }
 
-    /// The first term up to its first `*`, if it asks for a text in the key.
+    /// Each key that passes begins with it.
+    package var keyPrefix: [UInt8] {
+        terms.reduce([]) { longest, term in
+            guard !term.isNegated, case .text(let wildcard, .names) = term.test, let prefix = wildcard.glob?.prefix
+            else { return longest }
+            return prefix.count > longest.count ? prefix : longest
+        }
+    }
+
+    /// The first term, if it asks for a text anywhere in the key.
     package var leadingText: [UInt8]? {
         guard let term = terms.first, !term.isNegated, case .text(let wildcard, .names) = term.test else { return nil }
-        return term.word.hasPrefix("key:") ? nil : wildcard.start
+        return term.word.hasPrefix("key:") || wildcard.glob != nil ? nil : wildcard.start
     }
 
     /// The first text of the filter that occurs in a drawn text, to highlight it. Empty if there is none.

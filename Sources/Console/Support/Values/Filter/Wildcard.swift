@@ -1,6 +1,7 @@
 import QuarterdeckModel
 
 /// A text to find anywhere, in which `*` stands for any bytes. So does `…`, with which lists shorten a name.
+/// In keys, a text with `*` is a `KeyGlob`. So is one with fzf's anchors `^` and `$`.
 struct Wildcard: Sendable {
     let source: String
     /// The texts between the stars.
@@ -8,6 +9,7 @@ struct Wildcard: Sendable {
     /// The bytes before the first star.
     let start: [UInt8]
     let forms: SearchedForms
+    private(set) var glob: KeyGlob?
     private let typed: [TextSearch]
     /// The same with each `\xNN` as its byte. nil: it has no such escape.
     private let unescaped: [TextSearch]?
@@ -23,6 +25,13 @@ struct Wildcard: Sendable {
         forms = SearchedForms(for: Array(decoded.joined()))
         typed = bytes.map(TextSearch.init)
         unescaped = decoded == bytes ? nil : decoded.map(TextSearch.init)
+        let (isRooted, hasEnd) = (text.count > 1 && text.first == "^", text.count > 1 && text.last == "$")
+        guard !isQuoted, isRooted || hasEnd || text.contains("*") else { return }
+        var around = pieces
+        if isRooted { around[0].removeFirst() }
+        if hasEnd { around[around.count - 1].removeLast() }
+        if !text.contains("*") { around = (isRooted ? [] : [""]) + around + (hasEnd ? [] : [""]) }
+        glob = KeyGlob(around.map { read(String($0)) }, isRooted: isRooted)
     }
 
     /// Exactly these bytes.
@@ -31,10 +40,10 @@ struct Wildcard: Sendable {
         (forms, typed, unescaped) = (SearchedForms(for: bytes), [TextSearch(bytes)], nil)
     }
 
-    var isLiteral: Bool { parts == [source] }
+    var isLiteral: Bool { parts == [source] && glob == nil }
 
     /// A key is typed as it is drawn, with escapes.
-    func occursInKey(_ key: [UInt8]) -> Bool { Self.occurs(unescaped ?? typed, in: key) }
+    func occursInKey(_ key: [UInt8]) -> Bool { glob?.matches(key) ?? Self.occurs(unescaped ?? typed, in: key) }
 
     func occurs(in bytes: [UInt8]) -> Bool {
         Self.occurs(typed, in: bytes) || unescaped.map { Self.occurs($0, in: bytes) } == true
