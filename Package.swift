@@ -284,7 +284,7 @@ let console = [
         "Console/Commands/CommandKit",
         [
             "Base", "CProcesses", "Client", "Connections", "Model", "Monitoring", "Platform", "Procfile", "System",
-            "Transfer", "ArgumentParser",
+            "Transfer", "Values", "ArgumentParser",
         ]),
     module(
         "Console/Commands/ToolCommands",
@@ -355,7 +355,7 @@ let suites = [
         [
             "App", "Base", "Client", "Connections", "Model", "Playground", "ScreenKit", "Serve", "Server", "Session",
             "CommandKit", "ConsoleCommands", "System", "Terminal", "ToolCommands", "UI", "Widgets", "ArgumentParser",
-            "Runner",
+            "Runner", "TestServers", "Transfer", "Wire",
         ]),
     tests("ApplyTests", ["Apply", "Base", "Client", "Model", "System"]),
     tests("AuthTests", ["Auth", "Base"]),
@@ -445,7 +445,7 @@ let suites = [
         [
             "Base", "Client", "Connections", "Frames", "Incidents", "Model", "Monitoring", "Playground", "Raft",
             "ScreenKit", "Serve", "Server", "Session", "Simulation", "System", "TestServers", "TestSession",
-            "TestTime", "Transfer", "UI", "Widgets", "Wire",
+            "KeyScreens", "TestTime", "Transfer", "UI", "Widgets", "Wire",
         ]),
     tests("SimulationTests", ["Auth", "Base", "Log", "Raft", "Replica", "Simulation", "Store"]),
     tests("StoreTests", ["Base", "Store"]),

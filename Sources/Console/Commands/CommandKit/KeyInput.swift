@@ -47,39 +47,52 @@ extension [KeyWord] {
     }
 }
 
+extension ReachedCluster {
+    /// The selection of a command that names no keys: the prefix in the cluster's file, or all. Prints that prefix.
+    package func defaultWords() -> [KeyWord] {
+        guard let word = options.prefix.map(KeyWord.init(prefix:)) else { return [] }
+        Say.complain("reading only the prefix \(word.text), to which \(name) is limited")
+        return [word]
+    }
+}
+
 /// The chosen keys of a file that has been read once and has no mistake. `load` and `--from` write them.
 package struct FileInput: Sendable {
     package let file: TransferFile
     package let reading: TransferFile.Reading
     private let words: [KeyWord]
+    private let filter: KeyFilter?
     private let mapping: KeyMapping
 
     /// Prints the notes about the file.
     /// - Parameter path: `-` for standard input.
-    package init(_ path: String, _ flags: ReadFlags, words: [KeyWord], mapping: KeyMapping) throws {
+    package init(_ path: String, _ flags: ReadFlags, words: [KeyWord], filter: KeyFilter?, mapping: KeyMapping) throws {
         let file = try TransferFile(
             path == "-" ? path : Paths.expanded(path), format: flags.format?.format, base: flags.base(),
             encoding: flags.encoding)
         let meter = ProgressLine()
         do {
             defer { meter.clear() }
-            reading = try file.reading(words, mapping) { meter.show("\(file.name): \(Format.count($0)) keys read") }
+            reading = try file.reading(words, mapping, filter: filter) {
+                meter.show("\(file.name): \(Format.count($0)) keys read")
+            }
         }
-        (self.file, self.words, self.mapping) = (file, words, mapping)
+        (self.file, self.words, self.filter, self.mapping) = (file, words, filter, mapping)
         for note in reading.notes { Say.complain("\(file.name): \(note)") }
-        if reading.chosen == 0, !words.isEmpty, reading.keys > 0 {
-            let reason = reading.doubts.first { $0.kind == .slash }.map { ": \($0.text)" } ?? ""
+        if reading.chosen == 0, reading.keys > 0 {
+            let cause = reading.doubts.first { $0.kind == .slash }?.text ?? (filter == nil ? nil : KeyFilter.noMatch)
+            let reason = cause.map { ": \($0)" } ?? ""
             let count = Format.plural(Int64(reading.keys), "key")
             throw CommandFailure(description: "\(file.name) has \(count), and none of those\(reason)")
         }
     }
 
     package func feed(_ writer: ClusterWriter) async throws {
-        let selection = KeySelection.chosen(words)
+        let isChosen = KeySelection.predicate(words, filter)
         do {
             let records = try file.records()
             while var record = try records.next() {
-                guard selection?.contains(record.key) ?? true else { continue }
+                guard isChosen(record) else { continue }
                 record.key = mapping(record.key)
                 try await writer.take(record)
             }
@@ -94,37 +107,47 @@ package final class ClusterInput: Sendable {
     private let reader: EtcdClient
     private let name: String
     private let words: [KeyWord]
+    private let filter: KeyFilter?
     private let mapping: KeyMapping
     private let order: ClusterWriter.Order
     /// A second pass reads the revision of the first, which the person has seen.
-    private let state = Mutex((revision: Revision.zero, hasTurned: false))
+    private let state = Mutex((revision: Revision.zero, hasTurned: false, hasKeys: false))
 
-    package init(_ reader: EtcdClient, name: String, words: [KeyWord], mapping: KeyMapping, order: ClusterWriter.Order)
-    {
+    package init(
+        _ reader: EtcdClient, name: String, words: [KeyWord], filter: KeyFilter?, mapping: KeyMapping,
+        order: ClusterWriter.Order
+    ) {
         self.reader = reader
         self.name = name
         self.words = words
+        self.filter = filter
         self.mapping = mapping
         self.order = order
     }
 
-    private var ranges: [KeyBounds] { KeySelection.bounds(words.map(\.range)) }
+    private var ranges: [KeyBounds] {
+        let named = KeySelection.bounds(words.map(\.range))
+        return filter?.narrowed(named) ?? named
+    }
 
-    /// nil: all keys are of one revision.
+    /// A warning after `feed`: the filter matched nothing, or the keys are of several revisions.
     package var note: String? {
+        if filter != nil, !state.withLock(\.hasKeys) { return "\(name): \(KeyFilter.noMatch)" }
         guard state.withLock(\.hasTurned) else { return nil }
         return "\(name) was compacted while it was read: not all keys are as they were at one moment"
     }
 
+    /// Prints the notes about the words.
     package func doubts() async throws -> [Doubt] {
-        let doubts = try await KeyWord.doubts(words, in: reader)
-        if mapping.isEmpty { return doubts }
-        let census = try await KeyCensus.take(ranges, in: reader, revision: .zero, mapping)
+        let search = try await KeyWord.Search(words, in: reader)
+        for note in search.notes { Say.complain("\(name): \(note)") }
+        if mapping.isEmpty { return search.doubts }
+        let census = try await KeyCensus.take(ranges, filter: filter, in: reader, revision: .zero, mapping)
         guard order.removesIn.isEmpty || census.isOrdered else {
             throw CommandFailure(
                 description: "--delete: the rules of --map change the order of the keys: copy one folder at a time")
         }
-        return doubts + census.doubts
+        return search.doubts + census.doubts
     }
 
     package func feed(_ writer: ClusterWriter) async throws {
@@ -134,13 +157,14 @@ package final class ClusterInput: Sendable {
             let page: [KeyValue]
             do {
                 guard let next = try await pages.next() else { break }
-                page = next
+                page = next.passing(filter)
             } catch let error as EtcdError where error.isService(.compacted) && pages.revision != .zero {
                 state.withLock { $0.hasTurned = true }
                 pages.turn()
                 continue
             }
             state.withLock { [revision = pages.revision] in if $0.revision == .zero { $0.revision = revision } }
+            if !page.isEmpty { state.withLock { $0.hasKeys = true } }
             let terms = order.grantsLeases ? try await leases.seconds(of: page) : [:]
             for pair in page {
                 var record = TransferRecord(mapping(pair.key), pair.value)

@@ -16,6 +16,7 @@ struct SeedFlags: ParsableArguments {
             "Only these keys of --from: KEY, FOLDER/ or BEGINNING*. Several are possible. (default: all)",
             valueName: "key"))
     var keys: [String] = []
+    @OptionGroup var filter: FilterFlag
     @OptionGroup var read: ReadFlags
     @Option(name: .customLong("from-format"), help: "The same as --format.")
     var fromFormat: ReadFormat?
@@ -34,7 +35,10 @@ struct SeedFlags: ParsableArguments {
         ])
     }
     fileprivate var forKeys: [String] {
-        Self.given(["--keys": !keys.isEmpty, "--map": !changes.mappings.isEmpty, "--accept": !changes.accepted.isEmpty])
+        Self.given([
+            "--keys": !keys.isEmpty, "--filter": filter.text != nil, "--map": !changes.mappings.isEmpty,
+            "--accept": !changes.accepted.isEmpty,
+        ])
     }
     fileprivate var forSnapshots: [String] { Self.given(["--skip-hash-check": skipsHashCheck]) }
 
@@ -58,6 +62,7 @@ struct PlaygroundSeed: Sendable {
     private let name: String
     private let source: Source
     private let words: [KeyWord]
+    private let filter: KeyFilter?
     private let mapping: KeyMapping
     private let safeguard: Safeguard
     private let grantsLeases: Bool
@@ -70,6 +75,7 @@ struct PlaygroundSeed: Sendable {
             throw ValidationError("--from \(given) is \(kind), and \(flag) does not apply to that")
         }
         (words, mapping) = (try [KeyWord](parsing: flags.keys), try flags.changes.mapping())
+        filter = try flags.filter.parsed()
         (safeguard, grantsLeases) = (try flags.read.safeguard(flags.changes), flags.changes.leases)
         let path = Paths.expanded(given)
         if TransferFile.isSnapshot(path) {
@@ -81,7 +87,7 @@ struct PlaygroundSeed: Sendable {
             var read = flags.read
             read.format = read.format ?? flags.fromFormat
             do {
-                let input = try FileInput(given, read, words: words, mapping: mapping)
+                let input = try FileInput(given, read, words: words, filter: filter, mapping: mapping)
                 (name, source) = (input.file.name, .file(input))
             } catch let failure as CommandFailure {
                 let reason = failure.description.replacing(
@@ -139,7 +145,8 @@ struct PlaygroundSeed: Sendable {
 
     private func copy(_ cluster: ReachedCluster, to writer: ClusterWriter, _ order: ClusterWriter.Order) async throws {
         let reader = try cluster.client()
-        let input = ClusterInput(reader, name: name, words: words, mapping: mapping, order: order)
+        let words = words.isEmpty ? cluster.defaultWords() : words
+        let input = ClusterInput(reader, name: name, words: words, filter: filter, mapping: mapping, order: order)
         let result = await Result.awaiting {
             _ = try await reader.requireOneCluster()
             if let reason = refusal(try await input.doubts()) { throw CommandFailure(description: reason) }

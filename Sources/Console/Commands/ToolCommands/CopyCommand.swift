@@ -32,11 +32,13 @@ package struct CopyCommand: ParsableCommand {
     package init() {}
 
     package func run() throws {
-        let words = try [KeyWord](parsing: keys)
-        let ranges = KeySelection.bounds(words.map(\.range))
+        let (named, filter) = (try [KeyWord](parsing: keys), try write.filter.parsed())
         let mapping = try write.keys.mapping(), safeguard = try write.keys.safeguard()
+        let from = try ReachedCluster.find(try sourceFlags.flags(source), environment: [:])
+        let words = named.isEmpty ? from.defaultWords() : named
+        let ranges = KeySelection.bounds(words.map(\.range))
         let order = try write.order(ranges)
-        let from = try ReachedCluster.find(try sourceFlags.flags(source), environment: [:]), to = try ReachedCluster.find(try destinationFlags.flags(destination), environment: [:])
+        let to = try ReachedCluster.find(try destinationFlags.flags(destination), environment: [:])
         let work = CommandTask(signals: SignalInbox.install())
         let (reader, client) = (try from.checkedClient(work), try to.checkedClient(work))
         let key = Key(ranges.first.flatMap { $0.start.isEmpty ? nil : $0.start } ?? [0])
@@ -51,7 +53,7 @@ package struct CopyCommand: ParsableCommand {
                 throw CommandFailure(description: "--delete would remove keys that are being copied: the new place overlaps the old one", status: 64)
             }
         }
-        let input = ClusterInput(reader, name: from.name, words: words, mapping: mapping, order: order)
+        let input = ClusterInput(reader, name: from.name, words: words, filter: filter, mapping: mapping, order: order)
         var run = TransferRun(
             work: work, client: client, cluster: to, flags: write, source: from.name, order: order, feed: input.feed)
         (run.doubts, run.safeguard) = (try work.run(input.doubts), safeguard)
@@ -66,6 +68,7 @@ package struct CopyCommand: ParsableCommand {
         guard try await other.status().header.clusterID == id else { return false }
         var revisions: [Revision] = []
         for client in [one, other, one] {
+            let key = client.configuration.keyGuard?.prefix ?? key
             // With --map, the second user may lack the permission for this key.
             guard let answer = try? await client.range(RangeQuery(.single(key), countOnly: true)) else { return true }
             revisions.append(answer.header.revision)

@@ -26,6 +26,7 @@ package struct DumpCommand: ParsableCommand {
     var keys: [String] = []
     @Option(help: ArgumentHelp("Also the keys from this one on.", valueName: "key")) var from: String?
     @Option(help: ArgumentHelp("The end of --from: the first key that does not belong to it.", valueName: "key")) var before: String?
+    @OptionGroup var filter: FilterFlag
     @Option(
         name: [.customLong("output"), .customShort("o")], help: ArgumentHelp("The new file, or the new folder for a tree of files. (default: standard output)", valueName: "path"),
         completion: .file())
@@ -75,11 +76,15 @@ package struct DumpCommand: ParsableCommand {
         let work = CommandTask(signals: SignalInbox.install())
         let client = try cluster.checkedClient(work)
         var dump = ClusterDump(ranges: ranges)
+        if words.isEmpty, from == nil { dump.ranges = KeySelection.bounds(cluster.defaultWords().map(\.range)) }
+        dump.filter = try filter.parsed()
         dump.needsOneRevision = oneRevision
         if let revision { dump.revision = Revision(revision) }
         let (order, format, path, replaces) = (dump, chosenFormat, output.map(Paths.expanded), replace)
         let report = try work.run {
-            let doubts = try await KeyWord.doubts(words, in: client, revision: order.revision)
+            let search = try await KeyWord.Search(words, in: client, revision: order.revision)
+            for note in search.notes { Say.complain(note) }
+            let doubts = search.doubts
             if !doubts.isEmpty { throw CommandFailure(description: doubts.map(\.text).joined(separator: "; ") + ". Nothing was written") }
             let sink: any DumpSink
             if format == .files {
@@ -108,6 +113,7 @@ package struct DumpCommand: ParsableCommand {
             let keys = "\(Format.plural(Int64(report.keys), "key")) of \(name) at revision \(report.revision)"
             Say.error("\(keys) written to \(output) (\(Format.bytes(report.bytes)) of keys and values)")
         }
+        if report.keys == 0, filter.text != nil { Say.complain(KeyFilter.noMatch) }
         for turn in report.turns {
             Say.complain(
                 "a compaction took revision \(report.revision) away while it was read: from \(KeyNotation.drawn(turn.key)) on, the keys are as they were at revision \(turn.revision)"

@@ -41,7 +41,10 @@ package struct LoadCommand: ParsableCommand {
         let (mapping, safeguard) = (try write.keys.mapping(), try read.safeguard(write.keys))
         let cluster = try target.reach()
         let work = CommandTask(signals: SignalInbox.install())
-        let input = try work.run { [file, read] in try FileInput(file ?? "-", read, words: words, mapping: mapping) }
+        let filter = try write.filter.parsed()
+        let input = try work.run { [file, read] in
+            try FileInput(file ?? "-", read, words: words, filter: filter, mapping: mapping)
+        }
         let reading = input.reading
         let ranges = words.isEmpty ? reading.head?.ranges : KeySelection.bounds(words.map(\.range))
         if write.removes { try checkRemoval(input.file, reading, ranges) }

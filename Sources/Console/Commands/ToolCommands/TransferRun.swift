@@ -9,6 +9,7 @@ import QuarterdeckTransfer
 
 /// How keys are written into a cluster; the same for `load` and `copy`.
 struct WriteFlags: ParsableArguments {
+    @OptionGroup var filter: FilterFlag
     @OptionGroup var keys: KeyFlags
     @Flag(name: .customLong("keep-existing"), help: "Leave keys alone that have another value there.") var keepsExisting = false
     @Flag(name: .customLong("delete"), help: "Also remove the keys there that are missing here, in the same folders and ranges.") var removes = false
@@ -24,6 +25,9 @@ struct WriteFlags: ParsableArguments {
         if let rate, !(rate > 0 && rate.isFinite) { throw ValidationError("--rate \(rate): give a number of keys above 0") }
         if json, list { throw ValidationError("give either --json or --list") }
         if removes, keepsExisting { throw ValidationError("--delete and --keep-existing contradict each other") }
+        if removes, filter.text != nil {
+            throw ValidationError("--delete would remove the keys that --filter leaves out: give only one of them")
+        }
     }
 
     /// - Parameter ranges: where the keys come from that arrive.
@@ -89,7 +93,13 @@ struct TransferRun: Sendable {
         if let refusal = safeguard.refusal(of: WriteEffect(added: 1), doubts) { throw CommandFailure(description: "\(source): \(refusal)") }
         // Some doubts only stop a plan that replaces or removes keys.
         let mayLose = safeguard.objections(to: WriteEffect(removed: 1), doubts).isEmpty
-        if flags.isRehearsal || !flags.isAgreed || !mayLose {
+        for range in order.removesIn {
+            do { try cluster.options.keyGuard?.check(range.range) } catch {
+                throw CommandFailure(description: "--delete: \(error), so name keys within it. Nothing was written")
+            }
+        }
+        // The rehearsal also finds a key outside the cluster's prefix before the first write.
+        if flags.isRehearsal || !flags.isAgreed || !mayLose || cluster.options.prefix != nil {
             let (tally, examples) = try pass(isRehearsal: true, lists: flags.list && (flags.isRehearsal || !flags.isAgreed))
             if flags.isRehearsal { try finish(tally, examples) }
             if let refusal = safeguard.refusal(of: tally.effect, doubts) { throw CommandFailure(description: "\(source): \(refusal)") }

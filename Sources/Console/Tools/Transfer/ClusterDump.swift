@@ -7,6 +7,7 @@ import QuarterdeckSystem
 package struct ClusterDump: Sendable {
     /// Disjoint and ascending.
     package var ranges: [KeyBounds]
+    package var filter: KeyFilter?
     /// As the keys were then; `.zero`: now.
     package var revision = Revision.zero
     /// Fail rather than have keys of two revisions in one dump.
@@ -62,7 +63,9 @@ package struct ClusterDump: Sendable {
 
     /// - Returns: false to begin again.
     private func read(_ client: EtcdClient, into sink: any DumpSink, _ report: inout Report, _ progress: (Progress) -> Void) async throws -> Bool {
-        var pages = KeyPages(client, ranges, revision: revision)
+        var pages = KeyPages(client, filter?.narrowed(ranges) ?? ranges, revision: revision)
+        /// Includes the keys that the filter leaves out.
+        var readCount = 0
         var leases = LeaseTerms(client)
         var hasBegun = false
         /// The next key is the first of another revision.
@@ -71,7 +74,9 @@ package struct ClusterDump: Sendable {
             if hasBegun { return }
             hasBegun = true
             (report.cluster, report.revision) = (pages.cluster, pages.revision.rawValue)
-            try sink.begin(DumpHead(cluster: report.cluster, revision: report.revision, ranges: ranges))
+            var head = DumpHead(cluster: report.cluster, revision: report.revision, ranges: ranges)
+            if filter != nil { (head.ranges, head.version) = ([], .filtered) }
+            try sink.begin(head)
         }
         while true {
             try Task.checkCancellation()
@@ -95,8 +100,9 @@ package struct ClusterDump: Sendable {
             try begin()
             if isTurning { report.turns.append(DumpEnd.Turn(key: page[0].key, revision: pages.revision.rawValue)) }
             isTurning = false
-            let terms = try await leases.seconds(of: page)
-            for pair in page {
+            let chosen = page.passing(filter)
+            let terms = try await leases.seconds(of: chosen)
+            for pair in chosen {
                 var record = TransferRecord(pair.key, pair.value)
                 record.lease = pair.lease
                 (record.createRevision, record.modRevision, record.version) = (pair.createRevision.rawValue, pair.modRevision.rawValue, pair.version)
@@ -107,13 +113,15 @@ package struct ClusterDump: Sendable {
                 try sink.add(record)
                 report.bytes += pair.key.count + pair.value.count
             }
-            report.keys += page.count
-            progress(Progress(keys: report.keys, total: max(report.keys, Int(pages.counted)), bytes: report.bytes))
+            report.keys += chosen.count
+            readCount += page.count
+            progress(Progress(keys: readCount, total: max(readCount, Int(pages.counted)), bytes: report.bytes))
         }
         try begin()
         // What the cluster counted at the same revision.
-        guard !report.turns.isEmpty || Int64(report.keys) == pages.counted else {
-            throw CommandFailure(description: "the cluster has \(pages.counted) keys there and sent \(report.keys): the dump is not whole")
+        guard !report.turns.isEmpty || Int64(readCount) == pages.counted else {
+            throw CommandFailure(
+                description: "the cluster has \(pages.counted) keys there and sent \(readCount): the dump is not whole")
         }
         try Task.checkCancellation()
         try sink.finish(DumpEnd(keys: report.keys, turns: report.turns))

@@ -108,6 +108,11 @@ package final class ClusterWriter {
     }
 
     package func take(_ record: TransferRecord) async throws {
+        // The client would refuse the whole batch without naming the key.
+        do { try client.configuration.keyGuard?.check(.single(Key(record.key))) } catch {
+            let outcome = order.isRehearsal || tally.writes == 0 ? "Nothing was written" : "Other keys were written"
+            throw CommandFailure(description: "\(KeyNotation.drawn(record.key)): \(error). \(outcome)")
+        }
         if !order.removesIn.isEmpty {
             if let lastKey, compareBytes(lastKey, record.key) >= 0 {
                 throw CommandFailure(

@@ -5,7 +5,8 @@ import QuarterdeckPlatform
 /// behind its name, as in the files of watch events.
 struct JSONLinesWriter: RecordWriter {
     func head(_ head: DumpHead, _ text: inout [UInt8]) {
-        text += "{\"quarterdeck_dump\":1,\"cluster\":\"\(String(head.cluster, radix: 16))\",\"revision\":\(head.revision),\"ranges\":[".utf8
+        text += "{\"quarterdeck_dump\":\(head.version.rawValue),".utf8
+        text += "\"cluster\":\"\(String(head.cluster, radix: 16))\",\"revision\":\(head.revision),\"ranges\":[".utf8
         for (index, range) in head.ranges.enumerated() {
             if index > 0 { text += ",".utf8 }
             text += "{".utf8

@@ -175,7 +175,10 @@ final class JSONRecords: RecordSource {
             try scanner.skipValue()
         case "quarterdeck_dump":
             fields.isHead = true
-            guard try scanner.integer(name) == 1 else { throw scanner.fault("a newer quarterdeck wrote this dump") }
+            guard let version = DumpHead.Version(rawValue: try scanner.integer(name)) else {
+                throw scanner.fault("a newer quarterdeck wrote this dump")
+            }
+            if version == .filtered { account.markFiltered() }
         case "cluster": if fields.isHead { fields.cluster = Hexadecimal.number(try scanner.text()) ?? 0 } else { try scanner.skipValue() }
         case "ranges": if fields.isHead { fields.ranges = try readRanges() } else { try scanner.skipValue() }
         case "end_of_dump": fields.isEnd = try scanner.word() == "true"

@@ -59,20 +59,23 @@ package struct KeyCensus: Sendable {
         return Set(zip(sorted, sorted.dropFirst()).filter { $0 == $1 }.map(\.0))
     }
 
-    /// Looks at the keys of a cluster, without their values.
+    /// Looks at the keys of a cluster. It reads values only if the filter needs them.
     /// - Parameter revision: `.zero`: now.
     /// - Throws: `CommandFailure` where the mapping makes one key of two.
-    package static func take(_ ranges: [KeyBounds], in client: EtcdClient, revision: Revision, _ mapping: KeyMapping) async throws -> KeyCensus {
+    package static func take(
+        _ ranges: [KeyBounds], filter: KeyFilter?, in client: EtcdClient, revision: Revision, _ mapping: KeyMapping
+    ) async throws -> KeyCensus {
+        let keysOnly = filter?.needsValues != true
         var census = KeyCensus(mapping)
-        var pages = KeyPages(client, ranges, revision: revision, keysOnly: true)
-        while let page = try await pages.next() { for pair in page { census.take(pair.key) } }
+        var pages = KeyPages(client, ranges, revision: revision, keysOnly: keysOnly)
+        while let page = try await pages.next() { for pair in page.passing(filter) { census.take(pair.key) } }
         if census.isEmptied { throw CommandFailure(description: "--map leaves nothing of a key: etcd has no empty ones") }
         let hashes = census.repeatedHashes()
         if hashes.isEmpty { return census }
         var seen: [Key: [UInt8]] = [:]
-        pages = KeyPages(client, ranges, revision: pages.revision, keysOnly: true)
+        pages = KeyPages(client, ranges, revision: pages.revision, keysOnly: keysOnly)
         while let page = try await pages.next() {
-            for pair in page {
+            for pair in page.passing(filter) {
                 let new = mapping(pair.key)
                 guard hashes.contains(hash(new)), let other = seen.updateValue(pair.key, forKey: Key(new)) else { continue }
                 throw CommandFailure(description: "--map makes \(KeyNotation.drawn(new)) of \(KeyNotation.drawn(other)) and of \(KeyNotation.drawn(pair.key))")

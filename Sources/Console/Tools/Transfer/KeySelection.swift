@@ -24,8 +24,11 @@ package enum KeySelection {
         return found
     }
 
-    /// nil: every key.
-    package static func chosen(_ words: [KeyWord]) -> KeyRangeSet? { words.isEmpty ? nil : KeyRangeSet(words.map(\.range)) }
+    /// Whether a record belongs to one of the words, if there are any, and passes the filter.
+    package static func predicate(_ words: [KeyWord], _ filter: KeyFilter?) -> (TransferRecord) -> Bool {
+        let named = KeyRangeSet(words.map(\.range))
+        return { (words.isEmpty || named.contains($0.key)) && filter?.passes($0.key, $0.value) != false }
+    }
 
     /// What all keys of these ranges begin with, up to a slash.
     package static func folder(_ ranges: [KeyBounds]) -> [UInt8] {

@@ -21,12 +21,23 @@ package struct KeyWord: Sendable {
         twin = .prefix(Key(key.bytes + [UInt8(ascii: "/")]))
     }
 
+    /// All keys with this prefix.
+    package init(prefix: Key) { (text, range, twin) = (KeyNotation.write(prefix.bytes), .prefix(prefix), nil) }
+
+    /// The advice if the word selects nothing. nil: it has no star, so it was not meant as a pattern.
+    private var patternAdvice: String? {
+        guard text.contains("*") else { return nil }
+        let word = text.replacing(" ", with: #"\x20"#).replacing("'", with: #"\x27"#)
+        let pattern = word.hasSuffix("/") ? word + "*" : word
+        return "\(text) selects no key: it names a key or a prefix. For a pattern, use --filter '\(pattern)'"
+    }
+
     private func doubt(_ count: Int64) -> Doubt {
         if case .single? = twin { return Doubt(.slash, stops: .writes, "nothing is below \(text), but there is a key \(text.dropLast()): leave out the slash at the end") }
         return Doubt(.slash, stops: .writes, "there is no key \(text), but \(Format.plural(count, "key")) below \(text)/: write the slash at the end")
     }
 
-    /// Finds the words whose keys are in a file only under their other end.
+    /// Finds the words that select no key.
     package struct Search: Sendable {
         /// Words without a key up to now, with the number of their twins' keys.
         private var waiting: [(word: KeyWord, twins: Int64)]
@@ -44,21 +55,27 @@ package struct KeyWord: Sendable {
         }
 
         package var doubts: [Doubt] { waiting.filter { $0.twins > 0 }.map { $0.word.doubt($0.twins) } }
-    }
+        package var notes: [String] { waiting.compactMap(\.word.patternAdvice) }
 
-    /// The same for the keys of a cluster.
-    /// - Parameter revision: `.zero`: now.
-    package static func doubts(_ words: [KeyWord], in client: EtcdClient, revision: Revision = .zero) async throws -> [Doubt] {
-        var doubts: [Doubt] = []
-        for word in words {
-            guard let twin = word.twin, try await client.range(RangeQuery(KeyBounds(word.range).range, revision: revision, countOnly: true)).count == 0 else { continue }
-            do {
-                let count = try await client.range(RangeQuery(twin, revision: revision, countOnly: true)).count
-                if count > 0 { doubts.append(word.doubt(count)) }
-            } catch let error as EtcdError where error.isService(.permissionDenied) {
-                // A user who may read one of the two may not even be allowed to ask for the other.
+        /// Searches the keys of a cluster.
+        /// - Parameter revision: `.zero`: now.
+        package init(_ words: [KeyWord], in client: EtcdClient, revision: Revision = .zero) async throws {
+            func count(_ range: KeyRange) async throws -> Int64 {
+                try await client.range(RangeQuery(KeyBounds(range).range, revision: revision, countOnly: true)).count
+            }
+            waiting = []
+            for word in words where word.twin != nil || word.patternAdvice != nil {
+                guard try await count(word.range) == 0 else { continue }
+                var twins: Int64 = 0
+                do {
+                    if let twin = word.twin { twins = try await count(twin) }
+                } catch let error as EtcdError where error.isService(.permissionDenied) {
+                    // A user who may read one of the two may not even be allowed to ask for the other.
+                } catch EtcdError.configuration(_) {
+                    // The same holds for the prefix in a cluster's file.
+                }
+                waiting.append((word, twins))
             }
         }
-        return doubts
     }
 }

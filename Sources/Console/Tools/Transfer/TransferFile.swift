@@ -141,26 +141,29 @@ package final class TransferFile: Sendable {
     /// - Parameters:
     ///   - words: which keys are asked for; empty: all.
     ///   - progress: is given the number of keys, now and then.
-    package func reading(_ words: [KeyWord] = [], _ mapping: KeyMapping = KeyMapping(), progress: (Int) -> Void = { _ in }) throws -> Reading {
-        let selection = KeySelection.chosen(words)
+    package func reading(
+        _ words: [KeyWord] = [], _ mapping: KeyMapping = KeyMapping(), filter: KeyFilter? = nil,
+        progress: (Int) -> Void = { _ in }
+    ) throws -> Reading {
+        let isChosen = KeySelection.predicate(words, filter)
         var reading = Reading(), census = KeyCensus(mapping), search = KeyWord.Search(words)
         do throws(RecordFault) {
             let records = try records()
             while let record = try records.next() {
                 reading.keys += 1
                 search.take(record.key)
-                if selection?.contains(record.key) ?? true { census.take(record.key) }
+                if isChosen(record) { census.take(record.key) }
                 guard reading.keys % 1_000 == 0 else { continue }
                 progress(reading.keys)
                 if Task.isCancelled { break }
             }
             if !Task.isCancelled {
                 if census.isEmptied { throw RecordFault("--map leaves nothing of a key: etcd has no empty ones") }
-                try refuseRepetitions(census.repeatedHashes(), selection, mapping)
+                try refuseRepetitions(census.repeatedHashes(), isChosen, mapping)
                 (reading.chosen, reading.isOrdered) = (census.keys, census.isOrdered)
                 reading.doubts = records.account.doubts + search.doubts + census.doubts
                 if format == .map, !isFormatNamed { reading.doubts.append(TransferFile.guessedMap) }
-                (reading.head, reading.notes) = (records.account.head, records.account.notes)
+                (reading.head, reading.notes) = (records.account.head, records.account.notes + search.notes)
                 return reading
             }
         } catch { throw CommandFailure(description: error.described(in: name)) }
@@ -168,12 +171,14 @@ package final class TransferFile: Sendable {
     }
 
     /// The second reading of the few keys that may be there twice.
-    private func refuseRepetitions(_ hashes: Set<UInt64>, _ selection: KeyRangeSet?, _ mapping: KeyMapping) throws(RecordFault) {
+    private func refuseRepetitions(
+        _ hashes: Set<UInt64>, _ isChosen: (TransferRecord) -> Bool, _ mapping: KeyMapping
+    ) throws(RecordFault) {
         if hashes.isEmpty { return }
         var seen: [Key: (record: TransferRecord, line: Int)] = [:]
         let records = try records()
         while let record = try records.next() {
-            if let selection, !selection.contains(record.key) { continue }
+            guard isChosen(record) else { continue }
             let key = mapping(record.key)
             guard hashes.contains(KeyCensus.hash(key)) else { continue }
             guard let (other, line) = seen[Key(key)] else {

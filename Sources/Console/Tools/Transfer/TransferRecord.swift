@@ -22,25 +22,24 @@ package struct TransferRecord: Hashable, Sendable {
 
 /// What a dump says before its keys.
 package struct DumpHead: Hashable, Sendable {
+    /// The value of `quarterdeck_dump`.
+    package enum Version: Int64, Sendable {
+        case whole = 1
+        /// Programs without filters refuse this version. They would delete the keys that the filter left out.
+        case filtered = 2
+    }
+
+    package var version = Version.whole
     package var cluster: UInt64
     /// All keys are as they were then, unless `DumpEnd` says something else.
     package var revision: Int64
-    /// What was asked for. Nothing else in them existed.
+    /// What was asked for. Nothing else in them existed. Empty in a filtered dump.
     package var ranges: [KeyBounds]
 
     package init(cluster: UInt64, revision: Int64, ranges: [KeyBounds]) {
         self.cluster = cluster
         self.revision = revision
         self.ranges = ranges
-    }
-
-    package static func == (a: DumpHead, b: DumpHead) -> Bool {
-        a.cluster == b.cluster && a.revision == b.revision && a.ranges.map(\.start) == b.ranges.map(\.start) && a.ranges.map(\.end) == b.ranges.map(\.end)
-    }
-
-    package func hash(into hasher: inout Hasher) {
-        hasher.combine(cluster)
-        hasher.combine(revision)
     }
 }
 
@@ -118,6 +117,12 @@ package struct SourceAccount: Hashable, Sendable {
 
     /// It is known that there were more keys.
     package var isIncomplete: Bool { doubts.contains { $0.kind == .incomplete } }
+
+    /// The dump lacks keys of its source, so it must not remove any.
+    mutating func markFiltered() {
+        let doubt = Doubt(.fewerKeys, stops: .removals, "the dump has only the keys that matched a filter")
+        if !doubts.contains(doubt) { doubts.append(doubt) }
+    }
 
     /// The last line of a dump is missing.
     mutating func endsEarly(after keys: Int) {

@@ -34,7 +34,7 @@ final class TreeRecords: RecordSource {
             let descriptor = open(note, O_RDONLY | O_CLOEXEC | O_NOFOLLOW)
             guard descriptor >= 0 else { throw RecordFault("\(FileNames.note) cannot be read: \(String(cString: strerror(errno)).lowercased())") }
             defer { close(descriptor) }
-            found = try TreeRecords.base(of: JSONScanner(input: try ByteInput(descriptor)))
+            found = try readNote(JSONScanner(input: try ByteInput(descriptor)))
         }
         if let base, let last = base.last, !KeyMapping.Rule.isSeparator(last) {
             let name = KeyNotation.drawn(base)
@@ -44,12 +44,17 @@ final class TreeRecords: RecordSource {
         try enter(Folder(path: path, key: base))
     }
 
-    private static func base(of scanner: JSONScanner) throws(RecordFault) -> [UInt8] {
+    /// - Returns: the prefix of all keys.
+    private func readNote(_ scanner: JSONScanner) throws(RecordFault) -> [UInt8] {
         try scanner.expect(UInt8(ascii: "{"))
         let name = String(decoding: try scanner.text(), as: UTF8.self)
         try scanner.expect(UInt8(ascii: ":"))
         let text = try scanner.text()
-        guard name.hasPrefix("below") else { throw RecordFault("\(FileNames.note): \"below\" is missing") }
+        if name.hasPrefix("filtered_below") {
+            account.markFiltered()
+        } else if !name.hasPrefix("below") {
+            throw RecordFault("\(FileNames.note): \"below\" is missing")
+        }
         guard name.hasSuffix("_base64") else { return text }
         do throws(RecordFault) { return try RecordIntake.decoded(text, nil) } catch { throw RecordFault("\(FileNames.note): \(error)") }
     }

@@ -97,7 +97,8 @@ package final class TreeSink: DumpSink {
     package func finish(_ end: DumpEnd) throws(CommandFailure) {
         // The same lines as around the keys of a JSON dump, and what the names leave out.
         var text: [UInt8] = Array("{".utf8)
-        JSONText.field("below", base, &text)
+        // Programs without filters read only this field, and refuse a name that does not begin with "below".
+        JSONText.field(head?.version == .filtered ? "filtered_below" : "below", base, &text)
         text += "}\n".utf8
         if let head { JSONLinesWriter().head(head, &text) }
         JSONLinesWriter().end(end, &text)

@@ -193,7 +193,10 @@ final class YAMLRecords: RecordSource {
         section = name
         switch name {
         case "quarterdeck_dump":
-            guard text == "1" else { throw RecordFault("a newer quarterdeck wrote this dump", line: line) }
+            guard let version = Int64(text).flatMap(DumpHead.Version.init) else {
+                throw RecordFault("a newer quarterdeck wrote this dump", line: line)
+            }
+            if version == .filtered { account.markFiltered() }
             if isOpen { throw RecordFault("another dump begins before the one above has ended: that one is incomplete", line: line) }
             isOpen = true
             keysBefore = intake.keys

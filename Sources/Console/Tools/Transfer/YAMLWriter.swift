@@ -3,7 +3,8 @@ import Base
 /// A mapping with a list of keys, for people: text of several lines stays readable. Takes everything, as the JSON lines do.
 struct YAMLWriter: RecordWriter {
     func head(_ head: DumpHead, _ text: inout [UInt8]) {
-        text += "quarterdeck_dump: 1\ncluster: \"\(String(head.cluster, radix: 16))\"\nrevision: \(head.revision)\nranges:\n".utf8
+        text += "quarterdeck_dump: \(head.version.rawValue)\n".utf8
+        text += "cluster: \"\(String(head.cluster, radix: 16))\"\nrevision: \(head.revision)\nranges:\n".utf8
         for range in head.ranges {
             text += "- start: ".utf8
             YAMLString.appendValue(range.start, indent: 4, &text)
