@@ -18,9 +18,9 @@ package enum Clock {
 
     package static func microseconds(since start: Int64) -> Int { Int((monotonicNanoseconds() - start) / 1_000) }
 
-    /// Seconds east of UTC at this moment and place.
-    package static func timeZoneOffsetSeconds() -> Int {
-        var seconds = time(nil)
+    /// This machine's zone. The C library has the rules, so they hold for every year and every form of `TZ`.
+    package static let timeZone = ZoneRules(name: "local") { moment in
+        var seconds = time_t(moment.milliseconds / 1_000)
         var parts = tm()
         localtime_r(&seconds, &parts)
         return parts.tm_gmtoff

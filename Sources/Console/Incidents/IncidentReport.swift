@@ -12,7 +12,7 @@ struct IncidentReport {
 
     private let history: RecordedHistory
     private let moment: Moment
-    private let zone: Int
+    private let zone: ZoneRules
     let incident: Incident?
     let diagnosis: Diagnosis?
     /// The console's worst problem during the incident.
@@ -24,7 +24,7 @@ struct IncidentReport {
     private let coverage: Coverage
     private let facts: FactLists
 
-    init(_ history: RecordedHistory, around moment: Moment, zone: Int) {
+    init(_ history: RecordedHistory, around moment: Moment, zone: ZoneRules) {
         let unusual = Self.unusualTime(in: history, around: moment)
         let incident = unusual == nil ? history.incident(near: moment) : nil
         let margin = incident == nil ? Self.quietMilliseconds : Self.marginMilliseconds
@@ -155,10 +155,7 @@ struct IncidentReport {
     }
 
     private func title(_ moment: Moment) -> String {
-        let hours =
-            zone == 0
-            ? ""
-            : (zone < 0 ? "-" : "+") + Format.pad(abs(zone) / 3_600, 2) + ":" + Format.pad(abs(zone) % 3_600 / 60, 2)
+        let hours = zone.offsetSeconds(at: moment) == 0 ? "" : Format.offset(moment, zone: zone)
         return "\(history.header.cluster.name), \(Format.dayAndClock(moment, zone: zone)) UTC\(hours)"
     }
 

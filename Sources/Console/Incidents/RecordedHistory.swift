@@ -91,7 +91,7 @@ package struct RecordedHistory {
     }
 
     /// A sentence for each thing that a limit or damage has cut from the recording.
-    package func omissions(zone: Int) -> [String] {
+    package func omissions(zone: ZoneRules) -> [String] {
         findings.of(.omission).map { "\(Format.dayAndClock($0.from, zone: zone)): \($0.text)" }
     }
 
@@ -109,8 +109,7 @@ package struct RecordedHistory {
     /// The start of the newest incident. nil: there is none.
     package var lastIncident: Moment? { incidents.last?.start }
 
-    /// - Parameter zone: seconds to add to UTC for the times in the text.
-    package func report(_ topic: Report.Topic, zone: Int) -> Report {
+    package func report(_ topic: Report.Topic, zone: ZoneRules) -> Report {
         switch topic {
         case .moment(let moment): IncidentReport(self, around: moment, zone: zone).report
         case .now: IncidentReport(self, around: span.upperBound, zone: zone).report

@@ -61,7 +61,7 @@ package struct ReportDocument: Encodable {
     }
 
     /// The page about the incident at or near a moment.
-    package init(_ history: RecordedHistory, around moment: Moment, zone: Int) {
+    package init(_ history: RecordedHistory, around moment: Moment, zone: ZoneRules) {
         let page = IncidentReport(history, around: moment, zone: zone)
         self.init(page.report)
         ruledOut = page.ruledOut.map { Exclusion(cause: $0.cause.rawValue, members: $0.members) }

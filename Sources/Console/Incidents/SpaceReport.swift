@@ -11,12 +11,12 @@ struct SpaceReport {
     private static let rows = 5
 
     private let name: String
-    private let zone: Int
+    private let zone: ZoneRules
     /// Oldest first, since the last defragmentation.
     private let sizes: [RecordingSummary.Size]
     private var writes = WriteSample()
 
-    init(_ history: RecordedHistory, zone: Int) {
+    init(_ history: RecordedHistory, zone: ZoneRules) {
         (name, self.zone) = (history.header.cluster.name, zone)
         let day = history.summaries.filter { history.span.upperBound - $0.end < SpaceReport.dayMilliseconds }, all = day.flatMap(\.sizes)
         // Members differ a little, and the largest one may be away.

@@ -324,10 +324,12 @@ public enum WatchTarget: Hashable, Sendable {
     case key(Key)
     /// An empty prefix is every key.
     case prefix(Key)
+    /// The keys below `prefix` that pass this text of the filter language.
+    case pattern(String, prefix: Key)
 
     public var bytes: Key {
         switch self {
-        case .key(let key), .prefix(let key): key
+        case .key(let key), .prefix(let key), .pattern(_, let key): key
         }
     }
 }

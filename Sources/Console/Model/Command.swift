@@ -115,6 +115,10 @@ public enum WatchUpdate: Hashable, Sendable {
     case compacted(compactRevision: Revision, after: Revision = 0)
     /// A progress notification: everything up to this revision has been seen.
     case progress(revision: Revision)
+    /// Events arrive about so long after their writes. nil: the watch has caught up.
+    case behind(seconds: Int64?)
+    /// No key of the target existed at this revision.
+    case noKeys(revision: Revision)
     /// The server ended it. It is opened again at `nextTry`, or when the person asks for it.
     case stopped(reason: String, nextTry: Moment)
     /// It ended and is not opened again.
@@ -182,6 +186,8 @@ public indirect enum DataEvent: Sendable {
     case differences(RequestID, DifferenceNews)
     /// The bookmarks of this cluster, in key order.
     case bookmarks([Key])
+    /// The separator that the user chose for this cluster in an earlier session.
+    case separator(UInt8)
     case search(RequestID, SearchNews)
     /// In revision order; put `revision` of the newest.
     case changes([KeyChange], revision: Revision)

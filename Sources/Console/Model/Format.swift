@@ -65,16 +65,32 @@ package enum Format {
     }
 
     /// `18:42:07` in the person's time zone.
-    package static func clock(_ moment: Moment, zone: Int) -> String {
+    package static func clock(_ moment: Moment, zone: ZoneRules) -> String {
         let seconds = daySeconds(moment, zone)
         return pad(seconds / 3_600, 2) + ":" + pad(seconds % 3_600 / 60, 2) + ":" + pad(seconds % 60, 2)
     }
 
     /// `2025-11-23` in the person's time zone.
-    package static func day(_ moment: Moment, zone: Int) -> String { String(iso(moment.advanced(byMilliseconds: Int64(zone) * 1_000)).prefix(10)) }
+    package static func day(_ moment: Moment, zone: ZoneRules) -> String {
+        String(iso(zone.reading(at: moment)).prefix(10))
+    }
 
     /// `2025-11-23 18:42:07` in the person's time zone.
-    package static func dayAndClock(_ moment: Moment, zone: Int) -> String { day(moment, zone: zone) + " " + clock(moment, zone: zone) }
+    package static func dayAndClock(_ moment: Moment, zone: ZoneRules) -> String { day(moment, zone: zone) + " " + clock(moment, zone: zone) }
+
+    /// `+01:00`: the zone's offset at that moment. It has seconds only if they are not 0.
+    package static func offset(_ moment: Moment, zone: ZoneRules) -> String {
+        let offset = zone.offsetSeconds(at: moment)
+        let size = abs(offset)
+        let parts: [Int] = [size / 3_600, size / 60 % 60, size % 60]
+        let shown = parts.prefix(parts[2] == 0 ? 2 : 3).map { pad($0, 2) }
+        return (offset < 0 ? "-" : "+") + shown.joined(separator: ":")
+    }
+
+    /// `2025-11-23 18:42:07 +01:00`. `PastPhrase` reads it as the same second in every zone.
+    package static func withOffset(_ moment: Moment, zone: ZoneRules) -> String {
+        dayAndClock(moment, zone: zone) + " " + offset(moment, zone: zone)
+    }
 
     /// `n1`, `n1 and n2`, `n1, n2 and n3`.
     package static func list(_ words: [String], _ conjunction: String = "and") -> String {
@@ -82,7 +98,7 @@ package enum Format {
     }
 
     /// `18:42:07.114`.
-    package static func stamp(_ moment: Moment, zone: Int) -> String { clock(moment, zone: zone) + "." + pad(Int(floorMod(moment.milliseconds, 1_000)), 3) }
+    package static func stamp(_ moment: Moment, zone: ZoneRules) -> String { clock(moment, zone: zone) + "." + pad(Int(floorMod(moment.milliseconds, 1_000)), 3) }
 
     /// `2025-11-23T18:42:07.114Z`, for files.
     package static func iso(_ moment: Moment) -> String {
@@ -90,9 +106,9 @@ package enum Format {
         return "\(CivilDate(unixSeconds: seconds).text)T\(stamp(moment, zone: 0))Z"
     }
 
-    private static func daySeconds(_ moment: Moment, _ zone: Int) -> Int {
-        let seconds = (moment.milliseconds - floorMod(moment.milliseconds, 1_000)) / 1_000 + Int64(zone)
-        return Int(floorMod(seconds, 86_400))
+    private static func daySeconds(_ moment: Moment, _ zone: ZoneRules) -> Int {
+        let seconds = (moment.milliseconds - floorMod(moment.milliseconds, 1_000)) / 1_000
+        return Int(floorMod(seconds + Int64(zone.offsetSeconds(at: moment)), 86_400))
     }
 
     private static func floorMod(_ a: Int64, _ b: Int64) -> Int64 { ((a % b) + b) % b }

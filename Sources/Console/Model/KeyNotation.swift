@@ -8,7 +8,7 @@ import Base
 /// - a blank at the start or at the end;
 /// - a combining mark without a letter to attach to;
 /// - a backslash before an `x`, before another escape and at the end;
-/// - the `@` of a last word `@NUMBER`, which after a key to watch means a revision.
+/// - an `@` that would begin a point in the past after a key to watch.
 ///
 /// Texts join as bytes do: `read(write(a) + write(b))` is `a + b`. So text that is typed after a written key never changes that key.
 package enum KeyNotation {
@@ -63,23 +63,23 @@ package enum KeyNotation {
         return result
     }
 
-    /// The key to watch, and the first revision: `KEY`, `KEY @REV`, `@REV` for all keys. An `@` inside a word belongs to the key.
-    package static func readWatch(_ text: String) throws(Problem) -> (key: Key, revision: Revision?) {
+    /// Splits `KEYS @PAST`, or `@PAST` for all keys. An `@` inside a word belongs to the keys, as in a lone `@name`.
+    package static func splitPast(_ text: String) -> (keys: String, past: String?) {
         let source = Array(text.utf8)
-        guard let mark = revisionMark(source) else { return (try Key(typed: text), nil) }
-        guard let revision = Int64(String(decoding: source[(mark + 1)...].filter { $0 != UInt8(ascii: ",") }, as: UTF8.self)) else {
-            throw problem(source, mark, "no revision is that high")
-        }
+        let marks = pastMarks(source)
+        guard let mark = marks.first(where: { $0 > 0 }) ?? marks.first else { return (text, nil) }
         let end = source[..<mark].lastIndex { $0 != blank }.map { $0 + 1 } ?? 0
-        return (try Key(typed: String(decoding: source[..<end], as: UTF8.self)), Revision(revision))
+        return (String(decoding: source[..<end], as: UTF8.self), String(decoding: source[(mark + 1)...], as: UTF8.self))
     }
 
-    /// The offset of a last word `@NUMBER`.
-    private static func revisionMark(_ bytes: [UInt8]) -> Int? {
-        let isNumber = { (byte: UInt8) in byte >= 0x30 && byte <= 0x39 || byte == UInt8(ascii: ",") }
-        guard let mark = bytes.lastIndex(where: { !isNumber($0) }), bytes[mark] == UInt8(ascii: "@") else { return nil }
-        guard mark + 1 < bytes.count, bytes[mark + 1] != UInt8(ascii: ","), mark == 0 || bytes[mark - 1] == blank else { return nil }
-        return mark
+    /// The offsets of each `@` that can begin a point in the past.
+    private static func pastMarks(_ bytes: [UInt8]) -> [Int] {
+        bytes.indices.filter { index in
+            guard bytes[index] == UInt8(ascii: "@") else { return false }
+            if index > 0 { return bytes[index - 1] == blank }
+            if bytes.contains(blank) { return true }
+            return bytes.count > 1 && "0123456789-#".utf8.contains(bytes[1]) && !bytes.contains(UInt8(ascii: "/"))
+        }
     }
 
     private static func digit(_ byte: UInt8) -> UInt8? {
@@ -106,7 +106,7 @@ package enum KeyNotation {
         var isEscaped = hiddenBytes(bytes)
         if bytes.first == blank { isEscaped[0] = true }
         if bytes.last == blank { isEscaped[bytes.count - 1] = true }
-        if let mark = revisionMark(bytes) { isEscaped[mark] = true }
+        for mark in pastMarks(bytes) { isEscaped[mark] = true }
         // Backwards, since a backslash depends on the text after it.
         for index in bytes.indices.reversed() where bytes[index] == backslash {
             isEscaped[index] = index + 1 == bytes.count || isEscaped[index + 1] || bytes[index + 1] == UInt8(ascii: "x")

@@ -45,6 +45,8 @@ public struct ReceivedEvent: Hashable, Sendable {
     package var words: [Word] = []
     /// For the deletion of a key with a lease: the lease was gone just afterwards. nil: it is not known.
     package var hasLeaseEnded: Bool?
+    /// For an event that was queued or replayed: the latest time at which it can have been written.
+    package var writtenBy: Moment?
 
     public init(_ change: WatchEvent, at: Moment) {
         self.change = change

@@ -9,43 +9,52 @@ package enum PastPhrase: Hashable, Sendable {
     case back(Int64)
     case time(Moment)
 
-    /// nil: the text is not a point in the past, or has two meanings. `question` then returns the question.
-    /// - Parameter zone: seconds to add to UTC for the clock that the person sees.
-    package init?(_ text: String, now: Moment, zone: Int) {
-        if PastPhrase.question(text) != nil { return nil }
-        if let moment = PastPhrase.date(text, now: now, zone: zone) {
-            self = .time(moment)
-            return
-        }
-        var text = text.lowercased().filter { !$0.isWhitespace }
-        if text.isEmpty || text == "now" {
-            self = .now
-            return
-        }
-        for prefix in ["revision", "rev", "#"] where text.hasPrefix(prefix) { text.removeFirst(prefix.count) }
-        if text.hasSuffix("ago") { text.removeLast(3) }
-        if let number = PastPhrase.grouped(text) {
-            if number == 0 { return nil }
-            self = number > 0 ? .revision(Revision(number)) : .back(-number)
-        } else if let moment = PastPhrase.clock(text, now: now, zone: zone) ?? Written.milliseconds(text).map({ now.advanced(byMilliseconds: -$0) }) {
-            self = .time(moment)
-        } else {
-            return nil
+    /// The reason why a text is refused.
+    package struct NotATime: Error, CustomStringConvertible {
+        package var description: String
+    }
+
+    /// nil: `read` refuses the text.
+    package init?(_ text: String, now: Moment, zone: ZoneRules) {
+        guard let phrase = try? Self.read(text, now: now, zone: zone) else { return nil }
+        self = phrase
+    }
+
+    /// - Throws: if the text does not name exactly one point. The error says what to write.
+    package static func read(_ text: String, now: Moment, zone: ZoneRules) throws(NotATime) -> PastPhrase {
+        if let phrase = try recognize(text, now: now, zone: zone) { return phrase }
+        throw NotATime(description: "neither a revision nor a time: 48102, -500, 20m, 14:05, 2026-12-23 06:20")
+    }
+
+    /// The moment that a text names, in a recording that ends at `end`.
+    package static func moment(_ text: String, now: Moment, end: Moment, zone: ZoneRules) throws(NotATime) -> Moment {
+        // The minute in which the recording ends belongs to it.
+        switch try recognize(text, now: now, latest: min(now, end.advanced(byMilliseconds: 60_000)), zone: zone) {
+        case .time(let moment): return moment
+        case .now: return now
+        default:
+            throw NotATime(description: "not a time: write 03:12, yesterday 03:12, 2026-12-23 03:12 or 20 minutes ago")
         }
     }
 
-    /// The error for a text that is not a time.
-    package struct NotATime: Error, CustomStringConvertible { package var description: String }
-
-    /// The moment that a text names, in a recording that ends at `end`. A time of day is the last one that the recording can have.
-    package static func moment(_ text: String, now: Moment, end: Moment, zone: Int) throws(NotATime) -> Moment {
-        // The minute in which the recording ends belongs to it.
-        if let moment = clock(text.filter { !$0.isWhitespace }, now: min(now, end.advanced(byMilliseconds: 60_000)), zone: zone) { return moment }
-        switch PastPhrase(text, now: now, zone: zone) {
-        case .time(let moment): return moment
-        case .now: return now
-        default: throw NotATime(description: question(text) ?? "not a time: write 03:12, yesterday 03:12, 2026-12-23 03:12 or 20 minutes ago")
+    /// nil: the text does not look like a point in the past, so it may name something else.
+    /// - Parameter latest: a time of day is the last one up to this moment. The default is `now`.
+    /// - Throws: if the text has two meanings, or the clocks skipped that time.
+    package static func recognize(
+        _ text: String, now: Moment, latest: Moment? = nil, zone: ZoneRules
+    ) throws(NotATime) -> PastPhrase? {
+        if let question = question(text) { throw NotATime(description: question) }
+        if let moment = try date(text, now: now, zone: zone) { return .time(moment) }
+        var text = text.lowercased().filter { !$0.isWhitespace }
+        if text.isEmpty || text == "now" { return .now }
+        for prefix in ["revision", "rev", "#"] where text.hasPrefix(prefix) { text.removeFirst(prefix.count) }
+        if text.hasSuffix("ago") { text.removeLast(3) }
+        if let number = grouped(text) {
+            if number == 0 || number == .min { return nil }
+            return number > 0 ? .revision(Revision(number)) : .back(-number)
         }
+        if let moment = try clock(text[...], now: latest ?? now, zone: zone) { return .time(moment) }
+        return Written.milliseconds(text).map { .time(now.advanced(byMilliseconds: -$0)) }
     }
 
     /// `48102`, `-500`, `48,102`, `48.102`, `48'102`, `48_102`: separators have to make groups of three digits. Otherwise the text may be a date.
@@ -88,32 +97,64 @@ package enum PastPhrase: Hashable, Sendable {
     }
 
     /// `2026-12-23 06:20`, `2026-12-23T06:20:30.5Z`, `2026-12-23 06:20 +01:00`, `23.12.2026 06:20`, `yesterday 14:05`. A date alone is its first moment.
-    private static func date(_ text: String, now: Moment, zone: Int) -> Moment? {
+    private static func date(_ text: String, now: Moment, zone: ZoneRules) throws(NotATime) -> Moment? {
         let words = text.lowercased().split { $0.isWhitespace || $0 == "," }
-        guard let first = words.first else { return nil }
+        guard var date = words.first else { return nil }
+        var rest = words.dropFirst().joined()[...]
+        let isRelative = date == "today" || date == "yesterday"
+        // The time follows a blank or a T.
+        if !isRelative, let mark = date.firstIndex(of: "t") {
+            (date, rest) = (date[..<mark], date[date.index(after: mark)...] + rest)
+        }
+        let zone = takeOffset(from: &rest) ?? zone
+        guard let start = isRelative ? midnight(daysAgo: date == "today" ? 0 : 1, now, zone) : day(date) else {
+            return nil
+        }
+        // Some zones skip or repeat midnight.
+        if rest.isEmpty, !isRelative { return zone.candidates(for: start).first { zone.reading(at: $0) >= start } }
+        guard let time = timeOfDay(rest) else { return nil }
+        return try resolve(start.advanced(byMilliseconds: time), now: now, zone: zone)
+    }
+
+    /// Removes `z`, `utc`, `+01`, `-0330`, `+01:00` or `utc+01:00` from the end. nil: the text has no offset.
+    private static func takeOffset(from text: inout Substring) -> ZoneRules? {
+        var seconds: Int?
+        if let sign = text.lastIndex(where: { $0 == "+" || $0 == "-" }) {
+            let digits = String(text[sign...].dropFirst()).filter { $0 != ":" }
+            guard [2, 4, 6].contains(digits.count), let number = Int((digits + "0000").prefix(6)) else { return nil }
+            let (hour, minute, second) = (number / 10_000, number / 100 % 100, number % 100)
+            guard hour <= 24, minute < 60, second < 60 else { return nil }
+            let size = hour * 3_600 + minute * 60 + second
+            seconds = text[sign] == "-" ? -size : size
+            text = text[..<sign]
+        }
+        if let name = ["z", "utc"].first(where: { text.hasSuffix($0) }) {
+            text.removeLast(name.count)
+            seconds = seconds ?? 0
+        }
+        return seconds.map { ZoneRules(offsetSeconds: $0) }
+    }
+
+    /// The reading of the zone's clocks at the start of a day.
+    private static func midnight(daysAgo: Int64, _ now: Moment, _ zone: ZoneRules) -> Moment {
         let day: Int64 = 86_400_000
-        var offset = Int64(zone) * 1_000
-        if first == "today" || first == "yesterday" {
-            guard words.count == 2, let time = timeOfDay(words[1]) else { return nil }
-            let local = now.milliseconds + offset
-            return Moment(milliseconds: local - (local % day + day) % day - (first == "today" ? 0 : day) + time - offset)
+        let local = zone.reading(at: now).milliseconds
+        let elapsed = (local % day + day) % day
+        return Moment(milliseconds: local - elapsed - daysAgo * day)
+    }
+
+    /// The one moment at which the zone's clocks showed a reading. A repetition that is still to come does not count.
+    private static func resolve(_ reading: Moment, now: Moment, zone: ZoneRules) throws(NotATime) -> Moment {
+        let moments = zone.moments(showing: reading)
+        if let first = moments.first, moments.dropFirst().allSatisfy({ $0 > now }) { return first }
+        let choices = (moments.isEmpty ? zone.candidates(for: reading) : moments).map { moment -> String in
+            var time = Format.stamp(moment, zone: zone)
+            for zeros in [".000", ":00"] where time.hasSuffix(zeros) { time.removeLast(zeros.count) }
+            // Without blanks, a choice is one word for a shell.
+            return "\(Format.day(moment, zone: zone))T\(time)\(Format.offset(moment, zone: zone))"
         }
-        // The time follows a blank or a T; the zone may follow it at once.
-        var rest = words.dropFirst().joined()[...], date = first
-        if let mark = first.firstIndex(of: "t") { (date, rest) = (first[..<mark], first[first.index(after: mark)...] + rest) }
-        guard let start = PastPhrase.day(date) else { return nil }
-        if rest.hasSuffix("z") || rest.hasSuffix("utc") {
-            rest.removeLast(rest.hasSuffix("z") ? 1 : 3)
-            offset = 0
-        } else if let sign = rest.lastIndex(where: { $0 == "+" || $0 == "-" }) {
-            let digits = rest[rest.index(after: sign)...].filter { $0 != ":" }
-            guard let number = Int64(digits), digits.count == 4 || digits.count == 2 else { return nil }
-            let minutes = digits.count == 2 ? number * 60 : number / 100 * 60 + number % 100
-            offset = (rest[sign] == "-" ? -minutes : minutes) * 60_000
-            rest = rest[..<sign]
-        }
-        guard let time = rest.isEmpty ? 0 : timeOfDay(rest) else { return nil }
-        return Moment(milliseconds: start.milliseconds + time - offset)
+        let reason = moments.isEmpty ? "the clocks skipped that time" : "the clocks showed that time twice"
+        throw NotATime(description: "\(reason): write \(Format.list(choices, "or"))")
     }
 
     /// `06:20`, `06:20:30` or `06:20:30.25`, in milliseconds from midnight.
@@ -133,15 +174,14 @@ package enum PastPhrase: Hashable, Sendable {
         return (hour * 3_600 + minute * 60 + seconds) * 1_000 + fraction
     }
 
-    /// `14:05` or `14:05:30`: the last time that the clock showed it.
-    private static func clock(_ text: String, now: Moment, zone: Int) -> Moment? {
-        let parts = text.split(separator: ":", omittingEmptySubsequences: false).map { Int64($0) }
-        guard parts.count == 2 || parts.count == 3, let hour = parts[0], let minute = parts[1], let second = parts.count == 3 ? parts[2] : 0,
-            (0..<24).contains(hour), (0..<60).contains(minute), (0..<60).contains(second)
-        else { return nil }
-        let day: Int64 = 86_400_000, local = now.milliseconds + Int64(zone) * 1_000
-        let midnight = local - (local % day + day) % day
-        let wanted = midnight + (hour * 3_600 + minute * 60 + second) * 1_000
-        return Moment(milliseconds: (wanted > local ? wanted - day : wanted) - Int64(zone) * 1_000)
+    /// `14:05`, `14:05:30` or `14:05z`, on the last day on which that time has passed.
+    private static func clock(_ text: Substring, now: Moment, zone: ZoneRules) throws(NotATime) -> Moment? {
+        var text = text
+        let zone = takeOffset(from: &text) ?? zone
+        guard let time = timeOfDay(text) else { return nil }
+        let today = midnight(daysAgo: 0, now, zone).advanced(byMilliseconds: time)
+        let hasPassed = today <= zone.reading(at: now) || zone.moments(showing: today).contains { $0 <= now }
+        let start = midnight(daysAgo: hasPassed ? 0 : 1, now, zone)
+        return try resolve(start.advanced(byMilliseconds: time), now: now, zone: zone)
     }
 }

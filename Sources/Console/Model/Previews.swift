@@ -81,6 +81,8 @@ public enum PreviewCommand: Hashable, Sendable {
     /// Reads the values below a directory, if its directories or its JSON documents are alike.
     case table(RequestID, prefix: Key, names: [Key], separator: UInt8, revision: Revision)
     case endTable
+    /// Like `values`, with a revision for each key.
+    case versions(RequestID, [Key: Revision])
     case pairs(RequestID, [Key], with: KeyPoint)
 }
 

@@ -49,7 +49,27 @@ struct RevisionClock {
         return next > 0 ? sightings[next - 1].revision : nil
     }
 
-    var since: Moment? { sightings.first?.at }
+    /// Answers a person who asks for a time. If this console did not observe that time, the text says what is known.
+    func find(_ moment: Moment, zone: ZoneRules) -> CommandOutcome {
+        func text(_ sighting: Sighting) -> String {
+            let day = Format.day(sighting.at, zone: zone)
+            let prefix = day == Format.day(moment, zone: zone) ? "" : day + " "
+            return "rev \(Format.count(sighting.revision)) at \(prefix)\(Format.clock(sighting.at, zone: zone))"
+        }
+        let next = sightings.partitioningIndex { $0.at > moment }
+        guard next > 0 else {
+            let known = sightings.first.map { "this console first saw \(text($0))" } ?? "it has not answered yet"
+            return .failed("etcd does not record times, and \(known): give a revision")
+        }
+        let before = sightings[next - 1]
+        var detail: String?
+        if next == sightings.count {
+            if moment - before.at > Self.pauseMilliseconds { detail = "this console last saw \(text(before))" }
+        } else if sightings[next].revision != before.revision, sightings[next].at - before.at > Self.pauseMilliseconds {
+            detail = "not exact: this console saw \(text(before)), then \(text(sightings[next]))"
+        }
+        return .done(revision: before.revision, detail: detail)
+    }
 
     /// The approximate time at which the revision was created. nil: before the first observation, or too inexact.
     func time(of revision: Revision) -> Moment? {

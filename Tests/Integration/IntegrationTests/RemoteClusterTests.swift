@@ -70,6 +70,36 @@ extension Integration.RemoteClusterTests {
         }
     }
 
+    /// The deletions are more than one batch of the watch apart, and the newest revision is a put.
+    @Test(arguments: EtcdRelease.allCases) func deletedKeysAreFoundAndRestored(release: EtcdRelease) async throws {
+        try await withRealEtcd(release) { endpoint, _ in
+            let client = try EtcdClient(endpoints: [endpoint])
+            func lose(_ key: String) async throws -> Revision {
+                try await client.put(key, "value of " + key)
+                let deletion = Transaction(then: [.delete(DeleteCommand(.single(Key(key))))])
+                return try await client.txn(deletion).header.revision
+            }
+            _ = try await client.compact(try await lose("/compacted"))
+            _ = try await lose("/old")
+            _ = try await (0..<1_100).concurrentMap(width: 64) { try await client.put("/busy", "\($0)") }
+            for key in ["/new", "/again"] { _ = try await lose(key) }
+            try await client.put("/again", "present")
+            let bench = try ConsoleBench([endpoint], mode: .readWrite)
+            bench.type("2/is:del\n")
+            try await bench.wait(for: "after revision 3. Older ones are compacted", "value of /old", "value of /new")
+            _ = try await lose("/live")
+            try await bench.wait(for: "value of /live")
+            #expect(bench.keys.search?.results.map(\.key) == ["/live", "/new", "/old"].map { Key($0) })
+            bench.type("aB")
+            try await bench.waitForReview()
+            bench.type("y")
+            try await bench.wait(for: "bring back ok: 3 keys", "no key matches")
+            let restored = try await client.range(RangeQuery(.from(Key("/c")))).kvs
+            #expect(restored.map(\.value) == ["/live", "/new", "/old"].map { Array("value of \($0)".utf8) })
+            await bench.end()
+        }
+    }
+
     /// The value takes longer than any timeout of the console.
     @Test func aValueThatFillsTheLinkIsNotAProblemOfTheCluster() async throws {
         try await withRealEtcd { endpoint, _ in
@@ -78,7 +108,7 @@ extension Integration.RemoteClusterTests {
             defer { relay.close() }
             relay.limit(bytesPerSecond: 250_000)
             let bench = try ConsoleBench([entrance])
-            try await bench.wait(for: "Healthy")
+            try await bench.wait("the known faults of this release") { !bench.model.problems.isEmpty }
             var problems: Set<String> = []
             bench.onEvents = { problems.formUnion(bench.model.problems.filter { $0.severity > .note }.map(\.cause)) }
             let known = Set(bench.model.problems.map(\.cause))

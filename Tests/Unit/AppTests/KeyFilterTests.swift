@@ -82,6 +82,11 @@ import Testing
         try FileManager.default.removeItem(atPath: source.folder)
     }
 
+    @Test func eachOfSeveralFiltersApplies() throws {
+        let filter = try #require(try FilterFlag.parse(["--filter", "test-*", "--filter", "!keep"]).parsed())
+        #expect(["test-1", "test-keep", "latest"].filter { filter.passes(Array($0.utf8), []) } == ["test-1"])
+    }
+
     private func parsed(_ text: String) throws -> KeyFilter? { try FilterFlag.parse(["--filter=" + text]).parsed() }
 
     private func file(_ path: String, _ words: [KeyWord] = [], _ filter: KeyFilter? = nil) throws -> FileInput {

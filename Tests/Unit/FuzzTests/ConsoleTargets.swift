@@ -68,9 +68,10 @@ private enum OrderImages {
         // Any key can be typed, and what is typed is refused or a key that is written as it would be read.
         precondition(try! KeyNotation.read(KeyNotation.write(raw)).elementsEqual(raw))
         if let key = try? KeyNotation.read(text) { precondition(try! KeyNotation.read(KeyNotation.write(key)) == key) }
-        _ = try? KeyNotation.readWatch(text)
+        precondition(KeyNotation.splitPast(KeyNotation.write(raw)).past == nil)
         _ = KeyNotation.drawn(raw)
         let screen = Screen()
+        _ = try? WatchSpec(text, in: screen.model)
         for item in screen.model.phraseItems(text) { _ = item.obstacle }
         // The same figures in the forms.
         for act in [FaultAct.flaky, .groups, .disk, .clock] {

@@ -16,6 +16,8 @@ import Testing
     @Test func eachClusterHasItsOwn() throws {
         try withFile { path in
             let staging = Bookmarks(cluster: "staging", path: path), other = Bookmarks(cluster: "other", path: path)
+            #expect(try staging.perform(.setSeparator(UInt8(ascii: ":"))).isEmpty)
+            #expect(try [staging.separator(), other.separator()] == [UInt8(ascii: ":"), nil])
             let odd = Key([0xff, 0x0a, 0x22])
             #expect(try staging.perform(.list) == [])
             _ = try staging.perform(.add(odd))

@@ -178,7 +178,7 @@ struct FakeCluster {
         case .transfer: return []
         case .bookmarks(let command):
             switch command {
-            case .list: break
+            case .list, .setSeparator: break
             case .add(let key): bookmarks.insert(key)
             case .remove(let key): bookmarks.remove(key)
             }

@@ -6,6 +6,19 @@ import QuarterdeckValues
 extension FakeCluster {
     mutating func search(_ id: RequestID, _ request: SearchRequest) -> SearchNews {
         guard let matcher = try? KeyMatcher(request.pattern, below: request.prefix) else { return .failed("bad filter") }
+        if let depth = request.deletionDepth {
+            let after = max(keptFrom, revision - depth)
+            var progress = DeletionProgress(after: after, end: revision, hasOlder: after > keptFrom)
+            progress.reached = revision
+            let keys = past.keys.sorted().compactMap { key -> RankedKey? in
+                guard let last = past[key]!.first(where: { $0.version == 0 })?.revision, last > after,
+                    matcher.rank(key, value: at(last - 1).entry(key)?.value ?? []) != nil
+                else { return nil }
+                let summary = KeySummary(key: key, createRevision: 0, modRevision: 0, version: 0)
+                return RankedKey(summary, rank: Int(last.rawValue))
+            }
+            return .deleted(keys, progress)
+        }
         valueSearch = request.pattern.isInValues && request.revision == 0 ? (id, matcher) : nil
         let bounds = KeyBounds(prefix: request.prefix)
         let gaps = KeyRangeSet(bounds: request.skipsGaps ? [] : request.index?.missing(in: bounds) ?? [bounds])
@@ -23,6 +36,7 @@ extension FakeCluster {
         switch command {
         case .values(let id, let keys, let revision):
             return .values(id, failure == nil ? keys.compactMap(at(revision).entry).map(preview) : [])
+        case .versions(let id, let revisions): return .values(id, revisions.compactMap { at($1).entry($0) }.map(preview))
         case .pairs(let id, let keys, let other):
             let then = point(other)
             return .pairs(id, keys.map { ValuePair(key: $0, other: then?.entry($0)?.value, present: entry($0)?.value) })

@@ -50,6 +50,8 @@ extension FakeCluster {
             switch intent.source {
             case .nothing: KeyListing()
             case .keys(let choice, let at): point(at)?.read(choice)
+            case .versions(let revisions):
+                KeyListing(revisions.keys.sorted().flatMap { at(revisions[$0]!).read(.keys([$0])).keys })
             case .text, .file: imported.map { KeyListing($0) }
             }
         guard let source else { return nil }

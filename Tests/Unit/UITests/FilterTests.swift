@@ -32,6 +32,7 @@ import Testing
 
     private static func typed(_ session: Session) -> String { session.model.keys.list.filter.text }
 
+    /// In names and messages. `KeyPatternTests` has the rule for keys.
     @Test(arguments: Seeds.range(20)) func starsMatchAsInAPlainModel(seed: UInt64) {
         var random = Seeded(seed)
         func text(_ letters: String, _ count: Int) -> String {
@@ -46,8 +47,8 @@ import Testing
         }
         for _ in 0..<100 {
             let (pattern, name) = (text("ab/é*", 5), text("ab/é", 8))
-            let row = FilterRow(keys: [Array(name.utf8)])
-            #expect(Filter(pattern, for: .keys).passes(row) == matches("*" + pattern, name[...]), "\(pattern) \(name)")
+            let row = FilterRow(texts: [Array(name.utf8)])
+            #expect(Filter(pattern, for: []).passes(row) == matches("*" + pattern, name[...]), "\(pattern) \(name)")
         }
     }
 
@@ -66,7 +67,7 @@ import Testing
         #expect(Self.found(session) == expected, "\(session.screen)")
     }
 
-    @Test(arguments: [("2", "is:del"), ("2", "old.a=1"), ("0", ".status=0"), ("0", "=x"), ("7", "by:me")])
+    @Test(arguments: [("2", "is:new"), ("2", "old.a=1"), ("0", ".status=0"), ("0", "=x"), ("7", "by:me")])
     func aWordThatAListCannotApplySaysSo(view: String, word: String) {
         var session = Self.keys()
         session.type(view + "/" + word)
@@ -93,7 +94,7 @@ import Testing
         var session = Session()
         let (now, members) = (session.model.now, session.model.cluster.members)
         session.tell(.logs(members.map { LogLine(at: now, node: $0.id, level: .info, part: "raft", text: "voted") }))
-        session.type("0/n2 \(Format.clock(now, zone: session.model.timeZoneOffsetSeconds))\n")
+        session.type("0/n2 \(Format.clock(now, zone: session.model.timeZone))\n")
         #expect(session.model.log.lines.kept.map(\.node) == [members[1].id])
     }
 

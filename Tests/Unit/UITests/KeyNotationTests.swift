@@ -50,9 +50,8 @@ enum NastyKeys {
         #expect(try KeyNotation.read(text) == key, "\(text)", sourceLocation: location)
         #expect(try KeyNotation.read(text, isPart: true) == key, sourceLocation: location)
         // A key to watch is not taken for one with a revision, and one can follow it.
-        let alone = try KeyNotation.readWatch(text), dated = try KeyNotation.readWatch(text + " @1,234")
-        #expect(alone.key.bytes == key && alone.revision == nil, "\(text)", sourceLocation: location)
-        #expect(dated.key.bytes == key && dated.revision == 1_234, "\(text)", sourceLocation: location)
+        #expect(KeyNotation.splitPast(text) == (text, nil), sourceLocation: location)
+        #expect(KeyNotation.splitPast(text + " @1,234") == (text, "1,234"), sourceLocation: location)
         // A field neither changes nor hides anything of it.
         #expect(TextField(text, holdsKey: true).text.utf8.elementsEqual(text.utf8), sourceLocation: location)
         #expect(KeyNotation.entered(text).utf8.elementsEqual(text.utf8), sourceLocation: location)
@@ -98,7 +97,7 @@ enum NastyKeys {
 
     @Test func ordinaryNamesLookAsTheyAre() throws {
         for name in [
-            "/app/web/cfg/flags", "a.b-c_d:e", "10.0.0.7:8080", "worker@2", "@1password/token", "user @home", "two words",
+            "/app/web/cfg/flags", "a.b-c_d:e", "10.0.0.7:8080", "worker@2", "@1password/token", "user@home", "two words",
             #"C:\Users\me"#, #"\\server\share"#, "café", "cafe\u{301}", "日本/語", "한글", "क्षत्रिय", "שלום", "Ελλάδα", "❤️", "👍🏽", "🇩🇪",
             #"{"a":[1]}"#, "50%", "a=b&c",
         ] {
@@ -111,6 +110,7 @@ enum NastyKeys {
         let expected = [
             "trailing ": #"trailing\x20"#, "  a": #"\x20 a"#, "a\tb\n": #"a\x09b\x0a"#, #"out\x64"#: #"out\x5cx64"#, #"dir\"#: #"dir\x5c"#,
             "nb\u{a0}sp": #"nb\xc2\xa0sp"#, "a\u{202e}b": #"a\xe2\x80\xaeb"#,
+            "user @home": #"user \x40home"#,
             "worker @2": #"worker \x402"#, "@2": #"\x402"#, "/\u{301}": #"/\xcc\x81"#, "\\\0": #"\x5c\x00"#,
         ]
         for (key, text) in expected { #expect(KeyNotation.write(key.utf8) == text) }
@@ -124,19 +124,16 @@ enum NastyKeys {
             #expect(problem?.character == character && problem?.offset == offset, "\(text): \(String(describing: problem))")
             #expect(problem.map { $0.description.count < 64 } == true)
         }
-        #expect(throws: KeyNotation.Problem.self) { try KeyNotation.readWatch("a @99999999999999999999") }
         #expect((try? KeyNotation.read(" a ", isPart: true)) == Array(" a ".utf8))
     }
 
-    @Test func anAtThatStandsApartIsARevision() throws {
-        let orders: [(String, String, Int64?)] = [
-            ("/app/ @2", "/app/", 2), ("/app/   @48,213", "/app/", 48_213), ("@7", "", 7), ("worker@2", "worker@2", nil),
-            (#"worker \x402"#, "worker @2", nil), ("user @home", "user @home", nil), ("", "", nil), ("a @", "a @", nil), ("a @2b", "a @2b", nil),
+    @Test func anAtThatStandsApartBeginsThePast() {
+        let cases: [(String, String, String?)] = [
+            ("/app/   @48,213", "/app/", "48,213"), ("@7", "", "7"), ("worker@2", "worker@2", nil), ("", "", nil),
+            ("user @home", "user", "home"), ("a @", "a", ""), ("@scope/", "@scope/", nil), ("@a @1", "@a", "1"),
+            ("@yesterday 14:05", "", "yesterday 14:05"),
         ]
-        for (text, key, revision) in orders {
-            let order = try KeyNotation.readWatch(text)
-            #expect(order.key == Key(key) && order.revision?.rawValue == revision, "\(text)")
-        }
+        for (text, keys, past) in cases { #expect(KeyNotation.splitPast(text) == (keys, past)) }
     }
 
     @Test func aLongKeyIsCutForTheEyeOnly() throws {

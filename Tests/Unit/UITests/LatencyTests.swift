@@ -307,6 +307,15 @@ extension Sample {
         return (session, cluster)
     }
 
+    @Test func theConsolesOwnWatchIsNamedWhenItFillsTheLink() {
+        var session = WatchTests.open(Size(columns: 80, rows: 24))
+        session.tell(.watch(WatchID(number: 1), .behind(seconds: 30)))
+        session.type(":latency\n")
+        #expect(session.screen.contains("own watch fills the link"), "\(session.screen)")
+        session.tell(.watch(WatchID(number: 1), .behind(seconds: nil)))
+        #expect(!session.screen.contains("own watch"))
+    }
+
     @Test func callsThatHangHaveNoRate() {
         let (start, cluster) = Self.healthy()
         var session = start

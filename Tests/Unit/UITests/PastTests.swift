@@ -236,11 +236,11 @@ import Testing
         session.press(.enter)
         session.press(KeyPress("y"))
         #expect(session.cluster.entries.contains { Format.text($0.summary.key).contains("x/limits") })
-        // A directory into itself would have no end.
         session.press(KeyPress("C"))
         session.type("in/it")
         session.press(.enter)
-        #expect(session.screen.contains("in the other"))
+        session.press(KeyPress("y"))
+        #expect(session.cluster.entries.contains { Format.text($0.summary.key).contains("x/in/it/limits") })
     }
 }
 

@@ -23,16 +23,28 @@ import Testing
         }
     }
 
-    private func open(_ names: [String]) -> SlowLink {
-        var link = SlowLink(names.map { Key($0) }, delay: 75...75)
-        link.type("2")
-        link.rest()
-        return link
-    }
+    private func open(_ names: [String]) -> SlowLink { SlowLink(showing: names) }
 
     private func matches(_ link: inout SlowLink) -> [String] {
         link.rest()
         return link.keys.search?.results.map { Format.text($0.key) } ?? []
+    }
+
+    @Test func anActionJustAfterTheSelectedKeyHasGoneDoesNotReachItsNeighbour() {
+        var link = open(["/t/a", "/t/b", "/t/c"])
+        link.enter(":go /t/b\n")
+        link.session.cluster.delete(Key("/t/b"))
+        link.wait(100)
+        link.enter("Dy")
+        #expect(link.storedNames == ["/t/a", "/t/c"])
+    }
+
+    @Test func aMatchThatIsCreatedAndChangedInOneBatchHasItsNewestVersion() {
+        var link = open(["/t/a"])
+        link.enter("/key:b\n")
+        for value in ["1", "2"] { link.session.cluster.put("/t/b", value) }
+        link.rest()
+        #expect(link.keys.search?.results.map(\.version) == [2])
     }
 
     // MARK: Requests

@@ -27,6 +27,22 @@ struct SlowLink {
         session.tell(.cluster(session.model.cluster))
     }
 
+    /// Keys is open at a round trip of 150 ms, and has read all names.
+    init(showing names: [String]) {
+        self.init(names.map { Key($0) }, delay: 75...75)
+        enter("2")
+    }
+
+    /// Types each text, and waits for its responses.
+    mutating func enter(_ texts: String...) {
+        for text in texts {
+            type(text)
+            rest()
+        }
+    }
+
+    var storedNames: [String] { session.cluster.entries.map { Format.text($0.summary.key) } }
+    var listedNames: [String] { keys.search?.results.map { Format.text($0.key) } ?? [] }
     var keys: KeysState { session.model.keys }
     var nameRequests: [NameRequest] {
         session.commands.compactMap { if case .loadNames(_, let request) = $0 { request } else { nil } }

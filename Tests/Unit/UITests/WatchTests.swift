@@ -345,6 +345,59 @@ import Testing
             session.commands.last == .openWatch(WatchID(number: 2), target: .prefix(Key("/app/")), fromRevision: 1_200))
     }
 
+    @Test(arguments: ["a", ":watch "]) func formAndPaletteReadPatternsAndThePast(start: String) throws {
+        let newest = try #require(Self.open().model.cluster.revision)
+        let cases: [(String, WatchTarget, Revision?)] = [
+            ("/hosts/*/load", .pattern("/hosts/*/load", prefix: Key("/hosts/")), nil),
+            ("test-* @12", .pattern("test-*", prefix: Key([])), 12),
+            (#"/a/\x2a"#, .prefix(Key("/a/*")), nil), ("/config/ @-9", .prefix(Key("/config/")), newest - 9),
+        ]
+        for (text, target, revision) in cases {
+            var session = Self.open()
+            session.type(start + text + "\n")
+            #expect(session.commands.contains(.openWatch(WatchID(number: 2), target: target, fromRevision: revision)))
+        }
+        for text in ["/config/ @10m", "/config/ @14:30"] {
+            var session = Self.open()
+            session.type(start + text + "\n")
+            #expect(session.model.watch.selected?.target == .prefix(Key("/config/")))
+            #expect(session.model.watch.selected?.fromRevision != nil)
+        }
+        for text in ["/a/ @10x", "/a/ @", "/a/ @1 @2", "a @99999999999999999999", #"/*/\xz"#, "/a/* =value"] {
+            var session = Self.open()
+            session.type(start + text + "\n")
+            #expect(session.model.watch.sessions.count == 1, "\(text)")
+        }
+    }
+
+    @Test func aProposedKeyStaysLiteral() throws {
+        let key = Key("/a/*/b @10m")
+        #expect(try WatchSpec(NewWatch(key).prefix.text, in: Self.open().model).target == .prefix(key))
+    }
+
+    @Test func aPrefixIsWithoutKeysUntilAnEventArrives() {
+        var session = Self.open(Size(columns: 80, rows: 24))
+        session.type("a/none/\n")
+        session.tell(.watch(WatchID(number: 2), .noKeys(revision: 5)))
+        #expect(session.screen.contains("No key matches /none/* now."))
+        session.tell(.watch(WatchID(number: 2), .events([Self.event(6, key: "/none/a")])))
+        #expect(!session.screen.contains("No key matches"))
+    }
+
+    @Test func aWatchThatIsBehindSaysSoAndShowsNoExactTime() {
+        var session = Self.open(Size(columns: 80, rows: 24))
+        var event = Self.event(1_000_000)
+        (event.at, event.writtenBy) = (session.model.now, Moment(milliseconds: 5_000))
+        session.tell(.watch(WatchID(number: 1), .behind(seconds: 30)))
+        session.tell(.watch(WatchID(number: 1), .events([event])))
+        session.wait(1_000)
+        #expect(session.screen.contains("is about 30 s behind."))
+        #expect(session.screen.contains("by 00:00:05"), "\(session.screen)")
+        #expect(!session.screen.contains("none missed"))
+        session.tell(.watch(WatchID(number: 1), .behind(seconds: nil)))
+        #expect(session.screen.contains("none missed"))
+    }
+
     @Test func clearForgetsAndSaveWritesWhatIsKept() {
         var feed = WatchFeed()
         feed.playCluster(seconds: 12)

@@ -9,7 +9,10 @@ package struct FilterFlag: ParsableArguments {
         help: ArgumentHelp(
             "Only the source's keys that match this filter of the console, such as '/hosts/*/load' or '.lag>100'.",
             valueName: "text"))
-    package var text: String?
+    private var texts: [String] = []
+
+    /// A key must match each of several filters.
+    package var text: String? { texts.isEmpty ? nil : texts.joined(separator: " ") }
 
     package init() {}
 
@@ -17,13 +20,15 @@ package struct FilterFlag: ParsableArguments {
 
     /// nil: the flag was not given.
     package func parsed() throws -> KeyFilter? {
-        guard let text else { return nil }
-        let filter = Filter(text, for: [.keys, .values])
-        if let mistake = filter.mistake { throw ValidationError("--filter \(mistake)") }
+        let filters = texts.map { Filter($0, for: [.keys, .values]) }
+        guard let prefix = filters.map(\.keyPrefix).max(by: { $0.count < $1.count }) else { return nil }
+        if let mistake = filters.compactMap(\.mistake).first { throw ValidationError("--filter \(mistake)") }
         // An unset variable in a script must not select all keys.
-        if text.allSatisfy(\.isWhitespace) { throw ValidationError("--filter is empty: leave it out for all keys") }
-        return KeyFilter(prefix: filter.keyPrefix, needsValues: filter.needsValues) { key, value in
-            filter.passes(FilterRow(keys: [key], value: value))
+        if texts.contains(where: { $0.allSatisfy(\.isWhitespace) }) {
+            throw ValidationError("--filter is empty: leave it out for all keys")
+        }
+        return KeyFilter(prefix: prefix, needsValues: filters.contains(where: \.needsValues)) { key, value in
+            filters.allSatisfy { $0.passes(FilterRow(keys: [key], value: value)) }
         }
     }
 }

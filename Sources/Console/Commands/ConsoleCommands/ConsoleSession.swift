@@ -62,7 +62,7 @@ struct ConsoleSession {
         StandardError.capture()
         let glyphs: GlyphSet = flags.ascii ? .ascii : terminal.glyphs
         var model = Model(size: terminal.size, now: runner.now(), cluster: cluster, theme: theme, glyphs: glyphs, isReadOnly: flags.isReadOnly)
-        model.timeZoneOffsetSeconds = Clock.timeZoneOffsetSeconds()
+        model.timeZone = Clock.timeZone
         let loop = ConsoleLoop(terminal: terminal, signals: signals, mailbox: mailbox, runner: runner, themes: themes, clusters: NamedClusterMonitor(), model: model)
         let end = loop.run()
         terminal.close()

@@ -38,7 +38,7 @@ struct FleetReport {
         if json {
             try Say.json(judged.map(FleetReport.line))
         } else {
-            let zone = Clock.timeZoneOffsetSeconds()
+            let zone = Clock.timeZone
             let rows = judged.map { cluster, health in
                 let since = cluster.troubleSince.map { String(Format.dayAndClock($0, zone: zone).dropLast(3)) }
                 return [cluster.name, health.status.rawValue, cluster.sight?.databaseText ?? "-", since ?? "-", Format.oneLine(health.text)]

@@ -34,7 +34,7 @@ package struct ReportCommand: ParsableCommand {
 
     package func run() throws {
         let folder = try RecordingArgument.folder(recording)
-        let zone = Clock.timeZoneOffsetSeconds()
+        let zone = Clock.timeZone
         func read(near moment: Moment?) throws -> RecordedHistory {
             try folder?.history(near: moment) ?? RecordingScan(path: recording).history(near: moment)
         }
@@ -53,7 +53,7 @@ package struct ReportCommand: ParsableCommand {
         StandardStream.output.write(TerminalText.visible(report.markdown))
     }
 
-    private func printIncidents(of history: RecordedHistory, zone: Int) throws {
+    private func printIncidents(of history: RecordedHistory, zone: ZoneRules) throws {
         if json {
             let rows = history.rows.map {
                 ["at": Format.iso($0.span.lowerBound), "until": Format.iso($0.span.upperBound), "title": $0.title]
@@ -79,6 +79,6 @@ enum RecordingArgument {
     }
 
     static func moment(_ text: String, end: Moment) throws -> Moment {
-        do { return try PastPhrase.moment(text, now: Clock.now(), end: end, zone: Clock.timeZoneOffsetSeconds()) } catch { throw ValidationError("--at \(text): \(error)") }
+        do { return try PastPhrase.moment(text, now: Clock.now(), end: end, zone: Clock.timeZone) } catch { throw ValidationError("--at \(text): \(error)") }
     }
 }

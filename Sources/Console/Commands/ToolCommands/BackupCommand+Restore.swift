@@ -1,4 +1,5 @@
 import ArgumentParser
+import Base
 import QuarterdeckBackup
 import QuarterdeckCommandKit
 import QuarterdeckConnections
@@ -24,7 +25,9 @@ extension BackupCommand {
         )
         @OptionGroup var place: BackupPlaceFlags
         @Option(help: ArgumentHelp("Everything up to this revision, and nothing that followed. (default: the newest)", valueName: "revision")) var revision: Int64?
-        @Option(name: .customLong("at"), help: ArgumentHelp("As it was then: '2026-12-23 06:20', 'yesterday 14:05', 14:05, 20m (ago), or a revision.", valueName: "time"))
+        @Option(
+            name: .customLong("at"), parsing: .unconditional,
+            help: ArgumentHelp("As it was then: '2026-12-23 06:20', 'yesterday 14:05', 14:05, 20m (ago), or a revision.", valueName: "time"))
         var moment: String?
         @Option(name: [.customLong("output"), .customShort("o")], help: ArgumentHelp("The new snapshot file.", valueName: "file"), completion: .file()) var output: String?
         @Option(
@@ -47,6 +50,8 @@ extension BackupCommand {
             var nextChange: String?
             var nextChangeAfter: String?
             var unknownLeases: Int
+            var at: String?
+            var offset: String?
         }
 
         func validate() throws {
@@ -55,24 +60,42 @@ extension BackupCommand {
             if let revision, revision < 1 { throw ValidationError("--revision \(revision): the first one is 1") }
         }
 
-        private func point() throws -> RestorePoint {
-            if let revision { return .revision(revision) }
-            guard let moment else { return .newest }
+        private func phrase() throws -> PastPhrase {
+            if let revision { return .revision(Revision(revision)) }
+            guard let moment else { return .now }
             let now = Clock.now()
-            switch PastPhrase(moment, now: now, zone: Clock.timeZoneOffsetSeconds()) {
-            case .now?: return .newest
-            case .revision(let revision)?: return .revision(revision.rawValue)
-            case .time(let time)?:
-                guard time <= now else { throw ValidationError("--at \(moment): that is in the future") }
-                return .time(time)
-            case .back?, nil:
-                if let question = PastPhrase.question(moment) { throw ValidationError("--at \(moment): \(question)") }
-                throw ValidationError("--at \(moment): not a moment: '2026-12-23 06:20', 'yesterday 14:05', 14:05 or 20m")
+            let phrase: PastPhrase
+            do { phrase = try PastPhrase.read(moment, now: now, zone: Clock.timeZone) } catch {
+                throw ValidationError("--at \(moment): \(error)")
+            }
+            if case .time(let time) = phrase, time > now {
+                throw ValidationError("--at \(moment): that is in the future")
+            }
+            return phrase
+        }
+
+        /// The point and its timeline. `-900` counts from the newest revision of the backup, and stays in its timeline.
+        private static func locate(
+            _ phrase: PastPhrase, _ timeline: String?, in target: any BackupTarget, _ stop: StopSign
+        ) throws -> (RestorePoint, String?) {
+            switch phrase {
+            case .now: return (.newest, timeline)
+            case .revision(let revision): return (.revision(revision.rawValue), timeline)
+            case .time(let time): return (.time(time), timeline)
+            case .back(let count):
+                let catalogue = Catalogue(names: try target.list(stop))
+                let newest = try catalogue.plan(for: .newest, timeline: timeline, in: target.title)
+                guard count < newest.reach else {
+                    throw CommandFailure(description: "--at -\(count): the backup ends at revision \(newest.reach)")
+                }
+                return (.revision(newest.reach - count), newest.full.timeline.description)
             }
         }
 
+        private static func time(_ moment: Moment) -> String { Format.withOffset(moment, zone: Clock.timeZone) }
+
         func run() throws {
-            let (target, coding, point, timeline) = (place.target, try place.coding(), try point(), timeline)
+            let (target, coding, phrase, chosen) = (place.target, try place.coding(), try phrase(), timeline)
             let path = output.map { URL(fileURLWithPath: Paths.expanded($0)).standardizedFileURL.path }
             if let path, !replace, access(path, F_OK) == 0 { throw CommandFailure(description: "\(Paths.abbreviated(path)) exists already (--replace replaces it)") }
             let directory = dataDirectory.map { URL(fileURLWithPath: Paths.expanded($0)).standardizedFileURL.path }
@@ -85,6 +108,7 @@ extension BackupCommand {
                     defer { meter.clear() }
                     let folder = try directory.map { _ in try WorkFolder() }
                     let file = path ?? folder!.file("snapshot.db")
+                    let (point, timeline) = try Self.locate(phrase, chosen, in: target, stop)
                     let result = try QuarterdeckBackup.Restore.run(
                         point, timeline: timeline, from: target, coding: coding, to: file, stop
                     ) {
@@ -120,28 +144,31 @@ extension BackupCommand {
         private static func doubts(_ plan: Catalogue.Plan, _ outcome: QuarterdeckBackup.Restore.Outcome, _ broken: [BrokenFile]) -> [Doubt] {
             var doubts = broken.map { Doubt(.damaged, stops: .losses, "\($0)") }
             if outcome.nextChange == nil, case .time(let moment) = plan.point, moment > outcome.until {
-                doubts.append(Doubt(.incomplete, stops: .losses, "the backup ends at \(LocalTime.text(outcome.until)), before \(LocalTime.text(moment))"))
+                doubts.append(Doubt(.incomplete, stops: .losses, "the backup ends at \(Self.time(outcome.until)), before \(Self.time(moment))"))
             }
             return doubts
         }
 
         private func tell(_ plan: Catalogue.Plan, _ outcome: QuarterdeckBackup.Restore.Outcome, _ place: String) throws {
+            let at: Moment? = if case .time(let moment) = plan.point { moment } else { nil }
             if json {
                 return try Say.json(
                     Summary(
                         revision: outcome.revision, output: place, bytes: outcome.bytes, lastChange: outcome.lastChange.map(Format.iso),
                         nextChange: outcome.nextChange.map { Format.iso($0.at) },
-                        nextChangeAfter: outcome.nextChange.map { Format.iso($0.since) }, unknownLeases: outcome.unknownLeases))
+                        nextChangeAfter: outcome.nextChange.map { Format.iso($0.since) }, unknownLeases: outcome.unknownLeases,
+                        at: at.map(Format.iso), offset: at.map { Format.offset($0, zone: Clock.timeZone) }))
             }
             Say.out("revision \(outcome.revision) restored to \(place) (\(Format.bytes(Int(outcome.bytes))))")
-            if let last = outcome.lastChange { Say.out("its last change was seen at \(LocalTime.text(last))") }
+            if let at { Say.out("--at was read as \(Self.time(at))") }
+            if let last = outcome.lastChange { Say.out("its last change was seen at \(Self.time(last))") }
             if let next = outcome.nextChange {
                 let blur = next.at - next.since
                 Say.out(
-                    "the next one, left out, was seen at \(LocalTime.text(next.at))"
+                    "the next one, left out, was seen at \(Self.time(next.at))"
                         + (blur > 5_000 ? ", and may have happened up to \(Format.age(milliseconds: blur)) before" : ""))
             } else if case .time(let moment) = plan.point, moment > outcome.until {
-                Say.complain("the backup ends at \(LocalTime.text(outcome.until)): what happened between then and \(LocalTime.text(moment)), if anything, is not in it")
+                Say.complain("the backup ends at \(Self.time(outcome.until)): what happened between then and \(Self.time(moment)), if anything, is not in it")
             }
             if outcome.unknownLeases > 0 {
                 Say.complain(

@@ -211,10 +211,10 @@ extension BackupCommand {
                 for full in line.fulls {
                     let note = notes[full], size = note.map { Format.bytes(Int($0.storedBytes)) } ?? "?"
                     let proof = note?.proof?.result.text ?? (note == nil ? "its note cannot be read" : "not proven")
-                    Say.out("  \(LocalTime.text(full.at))  revision \(Format.count(full.revision).leftPadded(12))  \(size.leftPadded(8))  \(proof)")
+                    Say.out("  \(Format.dayAndClock(full.at, zone: Clock.timeZone))  revision \(Format.count(full.revision).leftPadded(12))  \(size.leftPadded(8))  \(proof)")
                 }
                 if let newest = line.newest, newest.reach > newest.full.revision {
-                    Say.out("  and every change up to revision \(Format.count(newest.reach)), \(LocalTime.text(line.end))")
+                    Say.out("  and every change up to revision \(Format.count(newest.reach)), \(Format.dayAndClock(line.end, zone: Clock.timeZone))")
                 }
                 if !line.unfinished.isEmpty { Say.out("  \(Format.plural(Int64(line.unfinished.count), "full backup")) unfinished: being written, or interrupted") }
             }

@@ -88,12 +88,3 @@ struct LongSpan: ExpressibleByArgument, Hashable, Sendable {
         return seconds % 3_600 == 0 ? "\(seconds / 3_600)h" : seconds % 60 == 0 ? "\(seconds / 60)m" : "\(seconds)s"
     }
 }
-
-/// Times as the person's clock shows them.
-enum LocalTime {
-    /// `2026-12-23 06:20:01`.
-    static func text(_ moment: Moment) -> String {
-        let words = Format.iso(moment.advanced(byMilliseconds: Int64(Clock.timeZoneOffsetSeconds()) * 1_000))
-        return String(words.prefix(19)).replacing("T", with: " ")
-    }
-}

@@ -63,8 +63,7 @@ package struct RecentFacts {
         return troubleSince.map { calm.joined(with: ($0...$0).widened(before: Self.leadMilliseconds)) } ?? calm
     }
 
-    /// - Parameter zone: seconds to add to UTC for the times in the text.
-    package mutating func report(at now: Moment, zone: Int) -> Report {
+    package mutating func report(at now: Moment, zone: ZoneRules) -> Report {
         advance(to: now)
         let span = span(at: now)
         var present = Facts()
@@ -80,7 +79,7 @@ package struct RecentFacts {
 
 extension Format {
     /// The time of day, with the day if that is another one than the page's.
-    static func time(_ moment: Moment, besides page: Moment, zone: Int) -> String {
+    static func time(_ moment: Moment, besides page: Moment, zone: ZoneRules) -> String {
         day(moment, zone: zone) == day(page, zone: zone) ? clock(moment, zone: zone) : dayAndClock(moment, zone: zone)
     }
 }

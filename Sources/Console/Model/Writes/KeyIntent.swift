@@ -16,12 +16,18 @@ public indirect enum KeyIntent: Hashable, Sendable {
     /// Gives keys the same value, or a field of their JSON documents.
     case set([Key], field: [String]?, to: String)
     case attach(Key, to: LeaseTarget)
+    case attachAll(KeyChoice, to: LeaseTarget)
+    /// Renames or copies each key to its own new name.
+    case moveEach([Key: Key], keepsOld: Bool)
+    /// Writes deleted keys again, each as it was at its revision.
+    case restore([Key: Revision])
 
     package enum Source: Sendable {
         case nothing
         case keys(KeyChoice, at: KeyPoint)
         case text([UInt8])
         case file(String)
+        case versions([Key: Revision])
     }
 
     package struct Refusal: Error, CustomStringConvertible {
@@ -32,20 +38,22 @@ public indirect enum KeyIntent: Hashable, Sendable {
         switch self {
         case .edits(let set): set.verb
         case .delete: "delete"
-        case .move(_, _, let keepsOld): keepsOld ? "copy" : "rename"
+        case .move(_, _, let keepsOld), .moveEach(_, let keepsOld): keepsOld ? "copy" : "rename"
         case .text: "edit"
         case .copy(_, .directory, _): "copy"
-        case .copy: "bring back"
+        case .copy, .restore: "bring back"
         case .load: "import"
         case .set: "set"
-        case .attach: "attach"
+        case .attach, .attachAll: "attach"
         }
     }
 
     package var source: Source {
         switch self {
         case .edits: .nothing
-        case .delete(let choice), .move(let choice, _, _): .keys(choice, at: .now)
+        case .delete(let choice), .move(let choice, _, _), .attachAll(let choice, _): .keys(choice, at: .now)
+        case .moveEach(let names, _): .keys(.keys(names.keys.sorted()), at: .now)
+        case .restore(let revisions): .versions(revisions)
         case .text(let text, _): .text(text)
         case .copy(let choice, let point, _): .keys(choice, at: point)
         case .load(let path): .file(path)
@@ -66,8 +74,15 @@ public indirect enum KeyIntent: Hashable, Sendable {
             set.directory = source.directory(of: choice)
             set.directory?.isDeleted = true
         case .move(let choice, let target, let keepsOld):
-            set.edits = source.keys.flatMap { Self.move($0, in: choice, to: target, keepsOld: keepsOld) }
-            if !keepsOld { set.directory = source.directory(of: choice) }
+            set.edits = try Self.move(source.keys, keepsOld: keepsOld) { key in
+                guard case .folder(let prefix) = choice else { return target }
+                return Key(target.bytes + key.bytes.dropFirst(prefix.bytes.count))
+            }
+            if followsCluster { set.directory = source.directory(of: choice) }
+        case .moveEach(let names, let keepsOld):
+            set.edits = try Self.move(source.keys, keepsOld: keepsOld) { names[$0] ?? $0 }
+        case .restore: set.edits = source.keys.map { KeyEdit($0.path, seen: nil, value: $0.value, lease: $0.lease) }
+        case .attachAll(_, let target): set = ChangeSet(attaching: source.keys, to: target)
         case .text(_, let base):
             let known = Dictionary(base.map { ($0.path, $0) }) { first, _ in first }
             // A key that the user did not change stays as it is, whatever other clients have written.
@@ -98,17 +113,31 @@ public indirect enum KeyIntent: Hashable, Sendable {
             set.edits = try JSONField(path: path).edits(of: source.keys, setting: text)
         case .attach(let key, let target):
             guard let seen = source.keys.first else { throw Refusal(description: "\(Format.text(key)) does not exist") }
-            set = ChangeSet(attaching: seen, to: target)
+            set = ChangeSet(attaching: [seen], to: target)
         }
         set.notes += source.notes
         return set
     }
 
-    private static func move(_ old: KeyValue, in choice: KeyChoice, to target: Key, keepsOld: Bool) -> [KeyEdit] {
-        var name = target
-        if case .folder(let prefix) = choice { name.bytes += old.key.dropFirst(prefix.bytes.count) }
-        let put = KeyEdit(name, seen: nil, value: old.value, lease: old.lease, partner: keepsOld ? nil : old.path)
-        return keepsOld ? [put] : [KeyEdit(old.path, seen: old, value: nil, lease: 0, partner: name), put]
+    private static func move(_ keys: [KeyValue], keepsOld: Bool, to name: (Key) -> Key) throws(Refusal) -> [KeyEdit] {
+        let sources = Set(keys.map(\.path))
+        if let old = keys.first(where: { sources.contains(name($0.path)) })?.path {
+            let (old, new) = (Format.text(old), Format.text(name(old)))
+            throw Refusal(description: "\(old) would become \(new), which is one of these keys: take another name")
+        }
+        return keys.flatMap { old in
+            let new = name(old.path)
+            let put = KeyEdit(new, seen: nil, value: old.value, lease: old.lease, partner: keepsOld ? nil : old.path)
+            return keepsOld ? [put] : [KeyEdit(old.path, seen: old, value: nil, lease: 0, partner: new), put]
+        }
+    }
+
+    /// The lease that the keys get.
+    package var leaseTarget: LeaseTarget? {
+        switch self {
+        case .attach(_, let target), .attachAll(_, let target): target
+        default: nil
+        }
     }
 
     /// The keys of a draft whose present versions the source does not have.
@@ -122,32 +151,34 @@ public indirect enum KeyIntent: Hashable, Sendable {
     /// Whether the draft says what the user expects to find. For a rename or a copy, that is a free name.
     package var hasExpectations: Bool {
         switch self {
-        case .edits, .text, .move: true
-        case .delete, .copy, .load, .set, .attach: false
+        case .edits, .text, .move, .moveEach, .restore: true
+        case .delete, .copy, .load, .set, .attach, .attachAll: false
         }
     }
 
     /// Whether the new values depend on the present keys. After a refusal they must be drafted again.
     package var followsCluster: Bool {
         switch self {
-        case .delete, .move(_, _, false), .attach: true
-        case .edits, .move, .text, .copy, .load, .set: false
+        // The new names may be in the old directory, and a second draft would move them again.
+        case .move(.folder(let old), let new, false): !old.hasPrefix(new) && !new.hasPrefix(old)
+        case .delete, .move(_, _, false), .moveEach(_, false), .attach, .attachAll: true
+        case .edits, .move, .moveEach, .text, .copy, .restore, .load, .set: false
         }
     }
 }
 
 extension ChangeSet {
-    package init(attaching seen: KeyValue, to target: LeaseTarget) {
-        var edit = KeyEdit(seen.path, seen: seen, value: seen.value, lease: 0)
+    package init(attaching keys: [KeyValue], to target: LeaseTarget) {
+        var lease = LeaseID.none
         self.init("attach", [])
         switch target {
         case .none: break
-        case .lease(let id): edit.lease = id
+        case .lease(let id): lease = id
         case .new(let seconds):
-            edit.lease = Grant.newID
-            grant = Grant(id: Grant.newID, seconds: seconds)
+            lease = Grant.newID
+            if !keys.isEmpty { grant = Grant(id: Grant.newID, seconds: seconds) }
         }
-        edits = [edit]
+        edits = keys.map { KeyEdit($0.path, seen: $0, value: $0.value, lease: lease) }
     }
 }
 

@@ -4,9 +4,9 @@ import QuarterdeckModel
 package struct LatencyText {
     private let diagnosis: LatencyDiagnosis
     private let history: LatencyHistory
-    private let zone: Int
+    private let zone: ZoneRules
 
-    package init(_ diagnosis: LatencyDiagnosis, _ history: LatencyHistory, zone: Int) {
+    package init(_ diagnosis: LatencyDiagnosis, _ history: LatencyHistory, zone: ZoneRules) {
         (self.diagnosis, self.history, self.zone) = (diagnosis, history, zone)
     }
 

@@ -153,8 +153,11 @@ extension KeyPress {
         case .function(let number): "F\(number)"
         default: KeyPress.signs[code] ?? ""
         }
+        if modifiers == .shift { return "S-" + sign }
         return (modifiers.contains(.control) ? "^" : modifiers.contains(.alt) ? "M-" : "") + sign
     }
 
-    package func label(_ glyphs: GlyphSet) -> String { glyphs == .unicode ? label : KeyPress.words[code] ?? label }
+    package func label(_ glyphs: GlyphSet) -> String {
+        glyphs == .unicode ? label : KeyPress.words[code].map { (modifiers == .shift ? "S-" : "") + $0 } ?? label
+    }
 }

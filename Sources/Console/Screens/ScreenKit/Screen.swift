@@ -57,6 +57,8 @@ package protocol Screen: ConsoleUser, Sendable {
     /// The mouse, outside of the rows of lists.
     /// - Parameter step: 0 for a click, else rows that the wheel turned.
     mutating func point(at position: Position, step: Int, in body: Rect)
+    /// Esc steps back before it removes a filter.
+    var keepsFilter: Bool { get }
     /// One step back inside the screen; false when there is none.
     mutating func stepBack() -> Bool
 
@@ -111,6 +113,7 @@ extension Screen {
     package mutating func paste(_ text: String) -> Bool { false }
     package mutating func point(at position: Position, step: Int, in body: Rect) {}
     package mutating func stepBack() -> Bool { false }
+    package var keepsFilter: Bool { false }
     package mutating func enter() {}
     package mutating func leave() {}
     package mutating func hear(_ event: DataEvent) {}
@@ -147,7 +150,9 @@ extension Screen {
     package static func point(at position: Position, step: Int, in model: inout Model) {
         act(in: &model) { if !$0.pointAtList(position, step: step) { $0.point(at: position, step: step, in: $0.bodyRect) } }
     }
-    package static func stepBack(in model: inout Model) -> Bool { act(in: &model) { $0.clearFilter() || $0.stepBack() } }
+    package static func stepBack(in model: inout Model) -> Bool {
+        act(in: &model) { !$0.keepsFilter && $0.clearFilter() || $0.stepBack() }
+    }
     package static func enter(in model: inout Model) { act(in: &model) { $0.enter() } }
     package static func leave(in model: inout Model) { act(in: &model) { $0.leave() } }
     package static func hear(_ event: DataEvent, in model: inout Model) { act(in: &model) { $0.hear(event) } }

@@ -8,7 +8,7 @@ package struct World: Sendable {
     package var size: Size
     package var lessonColumns = 0
     package var now: Moment { didSet { if now != oldValue { judge() } } }
-    package var timeZoneOffsetSeconds = 0
+    package var timeZone: ZoneRules = 0
     package var glyphs: GlyphSet
     /// `--read-only`: no command that changes the cluster is ever emitted.
     package let isReadOnly: Bool
@@ -85,7 +85,7 @@ package protocol ClusterReader {
 extension ClusterReader {
     package var size: Size { world.size }
     package var now: Moment { world.now }
-    package var timeZoneOffsetSeconds: Int { world.timeZoneOffsetSeconds }
+    package var timeZone: ZoneRules { world.timeZone }
     package var glyphs: GlyphSet { world.glyphs }
     package var isReadOnly: Bool { world.isReadOnly }
     package var cluster: ClusterState { world.cluster }
@@ -116,7 +116,7 @@ extension ClusterReader {
     package var bodyRect: Rect { ScreenLayout(size).body }
 
     /// For file names: `184207`.
-    package var clockDigits: String { Format.clock(now, zone: timeZoneOffsetSeconds).split(separator: ":").joined() }
+    package var clockDigits: String { Format.clock(now, zone: timeZone).split(separator: ":").joined() }
 
     /// Why nothing can be changed; nil: it can.
     package var readOnlyReason: String? {

@@ -128,7 +128,7 @@ extension Model {
         if rect.columns >= 160, let keys = KeysScreen.seen(in: self).keyCount { items.append((9, [Span("keys ", ink(.dim)), Span(Format.count(keys), ink(.headerText))])) }
         if recordingPath != nil { items.append((2, [Span("● REC", ink(.bad, .bold))])) }
         if !cluster.alarms.isEmpty { items.append((2, [Span("▲ \(cluster.alarms[0].kind)", ink(.bad, .bold))])) }
-        items.append((5, [Span(Format.clock(now, zone: timeZoneOffsetSeconds), ink(.dim))]))
+        items.append((5, [Span(Format.clock(now, zone: timeZone), ink(.dim))]))
         func width(_ items: [(rank: Int, spans: [Span])]) -> Int { items.reduce(0) { $0 + $1.spans.cellWidth } + gap * max(0, items.count - 1) }
         while items.count > 1, width(items) > rect.columns - end - 2 - Rect.marginColumns, let worst = items.indices.max(by: { items[$0].rank < items[$1].rank }) { items.remove(at: worst) }
         // The text ends where the lines of the panels end.

@@ -46,10 +46,9 @@ extension Model {
     /// The console with another cluster. It drops the data of the old one and keeps the person's settings.
     public func moved(to cluster: ClusterState, at now: Moment) -> Model {
         var next = Model(
-            size: world.terminalSize, now: now, cluster: cluster, theme: theme, glyphs: glyphs, isReadOnly: isReadOnly,
-            separator: screens[KeysScreen.self].separator)
+            size: world.terminalSize, now: now, cluster: cluster, theme: theme, glyphs: glyphs, isReadOnly: isReadOnly)
         next.themeNames = themeNames
-        next.timeZoneOffsetSeconds = timeZoneOffsetSeconds
+        next.timeZone = timeZone
         next.isFocused = isFocused
         next.paletteHistory = paletteHistory
         next.screens[ClustersScreen.self].clusters = screens[ClustersScreen.self].clusters

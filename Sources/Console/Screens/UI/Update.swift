@@ -5,7 +5,7 @@ import QuarterdeckWidgets
 
 /// The only way a model changes. Returns what the runtime must do.
 ///
-/// Cost: O(1) for input, O(batch · log) for data; never proportional to the number of keys.
+/// Cost: O(1) for input, O(batch · log) for data. New or deleted keys also lay out the open directories again.
 public func update(_ model: inout Model, _ action: Action, at now: Moment) -> [Command] {
     // Input acts on the lists of the screen, so they must match the data.
     switch action {

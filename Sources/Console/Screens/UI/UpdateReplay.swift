@@ -118,7 +118,7 @@ extension Model {
     /// Drops all data of the cluster. The person stays on the same screen.
     private mutating func forgetData(_ header: RecordingHeader) {
         var fresh = World(size: size, now: header.start, glyphs: glyphs, isReadOnly: isReadOnly, cluster: header.cluster)
-        fresh.timeZoneOffsetSeconds = timeZoneOffsetSeconds
+        fresh.timeZone = timeZone
         (fresh.scenarios, fresh.recordingPath, fresh.replay) = (world.scenarios, recordingPath, replay)
         (fresh.recorded, fresh.hasPresent) = (recorded, world.hasPresent)
         (fresh.lesson, fresh.lessonColumns) = (world.lesson, world.lessonColumns)
@@ -135,7 +135,7 @@ extension Model {
         let length = max(1, replay.end - replay.start)
         let bar = replayBar(rect)
         // The header has the time of day.
-        let isLong = recorded?.folder != nil, position = isLong ? String(Format.day(now, zone: timeZoneOffsetSeconds).dropFirst(5)) : Format.minutes(now - replay.start)
+        let isLong = recorded?.folder != nil, position = isLong ? String(Format.day(now, zone: timeZone).dropFirst(5)) : Format.minutes(now - replay.start)
         canvas.spans([Span(replay.isPlaying ? "▶ " : "‖ ", replay.isPlaying ? .ok : .warn, .bold), Span(position, .text)], rect.column + Rect.marginColumns, rect.row)
         guard !isBrief else { return }
         let place = Int(min(length, max(0, now - replay.start)) * Int64(bar.columns - 1) / length)

@@ -6,6 +6,8 @@ import QuarterdeckSystem
 /// The bookmarked keys of each cluster, by its name. One small file contains those of all clusters.
 package struct Bookmarks: Sendable {
     package static let limit = 200
+    /// Keeps the commands in order.
+    private static let queue = DispatchQueue(label: "bookmarks")
 
     let cluster: String
     let path: String
@@ -15,8 +17,19 @@ package struct Bookmarks: Sendable {
         self.path = path
     }
 
+    /// A file of the same form has the separator of each cluster's tree.
+    private var separators: Bookmarks { Bookmarks(cluster: cluster, path: path.parentFolder + "/separators.json") }
+
+    package func separator() throws(CommandFailure) -> UInt8? { try separators.apply(.list).first?.bytes.first }
+
     /// Carries out a command and returns the resulting bookmarks, in key order.
     package func perform(_ command: BookmarkCommand) throws(CommandFailure) -> [Key] {
+        guard case .setSeparator = command else { return try apply(command) }
+        _ = try separators.apply(command)
+        return try apply(.list)
+    }
+
+    private func apply(_ command: BookmarkCommand) throws(CommandFailure) -> [Key] {
         if command == .list { return keys(in: try read()) }
         do { try Paths.makePrivateDirectory(path.parentFolder) } catch { throw CommandFailure(description: "bookmarks: \(error.fileReason)") }
         // Another console may change the file at the same time.
@@ -31,6 +44,7 @@ package struct Bookmarks: Sendable {
             keys.insert(key)
             if keys.count > Bookmarks.limit { throw CommandFailure(description: "\(Bookmarks.limit) bookmarks are all that a cluster can have") }
         case .remove(let key): keys.remove(key)
+        case .setSeparator(let byte): keys = [Key([byte])]
         }
         all[cluster] = keys.isEmpty ? nil : keys.sorted().map { KeyNotation.write($0.bytes) }
         let encoder = JSONEncoder()
@@ -43,8 +57,13 @@ package struct Bookmarks: Sendable {
 
     /// Runs in the background, since the disk may be slow.
     func perform(_ command: BookmarkCommand, telling mailbox: Mailbox) {
-        DispatchQueue.global().async {
-            do throws(CommandFailure) { mailbox.post(.bookmarks(try perform(command))) } catch { mailbox.post(.notice(error.description, isBad: true)) }
+        Self.queue.async {
+            do throws(CommandFailure) {
+                if command == .list, let byte = try separator() { mailbox.post(.separator(byte)) }
+                mailbox.post(.bookmarks(try perform(command)))
+            } catch {
+                mailbox.post(.notice(error.description, isBad: true))
+            }
         }
     }
 

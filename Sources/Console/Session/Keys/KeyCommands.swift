@@ -51,11 +51,21 @@ final class KeyCommands: SessionPart {
     }
 
     func perform(_ command: PreviewCommand) {
-        let slot: CommandExecutor.Slot = if case .values = command { .listedValues } else { .directoryContent }
+        let slot: CommandExecutor.Slot =
+            switch command {
+            case .values, .versions: .listedValues
+            default: .directoryContent
+            }
         commands.replace(slot) { [reader, isOld] in await reader.load(command, isOld: isOld) }
     }
 
     func search(_ id: RequestID, _ request: SearchRequest) {
+        if let depth = request.deletionDepth {
+            cancelSearch()
+            let search = DeletionSearch(client: client, reader: reader, id: id, request: request, depth: depth)
+            commands.replace(.search) { await search.run() }
+            return
+        }
         // First, so that no change after the scan's revision is missed. The scan reports a bad pattern.
         let isLive = request.pattern.isInValues && request.revision == 0
         let matcher = isLive ? try? KeyMatcher(request.pattern, below: request.prefix) : nil
@@ -79,21 +89,12 @@ final class KeyCommands: SessionPart {
 
     func perform(_ command: PastCommand) {
         switch command {
-        case .find(let id, let moment): commands.runNow(id) { findRevision(at: moment) }
+        case .find(let id, let moment): commands.runNow(id) { monitor.findRevision(at: moment) }
         case .survey: commands.start { [reader] in await reader.survey() }
         case .compare(let id, let prefix, let from, let to, let limit, let filter):
             commands.replace(.comparison) { [reader] in await reader.compare(id, prefix, from, to, limit, filter) }
         case .endComparison: commands.cancel(.comparison)
         }
-    }
-
-    private func findRevision(at moment: Moment) -> CommandOutcome {
-        let (revision, since) = monitor.revision(at: moment)
-        if let revision { return .done(revision: revision, detail: nil) }
-        let age =
-            since.map { "this console has looked for \(max(0, Clock.now() - $0) / 60_000) min" }
-            ?? "the cluster has not answered yet"
-        return .failed("etcd does not record times, and \(age): give a revision")
     }
 
     func tryAccess(_ key: Key) {

@@ -19,7 +19,10 @@ extension KeyReader {
         let news: PreviewNews
         switch command {
         case .values(let id, let keys, let revision):
-            let previews = await previews(of: keys, revision: revision, isOld: isOld)
+            let previews = await previews(of: keys, isOld: isOld) { _ in revision }
+            news = .values(id, previews)
+        case .versions(let id, let revisions):
+            let previews = await previews(of: revisions.keys.sorted(), isOld: isOld) { revisions[$0] ?? .zero }
             news = .values(id, previews)
         case .table(let id, let prefix, let names, let separator, let revision):
             let query = RangeQuery(.prefix(prefix), revision: revision, isSerializable: isOld)
@@ -35,9 +38,11 @@ extension KeyReader {
     }
 
     /// The value panel shows the reason if a key cannot be read.
-    private func previews(of keys: [Key], revision: Revision, isOld: Bool) async -> [KeyPreview] {
+    private func previews(
+        of keys: [Key], isOld: Bool, at revision: @escaping @Sendable (Key) -> Revision
+    ) async -> [KeyPreview] {
         await each(of: keys, sizeBytes: { $0?.value.sizeBytes ?? 0 }) { key -> KeyPreview? in
-            let result = try? await self.source.range(RangeQuery(.single(key), revision: revision, isSerializable: isOld))
+            let result = try? await self.source.range(RangeQuery(.single(key), revision: revision(key), isSerializable: isOld))
             return result?.kvs.first.map { KeyPreview($0) }
         }.compactMap(\.self)
     }

@@ -13,10 +13,11 @@ extension KeyReader {
 
         let matcher: KeyMatcher
         var matches: KeyMatches
+        let countsAll: Bool
         var count: Int64 = 0
         var reportedAt = Clock.uptime
 
-        var hasEnough: Bool { matcher.isAscending && matches.isCut }
+        var hasEnough: Bool { matcher.isAscending && matches.isCut && !countsAll }
 
         mutating func test(_ key: KeySummary, value: [UInt8] = []) throws {
             try Task.checkCancellation()
@@ -32,7 +33,8 @@ extension KeyReader {
         do {
             let matcher = try KeyMatcher(request.pattern, below: request.prefix)
             let scan = try await within { access in
-                var scan = Scan(matcher: matcher, matches: matcher.emptyMatches(limit: request.limit))
+                let matches = matcher.emptyMatches(limit: request.limit)
+                var scan = Scan(matcher: matcher, matches: matches, countsAll: request.countsAll)
                 for part in access.parts(from: request.prefix, to: request.prefix.prefixEnd) {
                     var rest: KeyBounds? = part
                     for gap in request.skipsGaps ? [] : request.index?.missing(in: part) ?? [part] {

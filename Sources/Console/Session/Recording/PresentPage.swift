@@ -24,7 +24,7 @@ final class PresentPage: Sendable {
     /// Answer: `.report`.
     func report(to mailbox: Mailbox) {
         queue.async { [self] in
-            let report = facts.withLock { $0.report(at: Clock.now(), zone: Clock.timeZoneOffsetSeconds()) }
+            let report = facts.withLock { $0.report(at: Clock.now(), zone: Clock.timeZone) }
             mailbox.post(.report(.now, report))
         }
     }

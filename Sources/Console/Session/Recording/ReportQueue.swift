@@ -38,7 +38,7 @@ final class ReportQueue: Sendable {
             guard let topic = wanted.withLock({ $0.take() }) else { return }
             let report: Report
             let moment: Moment? = if case .moment(let moment) = topic { moment } else { nil }
-            do { report = try history(moment).report(topic, zone: Clock.timeZoneOffsetSeconds()) } catch {
+            do { report = try history(moment).report(topic, zone: Clock.timeZone) } catch {
                 report = Report(title: "No report", summary: "\(error)")
             }
             mailbox.post(.report(topic, report))

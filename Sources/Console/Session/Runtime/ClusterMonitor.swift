@@ -200,9 +200,11 @@ final class ClusterMonitor: Sendable {
     /// The time at which a revision was created, if this console observed it.
     func time(of revision: Revision) -> Moment? { state.withLock { $0.revisions.time(of: revision) } }
 
-    /// The newest revision at a time, and the time of the first observation.
-    func revision(at moment: Moment) -> (revision: Revision?, since: Moment?) {
-        state.withLock { ($0.revisions.revision(at: moment), $0.revisions.since) }
+    /// The newest revision at a time. nil: the time is before the first observation.
+    func revision(at moment: Moment) -> Revision? { state.withLock { $0.revisions.revision(at: moment) } }
+
+    func findRevision(at moment: Moment) -> CommandOutcome {
+        state.withLock { $0.revisions }.find(moment, zone: Clock.timeZone)
     }
 }
 

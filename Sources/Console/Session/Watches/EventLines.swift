@@ -17,15 +17,16 @@ enum EventLines {
             guard error.number == EEXIST else { throw error }
             return .failed("\(Paths.abbreviated(path)) exists: choose another name")
         }
-        return .succeeded("saved \(events.count) events to \(Paths.abbreviated(path))")
+        return .succeeded("saved \(Format.plural(Int64(events.count), "event")) to \(Paths.abbreviated(path))")
     }
 
     static func append(_ event: ReceivedEvent, to text: inout [UInt8]) {
         func raw(_ string: String) { text.append(contentsOf: string.utf8) }
         raw(
-            "{\"time\":\"\(Format.iso(event.at))\",\"revision\":\(event.revision),"
+            "{\"time\":\"\(Format.iso(event.writtenBy ?? event.at))\",\"revision\":\(event.revision),"
                 + "\"type\":\"\(event.isDelete ? "DELETE" : "PUT")\","
         )
+        if event.writtenBy != nil { raw("\"late\":true,") }
         JSONText.field("key", event.key.bytes, &text)
         if !event.isDelete {
             raw(",")

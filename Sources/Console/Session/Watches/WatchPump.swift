@@ -2,27 +2,40 @@ import Base
 import Client
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckValues
+import Synchronization
 
 /// One watch of the Watch view. It reports events once a frame, and changes of its own state.
-final class WatchPump: Sendable {
+final class WatchPump: SessionPart {
+    /// A pattern is not known to be without keys if its prefix has more names than this.
+    private static let nameLimit: Int64 = 1_000
+    /// A read that measures a queue must outlast it.
+    private static let queueTimeout = Duration.seconds(600)
+
+    private final class Meter: Sendable {
+        let lag = Mutex(WatchLag())
+    }
+
+    let context: SessionContext
     let target: WatchTarget
+    private let id: WatchID
     private let watch: LastingWatch
-    private let monitor: ClusterMonitor
+    private let meter: Meter
 
     init(id: WatchID, target: WatchTarget, fromRevision: Revision?, context: SessionContext) {
-        let (mailbox, monitor) = (context.mailbox, context.monitor)
-        (self.target, self.monitor) = (target, monitor)
-        let range: KeyRange =
-            switch target {
-            case .key(let key): .single(key)
-            case .prefix(let prefix): .prefix(prefix)
-            }
+        let (mailbox, monitor, meter) = (context.mailbox, context.monitor, Meter())
+        (self.id, self.target, self.context, self.meter) = (id, target, context, meter)
+        let (range, filter) = (target.range, target.filter)
         let batcher = FrameBatcher<ReceivedEvent>(in: context.tasks) { mailbox.post(.watch(id, .events($0))) }
         let examiner = EventExaminer(client: context.client)
         watch = LastingWatch(context, range: range, from: fromRevision, wantsPrevious: true) { news in
             // Show earlier events first.
             batcher.flush()
-            if case .live(let revision) = news { examiner.wentLive(at: revision) }
+            if case .live(let revision) = news {
+                examiner.wentLive(at: revision)
+                meter.lag.withLock { $0.opened(at: revision) }
+            }
+            if case .resumed = news { meter.lag.withLock { $0.resumed(at: Clock.uptime) } }
             let update: WatchUpdate =
                 switch news {
                 case .live(let revision): .live(revision: revision)
@@ -34,17 +47,76 @@ final class WatchPump: Sendable {
                 }
             mailbox.post(.watch(id, update))
         } deliver: { batch in
+            let first = batch.events.first?.kv.modRevision ?? batch.header.revision + 1
+            let bytes = batch.events.reduce(0) { $0 + $1.transferredBytes }
+            let (before, lag) = meter.lag.withLock { lag in
+                let before = lag.seconds
+                lag.noteMessage(isProgress: batch.isProgress && !batch.isAccepted, at: Clock.uptime)
+                lag.measure(from: first, bytes: bytes, at: Clock.uptime)
+                return (before, lag)
+            }
+            if lag.seconds != before { mailbox.post(.watch(id, .behind(seconds: lag.seconds))) }
             if batch.isProgress {
                 batcher.flush()
                 mailbox.post(.watch(id, .progress(revision: batch.header.revision)))
                 return
             }
-            let events = await examiner.examine(batch.events)
+            var events = await examiner.examine(batch.events.filter { filter.passes(FilterRow(keys: [$0.kv.key])) })
+            guard !events.isEmpty else { return }
+            for index in events.indices {
+                guard let wait = lag.wait(of: events[index].revision) else { continue }
+                events[index].writtenBy = events[index].at.advanced(byMilliseconds: -Int64(wait / .milliseconds(1)))
+            }
             batcher.add(events, weightBytes: events.reduce(0) { $0 + $1.weightBytes })
             await mailbox.room()
         }
     }
 
-    func run() async { await watch.run() }
+    func run() async {
+        await withDiscardingTaskGroup { group in
+            group.addTask { await self.watch.run() }
+            group.addTask { await self.checkForKeys() }
+            while (try? await Clock.sleep(for: WatchLag.interval)) != nil {
+                let now = Clock.uptime
+                if meter.lag.withLock({ $0.tick(at: now) }) { group.addTask { await self.readRevision(sentAt: now) } }
+            }
+        }
+    }
+
     func memberLost(_ member: MemberID) { watch.memberLost(member, monitor.name(of: member)) }
+
+    private func readRevision(sentAt: Duration) async {
+        let query = RangeQuery(.single(target.range.start), isSerializable: true, countOnly: true)
+        let revision = try? await client.range(query, options: CallOptions(timeout: Self.queueTimeout)).header.revision
+        meter.lag.withLock { $0.read(revision ?? 0, sentAt: sentAt, at: Clock.uptime) }
+    }
+
+    /// Reports a prefix or a pattern without keys, which may be mistyped.
+    private func checkForKeys() async {
+        if case .key = target { return }
+        guard target != .prefix(Key([])) else { return }
+        let filter = target.filter
+        let query = RangeQuery(target.range, limit: filter.terms.isEmpty ? 1 : Self.nameLimit, keysOnly: true)
+        guard let page = try? await client.range(query), !page.more, !Task.isCancelled,
+            !page.kvs.contains(where: { filter.passes(FilterRow(keys: [$0.key])) })
+        else { return }
+        mailbox.post(.watch(id, .noKeys(revision: page.header.revision)))
+    }
+}
+
+extension WatchTarget {
+    fileprivate var range: KeyRange { if case .key(let key) = self { .single(key) } else { .prefix(bytes) } }
+    fileprivate var filter: Filter {
+        if case .pattern(let text, _) = self { Filter(text, for: .keys) } else { Filter() }
+    }
+}
+
+extension WatchEvent {
+    fileprivate var transferredBytes: Int {
+        kv.key.count + kv.value.count + (previous?.value.count ?? 0) + KeyChange.overheadBytes
+    }
+}
+
+extension WatchLag {
+    fileprivate var seconds: Int64? { delay.map { $0.components.seconds + 1 } }
 }

@@ -188,7 +188,7 @@ final class KeyWriter: SessionPart {
     }
 
     private func trace(of transaction: Transaction) -> TransactionTrace {
-        let since = monitor.revision(at: Clock.now()).revision ?? 0
+        let since = monitor.revision(at: Clock.now()) ?? 0
         return TransactionTrace(client: client, transaction: transaction, since: since)
     }
 }

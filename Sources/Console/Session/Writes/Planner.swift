@@ -27,6 +27,8 @@ struct Planner: Sendable {
         case .nothing: source = KeyListing()
         case .keys(let choice, let point): source = try await read(choice, at: point, needsAll: intent.needsAllKeys)
         case .text(let text): source = KeyListing(try EditableText.read(text).map(Self.keyValue))
+        case .versions(let revisions):
+            source = KeyListing(try await read(revisions.keys.sorted(), keys.source) { revisions[$0] ?? .zero })
         case .file(let path):
             do { source = try read(file: path, &doubts) } catch let error where "\(error)".contains(" --") {
                 throw CommandFailure(description: "\(error). That is a flag of quarterdeck load, in a shell")
@@ -40,14 +42,14 @@ struct Planner: Sendable {
             throw CommandFailure(description: refusal)
         }
         let unread = intent.unreadKeys(of: set)
-        set.rebase(unread, on: try await read(unread, keys.source, at: .zero), wereSeen: intent.hasExpectations)
+        set.rebase(unread, on: try await read(unread, keys.source) { _ in .zero }, wereSeen: intent.hasExpectations)
         let effect = WriteEffect(
             added: set.edits.count { $0.seen == nil }, overwritten: set.edits.count(where: \.losesValue))
         if let refusal = Safeguard().refusal(of: effect, doubts, flag: nil) {
             throw CommandFailure(description: "\(refusal). quarterdeck load can accept it")
         }
         set.endedLeases.formUnion(try await ended(set.neededLeases))
-        if case .attach(_, .lease(let lease)) = intent, set.lacksLeases {
+        if case .lease(let lease)? = intent.leaseTarget, set.lacksLeases {
             throw CommandFailure(description: "lease \(EtcdctlText.lease(lease)) does not exist")
         }
         set.checkValues()
@@ -122,7 +124,7 @@ struct Planner: Sendable {
     private func read(_ choice: KeyChoice, at point: KeyPoint, needsAll: Bool) async throws -> KeyListing {
         let (source, revision) = try await keys.places.source(of: point, own: keys.source)
         switch choice {
-        case .keys(let names): return KeyListing(try await read(names, source, at: revision))
+        case .keys(let names): return KeyListing(try await read(names, source) { _ in revision })
         case .folder(let prefix): return try await read(below: prefix, source, at: revision, needsAll: needsAll)
         }
     }
@@ -157,13 +159,19 @@ struct Planner: Sendable {
     }
 
     /// The keys that exist, in their order. Each is read by itself: the range between two keys may hold millions.
-    private func read(_ names: [Key], _ source: any KeySource, at revision: Revision) async throws -> [KeyValue] {
+    private func read(
+        _ names: [Key], _ source: any KeySource, at revision: @escaping @Sendable (Key) -> Revision
+    ) async throws -> [KeyValue] {
         var found: [KeyValue] = []
         var sizeBytes = 0
-        for chunk in names.chunks(ofCount: Self.width) {
-            let some = try await chunk.concurrentMap(width: Self.width) {
-                try await source.range(RangeQuery(.single($0), revision: revision))
+        var (rest, width) = (names[...], Self.width)
+        while !rest.isEmpty {
+            let some = try await rest.prefix(width).concurrentMap(width: width) {
+                try await source.range(RangeQuery(.single($0), revision: revision($0)))
             }.flatMap(\.kvs)
+            rest = rest.dropFirst(width)
+            // Small values need fewer round trips.
+            width = Self.size(of: some) < Self.pageLimitBytes / 16 ? min(2 * width, 8 * Self.width) : Self.width
             found += some
             sizeBytes += Self.size(of: some)
             if sizeBytes > ChangeSet.sizeLimitBytes { throw Self.tooLarge }

@@ -18,6 +18,8 @@ public struct KeyMatches: RandomAccessCollection, Hashable, Sendable {
     private var shape = 0
     /// The first match that has not fitted.
     private var cut: Place?
+    /// The updates that have not fitted. After a scan, which gives each key once, this is the number of their keys.
+    package private(set) var overflowCount = 0
 
     /// - Parameter isDescending: the last name comes first among keys of one rank.
     package init(limit: Int, isDescending: Bool = false) { (self.limit, self.isDescending) = (limit, isDescending) }
@@ -41,13 +43,15 @@ public struct KeyMatches: RandomAccessCollection, Hashable, Sendable {
             if old == rank { return keys.put(summary) }
             remove(at: row(of: Place(rank: old, key: summary.key)))
         }
-        guard let place = rank.map({ Place(rank: $0, key: summary.key) }), cut.map({ precedes(place, $0) }) ?? true
-        else { return }
+        guard let place = rank.map({ Place(rank: $0, key: summary.key) }) else { return }
+        guard cut.map({ precedes(place, $0) }) ?? true else { return overflowCount += 1 }
         order.insert(place, at: row(of: place))
         ranks[summary.key] = rank
         keys.put(summary)
         shape += 1
-        if count > limit { cut = remove(at: limit) }
+        guard count > limit else { return }
+        cut = remove(at: limit)
+        overflowCount += 1
     }
 
     @discardableResult

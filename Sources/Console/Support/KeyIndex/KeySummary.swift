@@ -26,7 +26,7 @@ public struct KeySummary: Hashable, Sendable {
 
 /// A change of a key, from a watch.
 public struct KeyChange: Hashable, Sendable {
-    /// About what an event takes on the link, besides its key and value.
+    /// The approximate size of an event on the link, without its key and value.
     package static let overheadBytes = 64
 
     public var summary: KeySummary

@@ -249,7 +249,7 @@ extension ClientsScreen {
 
     private func drawCalls(_ canvas: inout Canvas, _ rect: Rect) {
         let calls = calls
-        let zone = timeZoneOffsetSeconds
+        let zone = timeZone
         let longest = calls.map { keyText(of: $0).cellWidth }.max() ?? 0
         let operations = calls.map { ClientText.safe($0.operation).cellWidth }.max() ?? 0
         let columns: [Column<CallRecord>] = [

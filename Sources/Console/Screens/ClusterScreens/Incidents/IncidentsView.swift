@@ -20,7 +20,7 @@ extension IncidentsScreen {
         let stopped = age > 120_000 ? Sentence.Line(tone: .warning, texts: ["The recording ended \(Format.age(milliseconds: age)) ago: its recorder does not run."]) : nil
         let facts = recorded.folder.map { [[Span(Format.fittedTail($0, 50), .dim)]] } ?? []
         guard let last = recorded.incidents.last else { return Sentence(.good, "No incident in \(length) of recording.", "No incident.", facts: facts, next: stopped) }
-        let count = Format.plural(Int64(recorded.incidents.count), "incident"), when = Format.dayAndClock(last.at, zone: timeZoneOffsetSeconds)
+        let count = Format.plural(Int64(recorded.incidents.count), "incident"), when = Format.dayAndClock(last.at, zone: timeZone)
         return Sentence(.neutral, "\(count) in \(length) of recording, the last at \(when).", "\(count) in \(length).", facts: facts, next: stopped)
     }
 
@@ -39,7 +39,7 @@ extension IncidentsScreen {
     }
 
     private func drawIncidents(_ canvas: inout Canvas, _ rect: Rect) {
-        let zone = timeZoneOffsetSeconds
+        let zone = timeZone
         let columns: [Column<Row>] = [
             Column("", 15, rank: 0) { row in
                 let day = row.incident.map { String(Format.dayAndClock($0.at, zone: zone).dropFirst(5)) }

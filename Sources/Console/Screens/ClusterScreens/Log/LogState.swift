@@ -23,7 +23,7 @@ struct LogFilter: Hashable, Sendable {
     var words = Filter()
     var nodeNames: [MemberID: String] = [:]
     /// Set while a word begins like a time of day. Otherwise the times would match most numbers.
-    var zoneOfTimes: Int?
+    var zoneOfTimes: ZoneRules?
     /// The text only marks what matches, and leaves no line out.
     var showsAll = false
 

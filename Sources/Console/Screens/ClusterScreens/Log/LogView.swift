@@ -124,7 +124,7 @@ extension LogScreen {
 
     private func table<Lines: RandomAccessCollection<LogLine>>(_ lines: Lines, _ room: Int) -> Table<Lines> {
         // In a narrow window the marks in the margin stand for the levels, unless there are debug lines among the others.
-        let isWide = room >= 100, hasLevels = isWide || state.filter.level == .debug, zone = timeZoneOffsetSeconds
+        let isWide = room >= 100, hasLevels = isWide || state.filter.level == .debug, zone = timeZone
         var columns: [Column<LogLine>] = [
             Column("", 12, rank: 3) { .text(Format.stamp($0.at, zone: zone), .faint) },
             Column("", min(12, max(2, origins.map { logName($0).cellWidth }.max() ?? 2)), rank: 1) { .text(logName($0.origin), logSlot($0.origin)) },

@@ -43,7 +43,7 @@ extension LogScreen {
             let hour = term.word.drop { $0 == "!" }.prefix(3)
             return hour.last == ":" && Int(hour.dropLast()) != nil
         }
-        filter.zoneOfTimes = hasTime ? timeZoneOffsetSeconds : nil
+        filter.zoneOfTimes = hasTime ? timeZone : nil
         state.filter = filter
     }
 

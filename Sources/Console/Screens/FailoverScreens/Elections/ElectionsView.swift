@@ -157,7 +157,7 @@ extension ElectionsScreen {
                 let mark = state.bookmark == election.number ? Span(" ★", .accent) : state.compared == election.number ? Span(" ◂", .accent) : Span("")
                 return .spans([Span(String(election.number), .text, .bold), mark])
             },
-            Column("WHEN", 9, rank: 2) { .text(Format.clock(Moment(microseconds: $0.lostAt), zone: timeZoneOffsetSeconds), .dim) },
+            Column("WHEN", 9, rank: 2) { .text(Format.clock(Moment(microseconds: $0.lostAt), zone: timeZone), .dim) },
             Column("LEADER", max(9, 2 * min(10, elections.lanes.map(\.name.cellWidth).max() ?? 3) + 3), rank: 1) { election in
                 .spans([Span("\(name(election.previous)) → ", .text), Span(election.leader.map(name(of:)) ?? "?", election.leader == nil ? .bad : .text)])
             },

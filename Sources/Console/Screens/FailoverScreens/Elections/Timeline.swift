@@ -112,7 +112,7 @@ extension ElectionsScreen {
     // MARK: The axis
 
     /// A time with as many digits as the window needs: `18:41`, `18:41:25`, `18:41:25.5`, `18:41:25.512`.
-    static func axisText(_ at: Int64, _ window: Int64, zone: Int) -> String {
+    static func axisText(_ at: Int64, _ window: Int64, zone: ZoneRules) -> String {
         let moment = Moment(microseconds: at), stamp = Format.stamp(moment, zone: zone)
         if window >= 1_800_000_000 { return String(Format.clock(moment, zone: zone).prefix(5)) }
         if window >= 20_000_000 { return String(stamp.prefix(8)) }
@@ -127,7 +127,7 @@ extension ElectionsScreen {
     private func drawLabels(_ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int, besides taken: Range<Int>?) {
         let centre = centre, window = axis.end - axis.start, origin = centre.flatMap { axis.column(of: $0.lostAt) == nil ? nil : $0.lostAt }
         func text(_ at: Int64) -> String {
-            guard origin != nil, let centre else { return Self.axisText(at, window, zone: world.timeZoneOffsetSeconds) }
+            guard origin != nil, let centre else { return Self.axisText(at, window, zone: world.timeZone) }
             return Format.relative(elapsed(at, in: centre))
         }
         let width = text(origin.map { $0 + window } ?? axis.start).cellWidth,

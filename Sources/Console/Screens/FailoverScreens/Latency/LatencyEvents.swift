@@ -61,7 +61,7 @@ extension LatencyScreen {
             put(" \(mark.label) ", at: [cell + 1, cell - mark.label.cellWidth - 2], .ink(.dim))
         }
         if let cursor = state.cursor, let column = axis.column(of: cursor.second) {
-            let clock = Format.clock(cursor, zone: timeZoneOffsetSeconds)
+            let clock = Format.clock(cursor, zone: timeZone)
             put(" \(clock) ", at: [axis.cell(of: column) - 5, axis.cell(of: column) - 10], .ink(.faint))
         }
         put(" now", at: [axis.cells.upperBound - 4, axis.cells.upperBound], .ink(.faint))

@@ -1,3 +1,4 @@
+import QuarterdeckKeyScreens
 import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckScreenKit
@@ -68,8 +69,9 @@ struct LatencyScreen: Screen {
                 "These figures were taken in slow motion.", "Figures of slow motion")
         }
         let trouble = clusterSentence
+        if trouble.tone != .bad, let ownQueue { return ownQueue }
         guard trouble.tone != .bad || state.cursor != nil, let diagnosis = state.diagnosis else { return trouble }
-        let text = LatencyText(diagnosis, latency, zone: timeZoneOffsetSeconds)
+        let text = LatencyText(diagnosis, latency, zone: timeZone)
         let texts = text.measurement(isPast: state.cursor != nil)
         guard !texts.isEmpty else { return trouble.tone == .warning ? trouble : stall }
         if let stall = diagnosis.stall {
@@ -102,6 +104,24 @@ struct LatencyScreen: Screen {
         return Sentence(line: line, facts: facts, next: next)
     }
 
+    /// The console's reads and the metrics wait behind the events of a watch, so their delay is not the cluster's.
+    private var ownQueue: Sentence? {
+        guard state.cursor == nil, let watch = others[WatchScreen.self].furthestBehind else { return nil }
+        // The members' own measurements do not depend on the link, as long as they arrive.
+        if let diagnosis = state.diagnosis, diagnosis.scope.subject != .ownReads,
+            cluster.members.contains(where: \.isUp)
+        {
+            if diagnosis.stall == nil, diagnosis.meanNow != nil { return nil }
+            if case .openCall? = diagnosis.stall?.evidence { return nil }
+        }
+        let fact = "This console's own watch fills the link"
+        var sentence = Sentence(.warning, "\(fact), so its reads wait.", "\(fact).", "Own watch fills the link")
+        let lag = "\(Format.fittedTail(watch.title, 30)) is about \(Format.span(seconds: watch.seconds)) behind"
+        let advice = "x in Watch closes it."
+        sentence.next = Sentence.Line(tone: .neutral, texts: ["\(lag): \(advice)", advice])
+        return sentence
+    }
+
     /// Whether a slowdown is a problem. A change between two harmless levels is only a fact.
     func isHarmful(_ diagnosis: LatencyDiagnosis) -> Bool {
         let isSlow = state.cursor == nil ? cluster.metricAlerts?.contains(where: \.rule.isAboutSpeed) : nil
@@ -131,7 +151,7 @@ struct LatencyScreen: Screen {
 
     private var stall: Sentence {
         guard cluster.connection == .connected else { return clusterSentence }
-        let time = state.cursor.map { "at \(Format.clock($0, zone: timeZoneOffsetSeconds))" }
+        let time = state.cursor.map { "at \(Format.clock($0, zone: timeZone))" }
         let text = "Nothing was timed \(time ?? "in the last \(LatencyDiagnosis.nowSeconds) s")."
         return Sentence(.neutral, text, "Nothing was timed.", next: slowDisk ?? lastSlowdown)
     }
@@ -151,7 +171,7 @@ struct LatencyScreen: Screen {
 
     private var lastSlowdown: Sentence.Line? {
         state.earlier.map {
-            let texts = LatencyText($0, latency, zone: timeZoneOffsetSeconds).measurement(isPast: true)
+            let texts = LatencyText($0, latency, zone: timeZone).measurement(isPast: true)
             return Sentence.Line(tone: .neutral, texts: texts.dropLast())
         }
     }

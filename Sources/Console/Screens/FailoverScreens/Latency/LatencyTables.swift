@@ -40,7 +40,7 @@ extension LatencyScreen {
     }
 
     private var judgedText: String {
-        state.cursor.map { "at \(Format.clock($0, zone: timeZoneOffsetSeconds))" }
+        state.cursor.map { "at \(Format.clock($0, zone: timeZone))" }
             ?? "last \(LatencyDiagnosis.nowSeconds) s"
     }
 

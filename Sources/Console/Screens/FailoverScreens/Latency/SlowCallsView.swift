@@ -57,7 +57,7 @@ extension LatencyScreen {
         let list = listPart(of: .slow, rect.content)
         let columns: [Column<SlowRow>] = [
             Column("TIME", 8, rank: 3, of: \.call) {
-                .text(Format.clock(Moment(microseconds: $0.at), zone: timeZoneOffsetSeconds), .faint)
+                .text(Format.clock(Moment(microseconds: $0.at), zone: timeZone), .faint)
             },
             Column("TOOK", 9, .right, rank: 0, of: \.call) { .spans([Self.time($0.microseconds)]) },
             Column("PROGRAM", 10, rank: 2, of: \.call) { .text($0.program.map { Format.fittedMiddle($0, 10) }, .dim) },

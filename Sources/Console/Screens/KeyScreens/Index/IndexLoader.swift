@@ -5,7 +5,7 @@ import QuarterdeckModel
 ///
 /// For each page, etcd walks over the whole rest of its range to count it. So pages are as large as the link allows.
 package struct IndexLoader: Hashable, Sendable {
-    /// What the screens need now.
+    /// The names that the screens need now.
     struct Demand {
         /// The user waits for the first names of these ranges. They are read beside any page under way.
         var urgent: [KeyBounds] = []

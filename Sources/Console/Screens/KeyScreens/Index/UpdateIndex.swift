@@ -18,6 +18,7 @@ extension KeysScreen {
         if let prefix = state.search?.awaitedPrefix, state.fillsIndex {
             demand.ranges.append(KeyBounds(prefix: prefix))
         }
+        if case .directory(let prefix)? = state.pendingMarks { demand.ranges.append(KeyBounds(prefix: prefix)) }
         if state.watch.narrowing != nil, let key = state.selectedKey { demand.urgent.append(KeyBounds(key: key)) }
         load(demand)
     }

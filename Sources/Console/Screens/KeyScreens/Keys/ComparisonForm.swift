@@ -35,7 +35,14 @@ struct ComparisonForm: FormContent {
             }
             return KeysScreen.act(in: &model) { $0.compare(own, with: directory) }
         }
-        guard let phrase = PastPhrase(place, now: model.now, zone: model.timeZoneOffsetSeconds) else {
+        var phrase: PastPhrase?
+        // A file or a cluster may have a name such as 20240102.
+        if PastPhrase.question(place) == nil {
+            do { phrase = try PastPhrase.recognize(place, now: model.now, zone: model.timeZone) } catch {
+                throw other.refusal(error.description)
+            }
+        }
+        guard let phrase else {
             let name = place.split(separator: "/").last.map(String.init) ?? place
             return KeysScreen.act(in: &model) { $0.compare(with: .place(place), name) }
         }

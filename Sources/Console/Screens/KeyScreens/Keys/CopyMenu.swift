@@ -36,7 +36,16 @@ struct CopyMenu: Overlay {
 }
 
 extension KeysScreen {
+    /// One name in each line.
+    private func names(_ keys: [Key]) -> String {
+        keys.map { KeyNotation.write(state.shownName(of: $0).bytes) }.joined(separator: "\n")
+    }
+
     mutating func askWhatToCopy() {
+        guard state.marks.isEmpty else {
+            overlay = CopyMenu(items: [CopyMenu.Item(key: "k", name: state.marksText, text: names(state.marks))])
+            return
+        }
         guard let row = state.selectedRow else { return }
         let path = state.shownName(of: row.path)
         let isKey = !row.isDirectory && !row.isGap
@@ -56,6 +65,10 @@ extension KeysScreen {
             }
         }
         items.append(CopyMenu.Item(key: "l", name: "the line that reads it", text: state.etcdctlLine(row)))
+        if let results = state.search?.results, results.count > 1, !results.isCut, !state.isListGrowing {
+            let name = "all \(Format.count(results.count)) names"
+            items.append(CopyMenu.Item(key: "a", name: name, text: names(results.map(\.key))))
+        }
         overlay = CopyMenu(items: items.filter { !$0.text.isEmpty })
     }
 }

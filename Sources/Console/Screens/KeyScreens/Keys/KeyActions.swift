@@ -23,6 +23,7 @@ extension KeysScreen {
             let until = now.advanced(byMilliseconds: Self.ownWriteMilliseconds)
             state.ownWrite = KeysState.OwnWrite(revision: revision, until: until)
         }
+        state.lostAt = nil
         if state.comparison != nil { return compareAgain() }
         if state.past != nil { return schedulePreview() }
         state.isValueOutdated = set.edits.contains { $0.key == state.value.key }
@@ -44,14 +45,6 @@ extension KeysScreen {
     }
 
     var originOfChoice: KeyWrite.Origin { state.marks.isEmpty ? .action : .marks }
-
-    /// Called before keys are marked.
-    mutating func noteRevisions(of keys: [KeySummary]) {
-        if state.marks.isEmpty { state.markedRevisions = [:] }
-        for key in keys where !state.isMarked(key.key) {
-            state.markedRevisions[key.key] = key.modRevision
-        }
-    }
 
     private var markedRevisions: ListedRevisions {
         var listed = ListedRevisions()
@@ -90,14 +83,26 @@ extension KeysScreen {
     }
 
     mutating func askToBringBack() {
-        guard let point = state.comparison?.from ?? state.past.map({ .revision($0.revision) }), let choice = chosenKeys
+        if state.listsDeleted { return askToRestore() }
+        guard let point = state.comparison?.from ?? state.past.map({ .revision($0.revision) }), var choice = chosenKeys
         else { return }
         // A key that is missing there is deleted only if the user has chosen that difference by itself.
         var removing: [Key] = []
         if case .keys(let keys) = choice, let tree = state.comparison?.tree {
             removing = Set(keys).intersection(tree.keys.filter { $0.kind == .added }.map(\.key)).sorted()
         }
+        let isDirectory = state.marks.isEmpty && state.selectedRow?.isDirectory == true
+        // A directory's row stands only for the keys that were compared, and that the filter shows.
+        if case .folder(let prefix) = choice, let comparison = state.comparison {
+            let shown = comparison.tree.shown.map(\.key).filter { $0.hasPrefix(prefix) }
+            let compared = prefix.hasPrefix(comparison.prefix) ? prefix : comparison.prefix
+            choice = comparison.tree.filter.terms.isEmpty ? .folder(compared) : .keys(shown)
+        }
         var write = KeyWrite(.copy(choice, from: point, removing: removing), from: originOfChoice)
+        if isDirectory, state.comparison?.counts.added != 0 {
+            let keys = state.comparison == nil ? "=, a, B" : "space, B"
+            write.note = "New keys stay. To delete them too: Esc, \(keys)."
+        }
         for difference in state.comparison?.tree.keys ?? [] {
             write.listed.keys[difference.key] = difference.new?.modRevision ?? .zero
             write.listed.sources[difference.key] = difference.old?.modRevision ?? .zero
@@ -123,26 +128,6 @@ extension KeysScreen {
                 SharedValue(title: title, keys: state.marks, field: nil, origin: .marks, listed: markedRevisions))
         }
     }
-
-    /// Marks the results of a search, or the differences of a comparison.
-    mutating func markAll() {
-        var all =
-            state.comparison?.tree.shown.map(\.key) ?? state.search?.results.map(\.key) ?? []
-        // Marks of an earlier search would be written unseen.
-        let (kept, hiddenCount) = (all.filter(state.isMarked), state.hiddenMarkCount)
-        var remark = ""
-        if let comparison = state.comparison {
-            if comparison.counts.sum > comparison.tree.listed {
-                remark = " · only the listed ones of \(Format.count(comparison.counts.sum))"
-            }
-        } else if let search = state.search {
-            (all, remark) = search.toMark(of: all, isMarked: state.isMarked)
-        }
-        noteRevisions(of: state.search.map { Array($0.results) } ?? [])
-        state.marks = Set(kept + all).sorted()
-        if hiddenCount > 0 { remark += " · \(Format.plural(Int64(hiddenCount), "hidden mark")) taken off" }
-        say("\(Format.count(state.marks.count)) marked" + remark)
-    }
 }
 
 /// The name of a new key. The editor opens next, for its value.
@@ -155,7 +140,6 @@ struct NewKey: FormContent {
     init(in directory: Key, separator: UInt8?) {
         let hint = (directory.bytes.isEmpty ? "" : "a path that begins with / replaces this one; ")
         key = .key("key", directory.bytes, hint: hint + "Tab completes", completion: separator.map { [$0] })
-        key.directory = key.text
     }
 
     func submit(in model: inout Model) throws(Refusal) {

@@ -9,6 +9,8 @@ struct KeyCells {
     private let listed: ListedValues
     private let changes: RecentChanges?
     private let isBySize: Bool
+    private let search: KeySearch?
+    private let index: KeyIndex
     private let console: Console
     private let now: Moment
     private let leases: [LeaseState]
@@ -16,6 +18,7 @@ struct KeyCells {
 
     init(_ screen: KeysScreen) {
         (listed, isBySize, console) = (screen.state.listed, screen.state.search?.isBySize == true, screen.console)
+        (search, index) = (screen.state.search, screen.state.loader.index)
         changes = screen.state.past == nil ? screen.state.changes : nil
         (now, leases, rescue) = (screen.world.now, screen.world.leases, screen.world.cluster.rescue)
     }
@@ -23,6 +26,7 @@ struct KeyCells {
     /// From the first width on, the rows have the age of the last change. From the second, also size and version.
     static let wideTree = 44
     private static let widestTree = 90
+    private static let contenderLimit = 1_000
 
     /// The columns before the values. They grow in steps of four, so that values seldom move while the list scrolls.
     static func nameColumns(_ widths: [Int], in rect: Rect, share percent: Int) -> Int {
@@ -62,11 +66,15 @@ struct KeyCells {
 
     /// Aligned at the right. The value's panel has the same facts of the selected key.
     func keyFacts(_ summary: KeySummary, _ row: KeyRow?, columns: Int) -> [Span] {
+        if let deletion = search?.deletion(of: summary.key) {
+            return columns < Self.wideTree ? [] : [Span(" rev \(Format.count(deletion))", .delete)]
+        }
         var spans: [Span] = []
         // etcd 3.7 omits the leases from a keys-only response. The read of the value has them.
         let read = listed[summary.key]?.key
         if case let lease = read?.modRevision == summary.modRevision ? read?.lease ?? 0 : summary.lease, lease != 0 {
             spans.append(Span(" ◷" + (leaseLeft(lease).map { " " + LeaseText.age($0) } ?? ""), .learner))
+            if let place = lockPlace(of: summary, lease: lease) { spans.append(place) }
         }
         if let row, columns >= Self.wideTree { spans.insert(ageSpan(row), at: 0) }
         if isBySize {
@@ -77,6 +85,19 @@ struct KeyCells {
             spans.append(Span(" " + Format.shortBytes(Int64(size)).leftPadded(5), .dim))
         }
         return spans + [Span(" " + "v\(summary.version)".leftPadded(4), .dim)]
+    }
+
+    /// etcd's locks and elections name each contender's key after its lease. The oldest key holds the lock.
+    private func lockPlace(of key: KeySummary, lease: LeaseID) -> Span? {
+        let name = Array("/\(String(lease.rawValue, radix: 16))".utf8)
+        guard key.key.bytes.suffix(name.count).elementsEqual(name) else { return nil }
+        let bounds = KeyBounds(prefix: Key(Array(key.key.bytes.dropLast(name.count - 1))))
+        let contenders = index.keys.positions(in: bounds)
+        guard contenders.count <= Self.contenderLimit, index.missing(in: bounds).isEmpty else { return nil }
+        let isOldest = contenders.allSatisfy { index.keys[$0].createRevision >= key.createRevision }
+        guard isOldest, let sizeBytes = listed[key.key]?.value.sizeBytes else { return nil }
+        // A key with a value may be an election's leader, but also one of several registered services.
+        return sizeBytes == 0 ? Span(" holder", .ok) : contenders.count > 1 ? Span(" oldest", .dim) : nil
     }
 
     /// nil: no change in the last minute.

@@ -18,8 +18,15 @@ package struct KeySearch: Hashable, Sendable {
     package private(set) var failure: String?
     /// The last key that the user changed. The cursor goes there when the search ends.
     var written: Key?
-    /// When the selected key has left the results.
-    var lostAt: Moment?
+    /// The list is as long as a tree, because the user has marked all matches.
+    var wantsAll = false
+    /// The matches that did not fit when the scan ended. It is complete only with `wantsAll`.
+    private(set) var leftOutCount = 0
+    /// For `is:del`: the number of revisions to read.
+    var deletionDepth = firstDeletionDepth
+    private(set) var deletions: DeletionProgress?
+    /// The results are deleted keys.
+    private(set) var listsDeleted = false
     var isReversed = false
     /// Without its index, which would keep old names in memory.
     private var running: SearchRequest?
@@ -33,6 +40,7 @@ package struct KeySearch: Hashable, Sendable {
     package static let limit = 1_000
     /// A tree has no best matches, and shows far more.
     static let treeLimit = 50_000
+    static let firstDeletionDepth: Int64 = 20_000
     private static let changedLimit = 100_000
 
     init() { cursor.startFilter() }
@@ -42,8 +50,17 @@ package struct KeySearch: Hashable, Sendable {
 
     /// The keys of a directory, the last one first. The keyboard stays in the list.
     init(lastBelow prefix: Key) {
-        cursor.paste(Filter.word(prefix.bytes) + "*")
+        let anchor = prefix.bytes.isEmpty || prefix.hasPrefix(Key("/")) ? "" : "^"
+        cursor.paste(anchor + Filter.word(prefix.bytes) + "*")
         isReversed = true
+    }
+
+    /// The keyboard stays in the list.
+    init(_ text: String) { cursor.paste(text) }
+
+    /// nil unless the key is listed as deleted.
+    func deletion(of key: Key) -> Revision? {
+        listsDeleted ? results.rank(of: key).map { Revision(Int64(abs($0))) } : nil
     }
 
     var isBySize: Bool { text.hasPrefix(">") }
@@ -70,7 +87,7 @@ package struct KeySearch: Hashable, Sendable {
     /// - Parameter keepsSelection: the cursor stays on its key. Otherwise it goes to the first one.
     mutating func show(_ matches: KeyMatches, scanned: Int64, isFinished: Bool, keepsSelection: Bool) {
         guard let changed else { return }
-        self.scanned = scanned
+        (self.scanned, leftOutCount) = (scanned, matches.overflowCount)
         if isFinished { self.changed = nil } else if isRepeat { return }
         var matches = matches
         for key in changed.values.sorted(by: { $0.summary.key < $1.summary.key }) {
@@ -83,6 +100,20 @@ package struct KeySearch: Hashable, Sendable {
         cursor.resize(to: rowCount, selecting: row ?? tree?.firstIndex { !$0.isDirectory })
     }
 
+    /// - Parameter present: a key that was written again after its deletion is not listed.
+    mutating func show(deleted keys: [RankedKey], _ progress: DeletionProgress, present: KeyIndex) {
+        guard running != nil else { return }
+        let staysAtTop = cursor.selection == 0 && !isFinished
+        changed = nil
+        apply(
+            keys.map { key in
+                let written = Int(present.keys[key.summary.key]?.modRevision.rawValue ?? 0)
+                return RankedKey(key.summary, rank: key.rank.flatMap { $0 < written ? nil : isReversed ? -$0 : $0 })
+            })
+        (deletions, changed, leftOutCount) = (progress, progress.isFinished ? nil : [:], results.overflowCount)
+        if staysAtTop { cursor.select(0) }
+    }
+
     mutating func fail(_ reason: String) {
         (failure, changed, running) = (reason, nil, nil)
         clear()
@@ -90,13 +121,21 @@ package struct KeySearch: Hashable, Sendable {
 
     /// Tests the changes against a filter of names. The session does that for a filter of values.
     mutating func apply(_ changes: [KeyChange]) {
+        if listsDeleted {
+            let again = changes.map(\.summary).filter { key in
+                key.version > 0 && deletion(of: key.key).map { $0 < key.modRevision } == true
+            }
+            return apply(again.map { RankedKey($0, rank: nil) })
+        }
+        let created = Set(changes.lazy.filter { $0.summary.version == 1 }.map(\.summary.key))
         guard let running, !running.pattern.isInValues,
             let matcher = try? KeyMatcher(running.pattern, below: running.prefix)
         else { return }
         apply(
             changes.compactMap { change in
                 // A new value does not change the rank of a name.
-                guard changed == nil, !change.isDelete, change.summary.version > 1 else { return matcher.judge(change) }
+                guard changed == nil, !change.isDelete, change.summary.version > 1, !created.contains(change.summary.key)
+                else { return matcher.judge(change) }
                 return results.rank(of: change.summary.key).map { RankedKey(change.summary, rank: $0) }
             })
     }
@@ -130,7 +169,7 @@ package struct KeySearch: Hashable, Sendable {
     mutating func toggle(_ row: KeyRow) { tree?.change(keeping: &cursor) { $0.toggle(row) } }
 
     private mutating func clear() {
-        results = KeyMatches(limit: Self.limit)
+        results = KeyMatches(limit: listsDeleted ? Self.treeLimit : Self.limit)
         tree?.replaceIndex(with: results.index)
     }
 
@@ -146,7 +185,8 @@ package struct KeySearch: Hashable, Sendable {
             var pattern = KeyPattern([], isInValues: filter.needsValues)
             pattern.isReversed = isReversed
             if let prefix = filter.sizePrefix { (pattern.bytes, pattern.kind, pattern.isInValues) = (prefix, .largest, true) }
-            let plain = pattern.isInValues || tree != nil ? [] : filter.terms.filter(\.isPlain).map(\.word)
+            let isExact = pattern.isInValues || tree != nil || filter.listsDeleted
+            let plain = isExact ? [] : filter.terms.filter(\.isPlain).map(\.word)
             pattern.filter = filter.terms.map(\.word).filter { !plain.contains($0) }.joined(separator: " ")
             guard !plain.isEmpty else { return pattern }
             pattern.kind = .words
@@ -159,9 +199,11 @@ package struct KeySearch: Hashable, Sendable {
     /// Called after each key of the filter. A changed text is searched for after a pause.
     mutating func followFilter(at now: Moment) {
         guard cursor.filter.text != text else { return }
-        text = cursor.filter.text
-        askAt = now.advanced(byMilliseconds: 2 * KeysState.restMilliseconds)
-        if isBySize { tree = nil }
+        (text, wantsAll) = (cursor.filter.text, false)
+        // Each search for deleted keys makes the server read its history.
+        let isCostly = cursor.applied.listsDeleted
+        askAt = now.advanced(byMilliseconds: (isCostly && listsDeleted ? 10 : 2) * KeysState.restMilliseconds)
+        if isBySize || isCostly && !listsDeleted { tree = nil }
         cursor.select(0)
     }
 
@@ -172,25 +214,27 @@ package struct KeySearch: Hashable, Sendable {
         var pattern = KeyPattern([])
         failure = nil
         do { pattern = try self.pattern } catch { failure = "\(error)" }
-        let isEmpty = pattern.bytes.isEmpty && pattern.filter.isEmpty && pattern.kind != .largest
-        var prefix = Key(pattern.kind == .largest ? pattern.bytes : [])
+        let listedDeleted = listsDeleted
+        (listsDeleted, deletions) = (failure == nil && filter.listsDeleted, nil)
+        let isEmpty = pattern.bytes.isEmpty && pattern.filter.isEmpty && pattern.kind != .largest && !listsDeleted
+        var prefix = Key(pattern.kind == .largest ? pattern.bytes : filter.keyPrefix)
         // A text that starts like a path is a prefix. Further words are searched below it.
-        if pattern.kind != .largest, let start = filter.leadingText, !start.isEmpty,
-            start.first == separator || isReversed && start.last == separator
-        {
+        if pattern.kind != .largest, let start = filter.leadingText, !start.isEmpty, start.first == separator {
             prefix = Key(start)
             if pattern.bytes == start { (pattern.bytes, pattern.words, pattern.kind) = ([], [], .part) }
         }
-        var next = SearchRequest(prefix: prefix, pattern: pattern, limit: tree == nil ? Self.limit : Self.treeLimit)
-        let readsIndex = usesIndex && !pattern.isInValues
+        let limit = tree == nil && !wantsAll ? Self.limit : Self.treeLimit
+        var next = SearchRequest(prefix: prefix, pattern: pattern, limit: limit)
+        (next.countsAll, next.deletionDepth) = (wantsAll, listsDeleted ? deletionDepth : nil)
+        let readsIndex = usesIndex && !pattern.isInValues && !listsDeleted
         next.revision = loader.revision
         next.skipsGaps = readsIndex && isFilling && !loader.index.missing(in: KeyBounds(prefix: prefix)).isEmpty
         isRepeat = running.map { ($0.prefix, $0.pattern, $0.revision) == (prefix, pattern, next.revision) } ?? false
         // The index answers within a frame or two, so its list does not blink.
-        if isEmpty || !isRepeat && !readsIndex { clear() }
+        if isEmpty || listsDeleted || listedDeleted || !isRepeat && !readsIndex { clear() }
         (askAt, scanned, pageCount) = (nil, 0, loader.pageCount)
         (request, running, changed) = isEmpty ? (nil, nil, nil) : (id, next, [:])
-        if readsIndex { next.index = loader.index }
+        if readsIndex || usesIndex && listsDeleted { next.index = loader.index }
         return isEmpty ? .cancelSearch : .search(id, next)
     }
 
@@ -202,7 +246,7 @@ package struct KeySearch: Hashable, Sendable {
         if exact.count < all.count, !exact.allSatisfy(isMarked) {
             return (exact, " · a again adds \(Format.count(all.count - exact.count)) that only have the letters")
         }
-        return (all, results.isCut ? " · the search ended at its limit, and more keys may match" : "")
+        return (all, "")
     }
 
     private static func folded(_ text: [UInt8]) -> [UInt8] {

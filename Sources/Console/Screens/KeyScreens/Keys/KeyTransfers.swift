@@ -16,7 +16,7 @@ extension KeysScreen {
         let keys: [Key], folders: [Key], what: String
         var name = "keys"
         if !state.marks.isEmpty {
-            (keys, folders, what) = (state.marks.sorted(), [], Format.plural(Int64(state.marks.count), "marked key"))
+            (keys, folders, what) = (state.marks.sorted(), [], state.marksText)
         } else {
             guard let row = state.selectedRow, !row.isGap else { return say("select a key or a directory", .warn) }
             (keys, folders, what) = (row.isDirectory ? [] : [row.path], row.isDirectory ? [row.path] : [], Format.fittedTail(Format.text(row.path), 50))
@@ -24,7 +24,8 @@ extension KeysScreen {
             if !last.isEmpty, !last.hasPrefix(".") { name = String(last.prefix(40)) }
         }
         let hint = "A new file: .jsonl has everything, .yaml is for reading, .sh has etcdctl lines; NAME/ is a folder with a file for each value."
-        overlay = Form(file: "~/\(name).jsonl", title: "Export \(what)", hint: hint) { model, path in
+        let leftOut = state.unmarkedCount == 0 ? "" : " (\(Format.count(state.unmarkedCount)) left out)"
+        overlay = Form(file: "~/\(name).jsonl", title: "Export \(what)\(leftOut)", hint: hint) { model, path in
             model.send(Errand("export", receipt: "exported") { .transfer(TransferCommand($0, .export(keys: keys, folders: folders, path: path))) })
         }
     }

@@ -17,7 +17,8 @@ extension KeysScreen {
         }
         if let verb = own.verb as? ReadingVerb { return verb == .uncover ? .nothing : .selection }
         return switch own.verb as? KeysVerb {
-        case .oldReads, .clearMarks, .undo, .redo, .load, .past, .older, .newer: .nothing
+        case .oldReads, .clearMarks, .undo, .redo, .load, .past, .older, .newer, .deleted, .separator: .nothing
+        case .markUp, .markDown: .selection
         case .mark, .markAll, .add, .watch, .rights, .bookmarks, .flatList, .history, .export, .compare: .selection
         default: .content
         }
@@ -26,6 +27,7 @@ extension KeysScreen {
     package func awaited(by verb: Verb) -> String? {
         let need = need(of: verb)
         guard state.editor == nil, need != .nothing else { return nil }
+        if case .own(let own) = verb, (own.verb as? KeysVerb).flatMap(lossObstacle) != nil { return nil }
         // A failure is on the screen, so the user sees where a move leads.
         let hasFailed = state.loader.failure != nil || state.value.hasFailed
         if hasFailed, console.typeAhead == nil, !verb.isOwn || replay != nil { return nil }
@@ -46,6 +48,7 @@ extension KeysScreen {
     private var awaitedSelection: String? {
         let write = console.pending.first { $0.request is WriteKeys }
         if let write, !hasSeen(since: write.since) { return "the write" }
+        if state.pendingMarks != nil { return "the marks" }
         if let own = state.ownWrite, own.revision > state.watch.revision { return "the write" }
         if state.isListGrowing, !hasSeen(since: state.growingSince) { return "all results" }
         if state.showsTree {
@@ -67,6 +70,8 @@ extension KeysScreen {
 
     /// A gap is one row on the screen, but may stand for any number of rows.
     private func crossesGap(_ verb: Verb) -> Bool {
+        let verb =
+            verb == .own(OwnVerb(KeysVerb.markUp)) ? .up : verb == .own(OwnVerb(KeysVerb.markDown)) ? .down : verb
         var moved = state.cursor
         guard state.showsTree, state.tree.hasGaps, verb != .top, verb != .bottom, moved.move(verb) else { return false }
         let rows = min(state.selection, moved.selection)...max(state.selection, moved.selection)

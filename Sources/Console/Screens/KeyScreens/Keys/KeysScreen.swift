@@ -45,17 +45,21 @@ package struct KeysScreen: Screen {
         ReadingVerb.uncoverRow(in: .keys),
         ReadingVerb.sizeRow,
         KeysVerb.row(.flatList, "flat-list", .keys, "s", "tree/flat", "tree or flat list, also of the matches", rank: 41),
+        KeysVerb.row(.separator, "next-separator", .keys, ";", nil, "change the separator of the tree: / or : or ."),
         KeysVerb.row(.copy, "copy-key", .keys, "y", "copy", "copy the etcdctl line that reads this key", rank: 42),
         KeysVerb.row(.export, "export-keys", .keys, "x", nil, "write the marked or selected keys out"),
         KeysVerb.row(.load, "import-keys", .keys, "I", nil, "import keys from a file, after a review", rank: 46),
         KeysVerb.row(.copyPart, "copy-part", .keys, "c", nil, "copy the key, the value, the JSON path of the selected line, or an etcdctl line"),
         KeysVerb.row(.rights, "who-may", .keys, "p", nil, "who may read and write this key"),
         KeysVerb.row(.oldReads, "read-old", .keys, "o", nil, "without a leader: read from one member"),
-        KeysVerb.row(.mark, "mark", .tree, " ", "mark", "mark this key; D deletes the marked ones", rank: 44),
+        KeysVerb.row(.mark, "mark", .tree, " ", "mark", "mark this key or directory for D, R, C, L, c and x", rank: 44),
+        KeysVerb.row(.markDown, "mark-down", .tree, KeyPress(.down, .shift), nil, "mark this row and the next one"),
+        KeysVerb.row(.markUp, "mark-up", .tree, KeyPress(.up, .shift), nil, "mark this row and the one above"),
         KeysVerb.row(
             .markAll, "mark-all", .tree, "a", "mark all", "mark all results of the search, or all differences"),
         KeysVerb.row(.clearMarks, "clear-marks", .tree, "*", nil, "take all marks off"),
         KeysVerb.row(.past, "go-back", .keys, "b", "past", "all keys as of a revision or a time", rank: 27),
+        KeysVerb.row(.deleted, "deleted-keys", .keys, "i", nil, "list the deleted keys (is:del); B brings them back"),
         KeysVerb.row(.older, "older-keys", .keys, "[", nil, "slide back in time, along the revisions that are kept"),
         KeysVerb.row(.newer, "newer-keys", .keys, "]", nil, "slide forward again, to now"),
         KeysVerb.row(
@@ -71,12 +75,12 @@ package struct KeysScreen: Screen {
             "write the selected or marked keys as they were, or as in the other directory", rank: 46),
         KeysVerb.row(.add, "add-key", .keys, "A", "add", "add a key", rank: 15),
         KeysVerb.row(.delete, "delete", .keys, "D", "delete", "delete the key, the marked keys, or the directory", rank: 16),
-        KeysVerb.row(.rename, "rename-key", .tree, "R", "rename", "rename the key, or all keys of the directory", rank: 17),
+        KeysVerb.row(.rename, "rename-key", .tree, "R", "rename", "rename the key, directory or marked keys", rank: 17),
         KeysVerb.row(.duplicate, "duplicate", .tree, "C", nil, "copy the key or the directory under another name", rank: 47),
         KeysVerb.row(.rename, "rename-key", .value, "R", "rename", "rename the key", rank: 17),
         KeysVerb.row(.restoreVersion, "restore-version", .history, "R", "restore", "write this old value as a new revision", rank: 20),
         CatalogueEntry(.open, "show-version", .history, KeyPress(.enter), "show", "show this version", rank: 10),
-        KeysVerb.row(.lease, "lease-of-key", .keys, "L", nil, "give the key a lease, or take it from it", rank: 45),
+        KeysVerb.row(.lease, "lease-of-key", .keys, "L", nil, "set or remove the lease (TTL) of the keys", rank: 45),
         KeysVerb.row(.undo, "undo", .keys, "U", "undo", "take the last change made here back", rank: 18),
         KeysVerb.row(.redo, "redo", .keys, "O", nil, "redo: take the last undo back, after a review"),
         EditorVerb.row(.save, "editor-save", .editor, .control("s"), "save", "write the value", rank: 1),
@@ -110,11 +114,11 @@ package struct KeysScreen: Screen {
         if verb == .own(OwnVerb(KeysVerb.valueMode)), state.directory == nil, state.value.offersBase64 { return "decode base64" }
         if verb == .own(OwnVerb(KeysVerb.setValue)), state.focusedTable != nil { return "set column" }
         if verb == .own(OwnVerb(KeysVerb.markAll)), state.search?.results.isEmpty == false { return "mark all" }
+        if verb == .own(OwnVerb(KeysVerb.bringBack)), state.listsDeleted { return "bring back" }
         return verb == .own(OwnVerb(KeysVerb.undo)) ? undoHint : nil
     }
 
     private func obstacle(to verb: KeysVerb) -> String? {
-        let isKey = state.selectedKey != nil
         let isNothing = state.selectedRow.map(\.isGap) ?? true
         if [
             .edit, .externalEdit, .add, .rename, .duplicate, .delete, .lease, .restoreVersion, .load, .together,
@@ -123,8 +127,12 @@ package struct KeysScreen: Screen {
             return pastObstacle
         }
         if awaited(by: .own(OwnVerb(verb))) != nil { return nil }
-        if let reason = filterObstacle(to: verb) { return reason }
+        if let reason = lossObstacle(to: verb) ?? filterObstacle(to: verb) { return reason }
+        if !state.marks.isEmpty, [.rename, .duplicate, .lease, .copyPart].contains(verb) { return nil }
         switch verb {
+        case .lease where state.selectedRow?.isDirectory == true, .separator: return nil
+        case .deleted: return deletionsObstacle
+        case .bringBack where state.listsDeleted: return isNothing ? "no deleted key is listed" : nil
         case .edit where missingCell != nil: return nil
         case .edit, .externalEdit, .lease: return state.editObstacle
         case .foldAll:
@@ -154,10 +162,12 @@ package struct KeysScreen: Screen {
         case .undo: return undoObstacle
         case .redo: return redoObstacle
         case .watch, .rights: return obstacle(toSeeing: verb == .watch ? .watch : .access) ?? (isNothing ? "select a key or a directory" : nil)
-        case .mark: return isKey ? nil : "only keys can be marked; D on a directory deletes all of it"
+        case .mark, .markUp, .markDown: return isNothing ? "select a key or a directory" : nil
         case .bringBack:
             if state.past == nil, state.comparison == nil, panel == .history { return "R restores the selected version" }
-            if state.past == nil, state.comparison == nil { return "nothing here is past: b goes back, = compares" }
+            if state.past == nil, state.comparison == nil {
+                return "nothing here is past: i lists deleted keys, b goes back"
+            }
             return isNothing && state.marks.isEmpty ? "select a key or a directory" : nil
         case .older, .newer: return cluster.revision == nil ? "the revision is not known yet" : nil
         case .beside: return sideBySideObstacle
@@ -170,8 +180,12 @@ package struct KeysScreen: Screen {
         state.editor?.savingRequest != nil || textRequest != nil ? .waiting : state.editor == nil ? .commands : .text
     }
 
+    package var keepsFilter: Bool { state.search != nil && panel != .tree && !state.page.showsFilter }
+
     package mutating func stepBack() -> Bool {
-        if panel == .tree, state.comparison != nil {
+        if panel == .tree, state.formerSearch != nil {
+            returnToResults()
+        } else if panel == .tree, state.comparison != nil {
             endComparison()
         } else if panel == .tree, state.past != nil {
             returnToNow()
@@ -204,7 +218,7 @@ package struct KeysScreen: Screen {
     package static func hears(_ event: DataEvent) -> Bool {
         switch event {
         case .names, .preview, .value, .decoded, .history, .search, .keysBehind, .changes, .following, .access,
-            .keysStale, .editorClosed, .past, .differences, .bookmarks, .newHistory:
+            .keysStale, .editorClosed, .past, .differences, .bookmarks, .separator, .newHistory:
             true
         default: false
         }
@@ -227,6 +241,7 @@ package struct KeysScreen: Screen {
         case .search(let id, let news): receive(id, news)
         case .past(.kept(let revision)): state.keptFrom = revision
         case .bookmarks(let keys): state.bookmarks = keys
+        case .separator(let byte): if !state.isSeparatorChosen { divide(at: byte) }
         case .differences(let request, let news): state.comparison?.receive(request, news)
         case .changes(let changes, _): receive(changes)
         case .following(let following): state.following = following
@@ -274,6 +289,7 @@ enum KeysVerb: ScreenVerb {
         lease, rights
     case past, older, newer, compare, bringBack, copyPart, export, load, duplicate
     case beside, together, bookmarks, foldAll, nextMatch, previousMatch
+    case markUp, markDown, separator, deleted
 }
 
 enum EditorVerb: ScreenVerb {

@@ -19,6 +19,8 @@ package struct KeysState: Hashable, Sendable {
     @Boxed var browser: TreeBrowser
     /// The separator that the person chose. `tree.separator` is nil in flat mode.
     package var separator: UInt8?
+    /// The user has chosen the separator, so no other one is offered.
+    var isSeparatorChosen = false
     var isFlat = false
     /// A new filter shows its matches as a tree.
     var filtersTree = false
@@ -38,6 +40,10 @@ package struct KeysState: Hashable, Sendable {
     var wanted: Key?
     var retry = RetryPlan()
     @Boxed package var search: KeySearch?
+    /// The search that Enter has left. Esc returns to it.
+    @Boxed var formerSearch: KeySearch?
+    /// Another client has just taken the selected key out of the list.
+    var lostAt: Moment?
     var past: Past?
     /// The oldest revision that can be read, once that was asked.
     var keptFrom: Revision?
@@ -50,7 +56,10 @@ package struct KeysState: Hashable, Sendable {
     @Boxed var external: ExternalEdit?
     var edited: EditedKeys?
     /// Sorted.
-    package var marks: [Key] = []
+    package var marks: [Key] = [] { didSet { if marks.isEmpty { unmarkedCount = 0 } } }
+    /// The matches that "mark all" has left out, because they are past the limit.
+    var unmarkedCount = 0
+    var pendingMarks: PendingMarks?
     /// The revisions at which keys were marked. Entries of keys without a mark have no meaning.
     var markedRevisions: [Key: Revision] = [:]
     var bookmarks: [Key] = []
@@ -102,7 +111,15 @@ package struct KeysState: Hashable, Sendable {
         _modify { yield &browser.reveal }
     }
 
-    package var point: KeyPoint { comparison?.point ?? .revision(past?.revision ?? 0) }
+    package var point: KeyPoint {
+        if listsDeleted, let key = selectedKey, let deletion = search?.deletion(of: key) {
+            return .revision(deletion - 1)
+        }
+        return comparison?.point ?? .revision(past?.revision ?? 0)
+    }
+
+    var listsDeleted: Bool { search?.listsDeleted == true }
+
 
     package var selection: Int { cursor.selection }
     /// The cursor of the list in the tree's panel: the differences, the results of a search, or all keys.
@@ -160,19 +177,5 @@ package struct KeysState: Hashable, Sendable {
         if case .gap(_, let directory) = row.kind { return directory }
         guard let separator, let cut = row.path.bytes.lastIndex(of: separator) else { return Key([]) }
         return Key(Array(row.path.bytes[...cut]))
-    }
-
-    func isMarked(_ key: Key) -> Bool { marks.dropFirst(marks.partitioningIndex { $0 >= key }).first == key }
-
-    /// The number of marked keys that the search or the comparison does not list.
-    var hiddenMarkCount: Int {
-        guard !marks.isEmpty else { return 0 }
-        let listed = comparison?.tree.shown.count { isMarked($0.key) } ?? search.map { search in marks.count { search.results.rank(of: $0) != nil } }
-        return marks.count - (listed ?? marks.count)
-    }
-
-    mutating func toggleMark(_ key: Key) {
-        let index = marks.partitioningIndex { $0 >= key }
-        if marks.dropFirst(index).first == key { marks.remove(at: index) } else { marks.insert(key, at: index) }
     }
 }

@@ -69,12 +69,19 @@ extension KeysScreen {
                 return line(.neutral, "The filter shows \(part) from \(other).", "\(part).", key: "Esc", does: "all of them")
             }
             let head = counts.sum == 1 ? "1 key differs" : "\(Format.count(counts.sum)) keys differ"
-            return line(.neutral, "\(head) from \(other): \(parts).", "\(head): \(parts).", "\(head).", key: "Esc", does: "all keys")
+            let isPart = comparison.prefix.bytes.count > 1 && comparison.tree.flatBelow == nil
+            let scope = isPart ? " in \(Format.text(comparison.prefix))" : ""
+            return line(
+                .neutral, "\(head) from \(other)\(scope): \(parts).", "\(head)\(scope): \(parts).",
+                "\(head): \(parts).", "\(head).", key: "Esc", does: "all keys")
         }
         if let past = state.past {
             let age = past.at.map { ", \(Format.age(milliseconds: now - $0)) ago" } ?? "", revision = Format.count(past.revision)
             return line(.neutral, "These are the keys at revision \(revision)\(age). They cannot be changed. B brings them back.",
                         "These are the keys at revision \(revision)\(age). They cannot be changed.", "The keys at revision \(revision)\(age)", "Revision \(revision)", key: "Esc", does: "now")
+        }
+        if let progress = state.search?.deletions, state.search?.failure == nil {
+            return (Sentence.Line(tone: .neutral, texts: texts(of: progress)), [])
         }
         if state.isOld { return line(.warning, "These keys are from one member, and may be old.", "May be old: from one member", key: "o", does: "ends that") }
         if case .stopped(let since, let reason, let nextTry)? = state.following {
@@ -94,6 +101,9 @@ extension KeysScreen {
         if state.isPartlyWatched {
             let part = "\(IndexWatch.rangeLimit.all) of \(state.access.keys.intervals.count)"
             return line(.warning, "Only \(part) readable ranges are live.", key: "F5", does: "reads all")
+        }
+        if let sign = offeredSeparator.map({ Format.text([$0]) }) {
+            return line(.neutral, "These keys use '\(sign)' in place of '/'.", key: ";", does: "shows them as a tree")
         }
         if let prefix = state.access.prefix.map({ Format.text($0) }), state.access.isUnrestricted {
             return line(.neutral, "This session is limited to the keys that begin with \(prefix)", "--prefix \(prefix)")

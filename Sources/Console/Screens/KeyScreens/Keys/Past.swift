@@ -28,7 +28,8 @@ extension KeysScreen {
         case .now: returnToNow()
         case .revision(let revision): act(&self, Past(revision: revision))
         case .back(let count): if let newest = cluster.revision { act(&self, Past(revision: max(1, newest - count))) }
-        case .time(let moment): send(FindRevision(at: moment, verb: verb, act: act))
+        case .time(let moment):
+            send(FindRevision(at: moment, verb: verb) { model, past in KeysScreen.act(in: &model) { act(&$0, past) } })
         }
     }
 
@@ -79,21 +80,25 @@ struct PastForm: FormContent {
     var fields: [FieldPath] { [\.to] }
 
     func submit(in model: inout Model) throws(Refusal) {
-        guard let phrase = PastPhrase(to.text, now: model.now, zone: model.timeZoneOffsetSeconds) else {
-            throw to.refusal("neither a revision nor a time: 48102, -500, 20m, 14:05")
+        let phrase: PastPhrase
+        do { phrase = try PastPhrase.read(to.text, now: model.now, zone: model.timeZone) } catch {
+            throw to.refusal(error.description)
         }
         if case .revision(let revision) = phrase, let reason = KeysScreen.seen(in: model).loss(of: revision) { throw to.refusal(reason) }
         KeysScreen.act(in: &model) { $0.find(phrase, "go back") { $0.show($1) } }
     }
 }
 
-private struct FindRevision: Request {
+/// Asks for the newest revision at a time. Any view can send it. If the answer is inexact, a message says so.
+struct FindRevision: Request {
     var at: Moment
     let verb: String
-    let act: @Sendable (inout KeysScreen, Past) -> Void
+    let act: @Sendable (inout Model, Past) -> Void
 
     func command(_ id: RequestID) -> Command { .cluster(.past(.find(id, at: at))) }
     func done(_ answer: Answer, in model: inout Model) {
-        if let revision = answer.revision { KeysScreen.act(in: &model) { act(&$0, Past(revision: revision, at: at)) } }
+        guard let revision = answer.revision else { return }
+        act(&model, Past(revision: revision, at: at))
+        if let detail = answer.detail { model.say(detail, .warn) }
     }
 }

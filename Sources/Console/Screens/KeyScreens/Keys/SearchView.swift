@@ -12,7 +12,9 @@ struct SearchView {
 
     func draw(_ canvas: inout Canvas, _ rect: Rect) {
         var facts: [Span] = []
-        if !search.isFinished {
+        if search.listsDeleted, !search.isFinished {
+            facts = [Span("\(Format.count(search.results.count)) so far…", .warn)]
+        } else if !search.isFinished {
             let total = scanTotal.map { " of \(Format.count(max($0, search.scanned)))" } ?? ""
             facts = ["scanned \(Format.count(search.scanned))", total + "…"].map { Span($0, .warn) }
         } else if search.isBySize, search.askAt == nil, search.failure == nil {
@@ -35,8 +37,10 @@ struct SearchView {
         if search.isFinished, search.askAt == nil, !search.filter.needsValues, !search.isBySize {
             empty.append(Span(" · =text searches the values", .faint))
         }
+        var more: [[Span]] = []
         if search.text.isEmpty {
             empty = [Span("words or letters of a key · /path · =part of a value · ~expression · >by size", .faint)]
+            more = ["*.tmp · ^start · !hidden", "is:del for deleted keys"].map { [Span($0, .faint)] }
         }
         if let failure = search.failure { empty = [Span(failure, .bad)] }
         let words = (try? search.pattern).flatMap { $0.kind == .words ? WordSearch($0) : nil }
@@ -58,13 +62,17 @@ struct SearchView {
             }
         }
         let secrets = search.cursor.isFiltering ? [] : cells.secretKeys(among: visible)
-        let enter = [Span("↵", .key, .bold), Span(search.cursor.isFiltering ? " list  " : " go there  ", .faint)]
+        var enter = [Span("↵", .key, .bold), Span(search.cursor.isFiltering ? " list  " : " go there  ", .faint)]
+        if search.listsDeleted, !search.cursor.isFiltering {
+            enter = [Span("B", .key, .bold), Span(" bring back  ", .faint)]
+        }
         var keys = [Span("Esc", .key, .bold), Span(secrets.isEmpty ? " all keys" : " all keys  ", .faint)] + secrets
         if secrets.isEmpty || (enter + keys).cellWidth <= rect.content.columns { keys = enter + keys }
         let order =
             search.isBySize ? search.isReversed ? "smallest" : "by size" : search.isReversed ? "reversed" : "filter"
         var title = [Span("Keys", .title, .bold), Span(hiddenCount > 0 ? "" : " · " + order, .dim)]
         if screen.state.past == nil, !screen.state.isWhollyWatched { title[1] = Span(" · not live", .warn) }
+        if search.listsDeleted { title = [Span("Deleted keys", .title, .bold)] }
         let form = [Span("  s", .key, .bold), Span(search.tree == nil ? " tree" : " list", .faint)]
         if !search.cursor.isFiltering, !search.isBySize, (keys + form).cellWidth <= rect.content.columns {
             keys += form
@@ -72,9 +80,9 @@ struct SearchView {
         func drawList<Rows>(_ table: Table<Rows>) {
             screen.drawList(&canvas, rect, .tree, title: title, right: facts, keys: keys, table)
         }
-        guard let tree = search.tree else { return drawList(Table(search.results, [column], empty: [empty])) }
+        guard let tree = search.tree else { return drawList(Table(search.results, [column], empty: [empty] + more)) }
         let view = TreeView(screen: screen, cells: cells, tree: tree)
-        drawList(Table(tree, [view.column(for: rows, in: rect)], empty: [empty]))
+        drawList(Table(tree, [view.column(for: rows, in: rect)], empty: [empty] + more))
     }
 
     /// The end of a key, with the letters that match.

@@ -36,6 +36,12 @@ struct TreeBrowser: Hashable, Sendable {
     mutating func toggle(_ row: KeyRow) {
         tree.change(keeping: &cursor) { $0.toggle(row) }
         unfolding = row.isOpen ? nil : row.path
+        guard !row.isOpen else { return }
+        // A directory on the last rows of the screen scrolls up, so that its first children are in sight.
+        let place = cursor.selection
+        let children = tree.dropFirst(place + 1).prefix(cursor.visible / 3).prefix { $0.depth > row.depth }
+        cursor.select(place + children.count)
+        cursor.select(place)
     }
 
     // MARK: Names

@@ -36,7 +36,10 @@ struct TreeView {
         let cursor = screen.state.cursor
         let visible = Array(rows.dropFirst(cursor.first(of: cursor.visible)).prefix(cursor.visible))
         let (column, listed) = (column(for: visible, in: rect), visible.compactMap(\.summary))
-        let keys = screen.slider(room: rect.columns - 8) ?? cells.secretKeys(among: listed)
+        var keys = screen.slider(room: rect.columns - 8) ?? cells.secretKeys(among: listed)
+        if keys.isEmpty, screen.state.formerSearch != nil {
+            keys = [Span("Esc", .key, .bold), Span(" results", .faint)]
+        }
         let inside = screen.drawList(
             &canvas, rect, .tree, title: title, right: facts, keys: keys, Table(rows, [column], empty: empty))
         guard !rows.isEmpty, !inside.isEmpty else { return }
@@ -77,7 +80,9 @@ struct TreeView {
                 ]
             let width = end - x - 2 - facts.cellWidth
             canvas.text(isExpanded ? "▾" : "›", x, y, .ink(.accent))
-            canvas.text(name(row), x + 2, y, width: width, .ink(.text))
+            let isMarked = !isExpanded && screen.state.hasMark(row)
+            if isMarked { canvas.text("•", x + 1, y, .ink(.match, .bold)) }
+            canvas.text(name(row), x + 2, y, width: width, .ink(isMarked ? .match : .text))
             canvas.spans(facts, end - facts.cellWidth, y)
         case .key(let summary):
             // The name has priority: the size is left out first, then the version.

@@ -19,19 +19,11 @@ extension KeysScreen {
     package mutating func show(_ key: Key) {
         panel = .tree
         closeSearch()
-        state.reveal = key
+        (state.reveal, state.lostAt) = (key, nil)
         refreshNames(in: state.browser.bounds(of: key))
     }
 
-    package mutating func use(separator: UInt8?) {
-        state.separator = separator
-        state.isFlat = false
-        if state.search?.tree != nil { state.search?.showAsTree(on: separator) }
-        replaceTree()
-        say("tree on \(separatorText)", .dim)
-    }
-
-    /// Reads all names again, and watches all keys. The rows stay on the screen meanwhile.
+    /// Reads all names again, and watches all keys. The rows stay on the screen during the read.
     mutating func reload() {
         state.watch.narrowing = nil
         restartWatch()
@@ -43,7 +35,7 @@ extension KeysScreen {
     /// Shows the keys of another revision, or with nil the present ones.
     mutating func showKeys(of past: Past?) {
         let selected = selectedPath
-        state.past = past
+        (state.past, state.formerSearch) = (past, nil)
         state.pastNames = past.map {
             IndexLoader(state.access, at: $0.revision, limitBytes: IndexLoader.defaultLimitBytes / 4)
         }
@@ -97,6 +89,7 @@ extension KeysScreen {
         if state.isRereading { state.isRereading = !index.old(in: state.browser.sight.bounds).isEmpty }
         if let rows = state.comparison?.tree.rows.count { state.list.resize(to: rows) }
         settleSearch()
+        settleMarks()
         let hasPartialRows = state.isListGrowing && state.list.count > 0 && state.search?.askAt == nil
         state.growingSince = hasPartialRows ? state.growingSince ?? now : nil
         settleDirectory()
@@ -143,6 +136,7 @@ extension KeysScreen {
         if state.past == nil {
             state.changes.note(changes, in: tree, at: world.now)
             changeResults { $0.apply(changes) }
+            followDeletions(in: changes)
         }
         if state.ownWrite?.revision ?? 0 <= state.watch.revision { state.ownWrite = nil }
         state.editor?.heard(changes)
@@ -156,9 +150,15 @@ extension KeysScreen {
                 schedulePreview()
             }
         }
-        if !state.marks.isEmpty {
-            for change in changes where change.isDelete { if state.isMarked(change.summary.key) { state.toggleMark(change.summary.key) } }
-        }
+    }
+
+    private mutating func followDeletions(in changes: [KeyChange]) {
+        guard state.comparison == nil else { return }
+        // A list of deleted keys loses a key when it is written.
+        let gone = Set(changes.filter { $0.isDelete != state.listsDeleted }.map(\.summary.key))
+        guard !gone.isEmpty else { return }
+        state.marks.removeAll(where: gone.contains)
+        if state.search == nil, let key = state.value.key, gone.contains(key), !state.hasKey(key) { lostSelection() }
     }
 
     mutating func schedulePreview() {
@@ -253,19 +253,19 @@ extension KeysScreen {
         case .add:
             overlay = Form(NewKey(in: state.currentDirectory, separator: state.separator))
         case .rename, .duplicate:
+            guard state.marks.isEmpty else { return overlay = Form(NewNames(state, keepsOld: verb == .duplicate)) }
             guard let row = state.selectedRow else { return }
             overlay = Form(NewPlace(row, keepsOld: verb == .duplicate, separator: state.separator))
         case .delete: askDelete()
         case .undo: undo()
         case .redo: redo()
-        case .mark:
-            if case .key(let key)? = state.selectedRow?.kind {
-                noteRevisions(of: [key])
-                state.toggleMark(key.key)
-                state.list.move(by: 1)
-            }
+        case .mark: toggleMark()
+        case .markUp, .markDown: extendMarks(step: verb == .markUp ? -1 : 1)
+        case .separator: nextSeparator()
+        case .deleted: listDeleted()
+        case .older where state.listsDeleted: readOlderDeletions()
         case .markAll: markAll()
-        case .clearMarks: state.marks = []
+        case .clearMarks: (state.marks, state.pendingMarks) = ([], nil)
         case .valueMode: state.value.changeMode()
         case .foldAll: state.value.toggleAllFolds()
         case .nextMatch, .previousMatch:
@@ -294,6 +294,10 @@ extension KeysScreen {
         case .load: askImport()
         case .oldReads: toggleOldReads()
         case .rights: if let row = state.selectedRow { open(AccessScreen.self) { $0.test(row.path) } }
+        case .lease where !state.marks.isEmpty || state.selectedKey == nil:
+            guard let keys = chosenKeys else { return }
+            let subject = state.marks.isEmpty ? "all keys of the directory" : state.marksText
+            overlay = Form(LeaseForKeys(title: "Lease of " + subject, keys: keys, origin: originOfChoice))
         case .lease:
             guard let current = state.value.current else { return }
             overlay = Form(LeaseForKey(current, selected: others[LeasesScreen.self].selected))
@@ -316,9 +320,7 @@ extension KeysScreen {
         state.focusedTable != nil && state.selectedRow == nil ? state.directory?.selectedPath : nil
     }
 
-    var separatorText: String { state.separator.map { Format.text([$0]) } ?? "nothing" }
-
-    package mutating func moved(in panel: Panel) { if panel == .tree { state.reveal = nil } }
+    package mutating func moved(in panel: Panel) { if panel == .tree { (state.reveal, state.lostAt) = (nil, nil) } }
 
     private mutating func toggleDirectory() {
         guard let row = state.listedRow else { return }
@@ -368,7 +370,7 @@ extension KeysScreen {
             return
         }
         guard panel == .tree, let row = state.selectedRow else { return }
-        if state.search != nil, !row.isDirectory { return show(row.path) }
+        if state.search != nil, !state.listsDeleted, !row.isDirectory { return showResult(row.path) }
         switch row.kind {
         case .directory: toggleDirectory()
         case .key: panel = .value

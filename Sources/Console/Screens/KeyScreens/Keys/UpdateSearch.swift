@@ -21,22 +21,42 @@ extension KeysScreen {
     mutating func runSearch() {
         guard var search = state.search.take() else { return }
         let usesIndex = state.past != nil || state.isWhollyWatched || !hasLeader
-        let id = newRequest()
-        ask(
-            search.start(
-                id, state.loader, usesIndex: usesIndex, isFilling: state.fillsIndex, separator: state.separator))
-        state.search = search
+        let (id, listedDeleted) = (newRequest(), search.listsDeleted)
+        var command = search.start(
+            id, state.loader, usesIndex: usesIndex, isFilling: state.fillsIndex, separator: state.separator)
+        if search.listsDeleted, let reason = deletionsObstacle {
+            search.fail(reason)
+            command = .cancelSearch
+        }
+        ask(command)
+        // Marks of deleted keys and of present ones must not mix.
+        if search.listsDeleted != listedDeleted { state.marks = [] }
+        (state.search, state.lostAt) = (search, nil)
     }
 
     mutating func closeSearch() {
         if state.search?.request != nil { ask(.cancelSearch) }
-        state.search = nil
+        if state.listsDeleted { state.marks = [] }
+        (state.search, state.formerSearch) = (nil, nil)
+    }
+
+    /// Goes to a key in the tree of all keys, from where Esc returns to the results.
+    mutating func showResult(_ key: Key) {
+        let search = state.search ?? state.formerSearch
+        show(key)
+        state.formerSearch = search
+    }
+
+    mutating func returnToResults() {
+        (state.search, state.reveal) = (state.formerSearch.take(), nil)
+        runSearch()
     }
 
     mutating func receive(_ id: RequestID, _ news: SearchNews) {
         guard state.search?.request == id else { return }
         switch news {
         case .changed(let keys): changeResults { $0.apply(keys) }
+        case .deleted(let keys, let progress): receive(deleted: keys, progress)
         case .failed(let reason): state.search?.fail(reason)
         case .found(let matches, let scanned, let isFinished):
             // Better matches may still come. The cursor follows the best one until the user turns to a key.
@@ -50,9 +70,25 @@ extension KeysScreen {
         guard var search = state.search.take() else { return }
         let selected = search.selectedRow?.summary?.key
         change(&search)
-        let isOwn = state.ownWrite != nil || console.pending.contains { $0.request is WriteKeys }
-        if let selected, search.results.rank(of: selected) == nil, !isOwn { search.lostAt = now }
         state.search = search
+        if let selected, search.results.rank(of: selected) == nil, search.isFinished { lostSelection() }
+    }
+
+    mutating func lostSelection() {
+        let isOwn = state.ownWrite != nil || console.pending.contains { $0.request is WriteKeys }
+        if !isOwn, screen == .keys, state.reveal == nil { state.lostAt = world.now }
+    }
+
+    /// A key that is pressed just after the cursor has jumped was meant for the row before the jump.
+    func lossObstacle(to verb: KeysVerb) -> String? {
+        guard let lostAt = state.lostAt, (0..<700).contains(now - lostAt), actsOnRow(verb), state.list.count > 0
+        else { return nil }
+        return "the selected key has just left the list, and this is the next one: press again"
+    }
+
+    private func actsOnRow(_ verb: KeysVerb) -> Bool {
+        let takesMarks = [.delete, .together, .export, .bringBack, .rename, .duplicate, .lease].contains(verb)
+        return takesMarks ? state.marks.isEmpty : verb == .edit || verb == .externalEdit
     }
 
     /// `s` in a search.
@@ -68,13 +104,8 @@ extension KeysScreen {
 
     /// A filtered tree hides keys of its directories, and these actions would include them.
     func filterObstacle(to verb: KeysVerb) -> String? {
-        guard let search = state.search else { return nil }
-        let takesMarks = [.delete, .together, .export, .bringBack].contains(verb)
-        if takesMarks, !state.marks.isEmpty { return nil }
-        guard takesMarks || [.rename, .duplicate, .edit, .externalEdit, .lease].contains(verb) else { return nil }
-        if let lostAt = search.lostAt, (0..<500).contains(now - lostAt), !search.results.isEmpty {
-            return "the selected key has just left the list, and this is the next one: press again"
-        }
+        if state.listsDeleted { return obstacle(amongDeletedTo: verb) }
+        guard state.search != nil, actsOnRow(verb) else { return nil }
         let isDirectory = state.selectedRow?.isDirectory == true
         return isDirectory ? "the filter hides keys of this directory: a marks the matches, Esc shows all" : nil
     }

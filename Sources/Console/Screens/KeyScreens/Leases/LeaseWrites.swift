@@ -153,6 +153,10 @@ struct RevokeLease: Request, Question {
 
 extension LeasesScreen {
     mutating func askRevoke(_ lease: LeaseID, isRepeated: Bool = false) {
+        let access = others[KeysScreen.self].access
+        if let refusal = state.facts[lease]?.keys?.first.lazy.compactMap(access.prefixRefusal).first {
+            return say(refusal, .warn)
+        }
         let request = newRequest()
         ask(.leases(.examine(request, lease)))
         let keys = state.facts[lease]?.keys
@@ -208,7 +212,7 @@ struct LeaseForKey: FormContent {
     }
 
     func submit(in model: inout Model) throws(Refusal) {
-        let target = try target(known: model.screens[LeasesScreen.self].rows)
+        let target = try Self.target(in: lease, known: model.screens[LeasesScreen.self].rows)
         if target == .lease(key.lease) || target == .none && key.lease == 0 {
             throw lease.refusal("that is what it has now")
         }
@@ -218,7 +222,7 @@ struct LeaseForKey: FormContent {
         model.start(KeyWrite(.attach(key.path, to: target)), seeing: [isUsable ? newest ?? key : key])
     }
 
-    private func target(known: [LeaseID]) throws(Refusal) -> LeaseTarget {
+    fileprivate static func target(in lease: FormField, known: [LeaseID]) throws(Refusal) -> LeaseTarget {
         let text = lease.text
         if text.isEmpty { return .none }
         if let seconds = LeaseText.read(text, needsUnit: true) { return .new(seconds: seconds) }
@@ -233,6 +237,21 @@ struct LeaseForKey: FormContent {
         // As it is shown: the end of an id.
         let ending = known.filter { EtcdctlText.lease($0).hasSuffix(text.lowercased()) }
         return .lease(ending.count == 1 ? ending[0] : LeaseID(Int64(bitPattern: id)))
+    }
+}
+
+/// One lease for the marked keys, or for the keys of a directory.
+struct LeaseForKeys: FormContent {
+    let title: String
+    let keys: KeyChoice
+    let origin: KeyWrite.Origin
+    let action = "shows the changes"
+    var lease = FormField.text("lease", hint: "an id, or 30s, 5m … for a new one that they share", ifEmpty: "none")
+    var fields: [FieldPath] { [\.lease] }
+
+    func submit(in model: inout Model) throws(Refusal) {
+        let target = try LeaseForKey.target(in: lease, known: model.screens[LeasesScreen.self].rows)
+        model.review(KeyWrite(.attachAll(keys, to: target), from: origin))
     }
 }
 

@@ -134,12 +134,17 @@ extension LeasesScreen {
                 return urgency(fact).map { .text("silent \(LeaseText.age(silent))", $0) } ?? .text("\(LeaseText.age(silent)) ago", .dim)
             },
             Column("WHICH KEYS", 14, rank: 2, isFlexible: true) { id in
-                .drawing { $0.text(names(of: id, room: $1.columns), $1.column, $1.row, width: $1.columns, .ink(.dim)) }
+                // A narrow table has no column for renewals.
+                let sign = room < 60 && state.facts[id].map(state.isSilent) == true ? "silent " : ""
+                return .drawing { canvas, place in
+                    let spans = [Span(sign, .warn), Span(names(of: id, room: place.columns - sign.count), .dim)]
+                    canvas.spans(spans, place.column, place.row, width: place.columns)
+                }
             },
         ]
         if room >= 100 {
             let end = Column<LeaseID>("ENDS AT", 8, rank: 7) { id in
-                cell(id, .faint) { fact in fact.isGone ? ("", .dim) : fact.endsAt.map { (Format.clock($0, zone: timeZoneOffsetSeconds), .dim) } }
+                cell(id, .faint) { fact in fact.isGone ? ("", .dim) : fact.endsAt.map { (Format.clock($0, zone: timeZone), .dim) } }
             }
             columns.insert(end, at: 4)
         }
@@ -182,15 +187,17 @@ extension LeasesScreen {
 
     private func drawGroups(_ canvas: inout Canvas, _ rect: Rect) {
         guard !rect.isEmpty else { return }
-        var groups: [Int64: Group] = [:]
+        // Times that read the same share a row.
+        var groups: [String: Group] = [:]
         for fact in state.facts.values where !fact.isGone {
             guard let granted = fact.state?.grantedSeconds else { continue }
-            var group = groups[granted] ?? Group(seconds: granted)
+            var group = groups[LeaseText.seconds(granted)] ?? Group(seconds: granted)
+            group.seconds = min(group.seconds, granted)
             group.leases += 1
             group.keys += fact.keys?.count ?? 0
             if state.isSilent(fact) { group.silent += 1 }
-            group.renewedEvery = state.expectedSeconds(fact) ?? group.renewedEvery
-            groups[granted] = group
+            group.renewedEvery = [state.expectedSeconds(fact), group.renewedEvery].compactMap(\.self).max()
+            groups[LeaseText.seconds(granted)] = group
         }
         let count = state.list?.count ?? 0, known = groups.values.reduce(0) { $0 + $1.leases }
         let columns: [Column<Group>] = [

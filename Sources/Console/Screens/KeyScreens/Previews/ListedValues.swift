@@ -62,6 +62,11 @@ struct ListedValues: Hashable, Sendable {
 
     mutating func begin(_ id: RequestID, _ keys: [Key], at now: Moment) { read = Read(id: id, keys: keys, since: now) }
 
+    mutating func forget(_ key: Key) {
+        entries[key] = nil
+        if read?.keys.contains(key) == true { read = nil }
+    }
+
     /// Takes the value of the selected key, which the value panel has read.
     mutating func learn(_ preview: KeyPreview, at now: Moment) {
         entries[preview.key.key] = Entry(preview: preview, restsUntil: now)

@@ -32,6 +32,7 @@ extension KeysScreen {
         guard !keys.isEmpty else { return }
         let id = newRequest()
         state.listed.begin(id, keys, at: now)
+        if state.listsDeleted { return ask(.preview(.versions(id, lastRevisions(of: keys)))) }
         ask(.preview(.values(id, keys, revision: state.loader.revision)))
     }
 
@@ -71,6 +72,6 @@ extension KeysScreen {
     /// Enter beside the list: folds a value, or goes to the selected key of a directory.
     mutating func openInPage() {
         guard let pane = state.directory else { return state.value.toggleFold() }
-        if let row = pane.selectedRow, !row.isGap { show(row.path) }
+        if let row = pane.selectedRow, !row.isGap, !state.listsDeleted { showResult(row.path) }
     }
 }

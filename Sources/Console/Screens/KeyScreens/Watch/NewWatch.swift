@@ -1,8 +1,9 @@
 import Base
 import QuarterdeckModel
 import QuarterdeckScreenKit
+import QuarterdeckValues
 
-/// Asks for the key or prefix of a watch.
+/// Asks for the key, prefix or pattern of a watch.
 struct NewWatch: FormContent {
     let title = "Open a watch", action = "opens it"
     var prefix: FormField
@@ -10,22 +11,21 @@ struct NewWatch: FormContent {
 
     /// - Parameter place: the selected key or directory in Keys.
     init(_ place: Key?) {
-        let hint =
-            place == nil
-            ? "add @REVISION to start in the past"
-            : "typing replaces it, → keeps it · add @REVISION to start in the past"
-        prefix = .key("prefix", place?.bytes ?? [], hint: hint, ifEmpty: "all keys", isProposed: true)
+        let proposal = place == nil ? "" : "typing replaces it, → keeps it · "
+        let hint = proposal + "a pattern: /hosts/*/load · from the past: /app/ @10m, @14:30, @-900, @1234"
+        prefix = .pattern("prefix", Filter.word(place?.bytes ?? []), hint: hint)
+        (prefix.ifEmpty, prefix.isProposed) = ("all keys", true)
     }
 
     func submit(in model: inout Model) throws(Refusal) {
-        let order: (key: Key, revision: Revision?)
-        do throws(KeyNotation.Problem) { order = try KeyNotation.readWatch(prefix.text) } catch {
-            throw prefix.refusal(error.description, at: error.offset)
+        var spec: WatchSpec
+        do { spec = try WatchSpec(prefix.text, in: model) } catch {
+            // With a place, the next key corrects the text and does not replace it.
+            throw prefix.refusal(error.reason, at: error.offset ?? prefix.text.utf8.count)
         }
-        // A text that does not end with the separator may be one key or a prefix: a known key is a key.
-        let keys = model.screens[KeysScreen.self]
-        let isKey = keys.selectedKey == order.key || keys.hasKey(order.key)
-        guard model.enter(.watch) else { return }
-        WatchScreen.act(in: &model) { $0.openWatch(isKey ? .key(order.key) : .prefix(order.key), from: order.revision) }
+        // A text without a star may be one key or a prefix: a known key is a key.
+        let (keys, key) = (model.screens[KeysScreen.self], spec.target.bytes)
+        if !prefix.text.contains("*"), keys.selectedKey == key || keys.hasKey(key) { spec.target = .key(key) }
+        spec.open(in: &model)
     }
 }

@@ -21,6 +21,7 @@ extension WatchScreen {
             guard let index = state.sessions.firstIndex(where: { $0.id == id }) else { return }
             state.sessions[index].receive(update, at: now)
         case .newHistory(let reason, let revision):
+            state.firstSeen = (revision, now)
             for index in state.sessions.indices { state.sessions[index].beginHistory(reason, at: revision, now) }
         default: break
         }
@@ -41,6 +42,7 @@ extension WatchScreen {
     package static let runsUnseen = true
 
     package mutating func advance() {
+        if state.firstSeen == nil, let revision = cluster.revision { state.firstSeen = (revision, now) }
         noteElections()
         let isShown = screen == .watch
         for index in state.sessions.indices {
@@ -186,6 +188,8 @@ extension WatchSession {
                 note("stands still: \(reason)", at: now, isBad: true)
             }
         case .progress(let revision): self.revision = max(revision, self.revision ?? revision)
+        case .behind(let seconds): behindSeconds = seconds
+        case .noKeys(let revision): emptyAt = revision
         case .failed(let message):
             state = .failed(message)
             note(message, at: now, isBad: true)

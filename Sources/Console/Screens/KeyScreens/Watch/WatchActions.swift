@@ -5,15 +5,15 @@ import QuarterdeckWidgets
 
 /// The person's actions in the Watch view.
 extension WatchScreen {
-    package mutating func openWatch(_ target: WatchTarget, from revision: Revision?) {
-        // Lists write a prefix as `/app/*`, so people type it that way.
-        if case .prefix(let prefix) = target, prefix.bytes.suffix(2).elementsEqual("/*".utf8) {
-            return openWatch(.prefix(Key(Array(prefix.bytes.dropLast()))), from: revision)
-        }
+    /// - Parameter note: a warning for the first row.
+    package mutating func openWatch(_ target: WatchTarget, from revision: Revision?, note: String? = nil) {
         let access = others[KeysScreen.self].access
         if let prefix = access.prefix, let refusal = access.prefixRefusal(of: target.bytes) {
+            if case .pattern(let text, let wider) = target, prefix.hasPrefix(wider) {
+                return openWatch(.pattern(text, prefix: prefix), from: revision, note: note)
+            }
             guard case .prefix(let wider) = target, prefix.hasPrefix(wider) else { return say(refusal, .warn) }
-            return openWatch(.prefix(prefix), from: revision)
+            return openWatch(.prefix(prefix), from: revision, note: note)
         }
         if let open = state.sessions.first(where: { $0.target == target }), revision == nil {
             state.list.select(open.id)
@@ -23,6 +23,10 @@ extension WatchScreen {
             }
             let id = state.newID()
             state.sessions.append(WatchSession(id: id, target: target, fromRevision: revision, at: now))
+            if let note {
+                state.sessions[state.sessions.count - 1].note(note, at: now, isBad: true)
+                say(note, .warn)
+            }
             state.list.select(id)
             ask(.openWatch(id, target: target, fromRevision: revision))
         }
@@ -191,7 +195,7 @@ extension WatchScreen {
         let edits = changes.filter { $0.kind != .unchanged }.map { KeyEdit(reverting: $0.event) }
         guard !edits.isEmpty else { return say("this write changed nothing", .dim) }
         var set = ChangeSet("revert", edits)
-        if subject.isWhole, changes.count > 1, !session.target.bytes.bytes.isEmpty {
+        if subject.isWhole, changes.count > 1, session.target != .prefix(Key([])) {
             set.notes = ["The transaction may also have changed keys outside \(session.target.title)."]
         }
         ask(toWrite: KeyWrite(.edits(set)))

@@ -20,12 +20,21 @@ package struct WatchState: Sendable {
     var isEntering = false
     /// The newest of the cluster's events that the streams have seen.
     var lastEventID: UInt64?
+    /// The first revision that the console saw in this history. Earlier times have no known revision.
+    var firstSeen: (revision: Revision, at: Moment)?
     var rangAt: Moment?
     private var lastID = 0
 
     /// The place of the selected watch in `sessions`. nil: no watch is open.
     var index: Int? { list.selected.flatMap { id in sessions.firstIndex { $0.id == id } } }
     package var selected: WatchSession? { index.map { sessions[$0] } }
+
+    /// The watch that receives its events with the longest delay. nil: all keep up.
+    package var furthestBehind: (title: String, seconds: Int64)? {
+        let live = sessions.filter { $0.state == .live }
+        return live.compactMap { session in session.behindSeconds.map { (session.target.title, $0) } }
+            .max { $0.1 < $1.1 }
+    }
 
     // The cursors of the panels.
 

@@ -23,6 +23,8 @@ struct KeyWrite: Sendable {
     var proof: String?
     /// The revisions at which the user chose the keys.
     var listed = ListedRevisions()
+    /// A fact for the review.
+    var note: String?
     /// For an undo: the write that it takes back.
     var undoneTitle = ""
 

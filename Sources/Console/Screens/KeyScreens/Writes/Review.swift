@@ -80,7 +80,9 @@ struct Review: FormSequel {
         }
         if let former, write.intent.followsCluster { new.markConflicts(since: former) }
         if former == nil { new.markConflicts(since: write.listed) }
+        let wasEarly = complaint != nil
         show(new)
+        if wasEarly { complaint = "not written: you confirmed before the keys were read" }
         return true
     }
 

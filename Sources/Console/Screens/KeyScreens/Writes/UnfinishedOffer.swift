@@ -43,6 +43,14 @@ struct UnfinishedOffer: Question {
         return QuestionText("A write was interrupted. Dismiss this note?", lines)
     }
 
+    func alternative(_ model: Model) -> Alternative? {
+        guard case .edit = work.content else { return nil }
+        return Alternative("D", "discard") { model in
+            model.ask(.forgetUnfinished(folder: work.folder))
+            model.overlay = next
+        }
+    }
+
     func confirmed(in model: inout Model) {
         guard case .edit(let edit) = work.content else {
             model.ask(.forgetUnfinished(folder: work.folder))

@@ -102,6 +102,7 @@ struct WriteKeys: Request {
     private var destination: Key? {
         if case .move(_, let target, _) = write.intent { return target }
         let written = self.set.edits.filter { $0.value != nil }.map(\.key)
+        if case .moveEach = write.intent { return written.first }
         return write.undoneEntry != nil ? written.sharedPath ?? written.first : written.count == 1 ? written[0] : nil
     }
 

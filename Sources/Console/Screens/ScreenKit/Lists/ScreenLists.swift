@@ -208,7 +208,7 @@ extension Screen {
     package func drawEvents(_ canvas: inout Canvas, _ rect: Rect, _ panel: Panel, right: [Span] = []) {
         let newer = console.events.top
         let columns: [Column<ClusterEvent>] = [
-            Column("", 13, rank: 1) { .text(Format.stamp($0.at, zone: timeZoneOffsetSeconds), .faint) },
+            Column("", 13, rank: 1) { .text(Format.stamp($0.at, zone: timeZone), .faint) },
             Column("", 10, rank: 0, isFlexible: true) { event in .fitted { EventText(event).spans(width: $0) } },
         ]
         drawList(

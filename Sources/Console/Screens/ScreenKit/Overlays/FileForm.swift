@@ -17,6 +17,6 @@ private struct FileForm: FormContent {
 
 extension Form {
     package init(file: String, title: String, hint: String, action: String = "writes it", act: @escaping @Sendable (inout Model, String) throws(Refusal) -> Void) {
-        self.init(FileForm(title: title, action: action, file: .text("file", file, hint: hint), act: act))
+        self.init(FileForm(title: title, action: action, file: .file("file", file, hint: hint), act: act))
     }
 }

@@ -34,8 +34,8 @@ package struct FormField: Sendable {
     package var completion: String?
     /// When the keyboard comes here, the next character replaces the text.
     package var isProposed = false
-    /// The directory that the field begins with. A path that begins with `/` replaces it.
-    package var directory: String?
+    /// nil after the cursor has moved, so that End and then `/` adds to the path.
+    private(set) var path: PathProposal?
     /// A paste of several lines keeps its line ends.
     package var keepsLines = false
     /// Its text may be a key, though it is not a field for keys.
@@ -52,7 +52,18 @@ extension FormField {
         FormField(
             label: label, input: .text, typed: TextField(KeyNotation.write(start), holdsKey: true), hint: hint, ifEmpty: ifEmpty,
             completion: completion.map { KeyNotation.write($0) },
-            isProposed: isProposed)
+            isProposed: isProposed, path: PathProposal(text: KeyNotation.write(start), isFile: false))
+    }
+
+    /// A pattern of keys, in which a star has a meaning.
+    package static func pattern(_ label: String, _ start: String, hint: String) -> FormField {
+        let path = PathProposal(text: start, isFile: false)
+        return FormField(label: label, input: .text, typed: TextField(start, holdsKey: true), hint: hint, path: path)
+    }
+
+    package static func file(_ label: String, _ start: String, hint: String) -> FormField {
+        let path = PathProposal(text: start, isFile: true)
+        return FormField(label: label, input: .text, typed: TextField(start), hint: hint, path: path)
     }
 
     package static func secret(_ label: String, hint: String = "not shown, and not stored") -> FormField { FormField(label: label, input: .secret, hint: hint) }
@@ -118,7 +129,11 @@ extension FormField {
     package mutating func handle(_ key: KeyPress) -> Bool {
         switch input {
         case .text, .secret, .figure:
-            if key == KeyPress("/") { replaceDirectory() }
+            if case .character(let character) = key.code, key.modifiers.isEmpty {
+                dropProposal(before: String(character), isPasted: false)
+            } else if ![.up, .down, .tab, .backTab].contains(key.code) {
+                path = nil
+            }
             guard key == KeyPress(.tab), let completion else { return typed.handle(key) }
             typed.insert(completion)
         case .choice(let options, let index):
@@ -131,9 +146,11 @@ extension FormField {
         return true
     }
 
-    private mutating func replaceDirectory() {
-        if let directory, typed.text == directory, typed.cursor == typed.characters.count { typed.propose() }
-        directory = nil
+    private mutating func dropProposal(before input: String, isPasted: Bool) {
+        guard let path, typed.textToComplete?.hasPrefix(path.text) == true else { return }
+        let added = String(text.dropFirst(path.text.count))
+        guard added.isEmpty || !isPasted, path.isReplaced(by: added + input, isPasted: isPasted) else { return }
+        (typed, self.path) = (TextField(added, holdsKey: typed.holdsKey), nil)
     }
 
     private static func option(after index: Int, of options: [Option], _ key: KeyPress) -> Int? {
@@ -161,7 +178,7 @@ extension FormField {
             typed.insert(text, keepsLines: true)
             return nil
         }
-        if text.first == "/" { replaceDirectory() }
+        dropProposal(before: text, isPasted: true)
         if isTyped { typed.insert(isSecret ? String(lines.first ?? "") : endsLine && !typed.holdsKey ? String(text.dropLast()) : text) }
         return nil
     }

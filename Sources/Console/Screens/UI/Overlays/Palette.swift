@@ -196,12 +196,15 @@ extension Model {
     }
 
     private func watchItem(_ text: String) -> PaletteItem {
-        order("watch", text, "live stream of this prefix") { () throws(KeyNotation.Problem) in
-            let order = try KeyNotation.readWatch(text)
-            return { model in
-                if model.enter(.watch) { WatchScreen.act(in: &model) { $0.openWatch(.prefix(order.key), from: order.revision) } }
-            }
+        let title = "watch \(text)"
+        var item = PaletteItem(title: title, detail: "live stream of these keys", completion: title, rank: 700)
+        do {
+            let spec = try WatchSpec(text, in: self)
+            item.run = { spec.open(in: &$0) }
+        } catch {
+            (item.obstacle, item.isUnreadable) = (error.reason, true)
         }
+        return item
     }
 
     private func putItem(_ text: String) -> PaletteItem {

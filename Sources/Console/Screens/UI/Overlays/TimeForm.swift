@@ -15,7 +15,7 @@ struct TimeForm: FormContent {
 
     func notes(_ model: Model) -> [[Span]] {
         guard let span = span(model) else { return [] }
-        let zone = model.timeZoneOffsetSeconds
+        let zone = model.timeZone
         return [[Span("recorded: \(Format.dayAndClock(span.lowerBound, zone: zone)) to \(Format.dayAndClock(span.upperBound, zone: zone))", .dim)]]
     }
 
@@ -23,12 +23,12 @@ struct TimeForm: FormContent {
         guard let span = span(model) else { return }
         guard !time.text.isEmpty else { throw time.refusal("a time is missing") }
         let moment: Moment
-        do { moment = try PastPhrase.moment(time.text, now: span.upperBound, end: span.upperBound, zone: model.timeZoneOffsetSeconds) } catch {
+        do { moment = try PastPhrase.moment(time.text, now: span.upperBound, end: span.upperBound, zone: model.timeZone) } catch {
             throw time.refusal(error.description)
         }
         // A time without seconds names the whole minute.
         guard moment.advanced(byMilliseconds: 60_000) > span.lowerBound, moment <= span.upperBound else {
-            throw time.refusal("\(Format.dayAndClock(moment, zone: model.timeZoneOffsetSeconds)) is outside of the recording")
+            throw time.refusal("\(Format.dayAndClock(moment, zone: model.timeZone)) is outside of the recording")
         }
         model.show(moment)
     }

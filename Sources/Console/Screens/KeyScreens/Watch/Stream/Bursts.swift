@@ -22,6 +22,8 @@ struct Burst: Sendable {
     private(set) var count = 0
     private(set) var first: Moment
     private(set) var last: Moment
+    /// Some of its events arrived late, so its times are those of their arrival.
+    private(set) var isLate = false
     /// The numbers of the lines with its first and its last event.
     private(set) var lines: ClosedRange<Int>
     /// The number of the line that stands for it. nil: it has none yet.
@@ -47,6 +49,7 @@ struct Burst: Sendable {
         lines = min(lines.lowerBound, line)...max(lines.upperBound, line)
         count += 1
         (first, last) = (min(first, event.at), max(last, event.at))
+        if event.writtenBy != nil { isLate = true }
         outline.add(event.key)
         guard countsKeys, count > Self.keyLimit || !keys.insert(event.key.hashValue).inserted else { return }
         (keys, countsKeys) = ([], false)

@@ -73,6 +73,8 @@ struct StreamLine: Sendable {
     var writer = Writer.unasked
     /// It is older than the watch, so `at` is not its time.
     var isPast = false
+    /// It arrived late, and was written at this time or before.
+    var writtenBy: Moment?
     /// The filter has not judged it yet.
     var isNew = true
 

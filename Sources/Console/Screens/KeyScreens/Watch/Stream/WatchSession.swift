@@ -51,6 +51,11 @@ package struct WatchSession: Sendable {
     private(set) var past: Revision = 0
     /// Changes were compacted before the server could send them.
     var hasGap = false
+    /// Events arrive about so long after their writes. nil: the watch keeps up.
+    var behindSeconds: Int64?
+    /// A read found no key of the target at this revision.
+    var emptyAt: Revision?
+    private var lastEventRevision: Revision = 0
     /// The store was restored or replaced while the watch was open.
     private(set) var hasNewHistory = false
     /// All events of other programs, and those of the console's canary and workload.
@@ -97,6 +102,7 @@ package struct WatchSession: Sendable {
     }
 
     package var isInterrupted: Bool { state != .opening && state != .live }
+    var hasNoKeys: Bool { emptyAt.map { !hasGap && lastEventRevision <= $0 } ?? false }
     package var hasEvents: Bool { !list.lines.isEmpty || !busy.panel.rows.isEmpty }
 
     // MARK: Receiving
@@ -111,6 +117,7 @@ package struct WatchSession: Sendable {
     /// The session opens the watch again after `revision`.
     mutating func beginHistory(_ reason: String, at revision: Revision, _ now: Moment) {
         (hasGap, hasNewHistory, isLookingBack) = (true, true, false)
+        behindSeconds = nil
         (state, self.revision, past) = (.resuming(since: now), revision, 0)
         note("\(reason): watching after rev \(Format.count(revision))", at: now, isBad: true)
     }
@@ -123,6 +130,8 @@ package struct WatchSession: Sendable {
             (line.eventCount, line.isPast) = (group.count, first.revision <= past)
             let changes = group.map { count($0, in: line) }
             line.changes = changes
+            line.writtenBy = first.writtenBy
+            lastEventRevision = first.revision
             add(line)
             revision = max(revision ?? 0, first.revision)
         }
@@ -243,8 +252,12 @@ package struct WatchSession: Sendable {
 extension WatchTarget {
     var title: String {
         switch self {
-        case .key(let key): Format.text(key)
-        case .prefix(let prefix): prefix.bytes.isEmpty ? "all keys" : Format.text(prefix) + "*"
+        case .key: literal
+        // Without the anchor, `test-*` is the pattern that also matches `/a/test-1`.
+        case .prefix(let prefix): prefix.bytes.isEmpty ? "all keys" : (literal.first == "/" ? "" : "^") + literal + "*"
+        case .pattern(let text, _): text
         }
     }
+
+    private var literal: String { Format.text(bytes).replacing("*", with: #"\x2a"#) }
 }

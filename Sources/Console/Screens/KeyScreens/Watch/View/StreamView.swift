@@ -59,14 +59,16 @@ extension WatchScreen {
         let names = shown.values.map(\.name) + inSight.compactMap { session.burst(in: $0) }.map { Format.text($0.name) }
         let longest = names.map(\.cellWidth).max() ?? 0
         let keyWidth = min((longest + 9) / 8 * 8, max(14, room * (room < 100 ? 36 : 40) / 100))
-        let (hasFractions, zone) = (room >= 110, timeZoneOffsetSeconds)
+        let (hasFractions, zone) = (room >= 110, timeZone)
         func time(_ moment: Moment) -> String {
             hasFractions ? Format.stamp(moment, zone: zone) : Format.clock(moment, zone: zone)
         }
+        func bound(_ moment: Moment) -> String { "by " + Format.clock(moment, zone: zone) }
+        let hasBounds = inSight.contains { shown[$0]?.isLate ?? session.burst(in: $0)?.isLate ?? false }
         let times = cell { row in
-            .text(row.isPart ? "" : row.time.map(time), .faint)
+            .text(row.isPart ? "" : row.isLate ? row.line.writtenBy.map(bound) : row.time.map(time), .faint)
         } burst: { burst in
-            .text(burst.row.flatMap { session.log[$0] }.map { time($0.at) }, .faint)
+            .text(burst.row.flatMap { session.log[$0] }.map { burst.isLate ? bound($0.at) : time($0.at) }, .faint)
         }
         let keys = cell { row in
             .fitted { key(row.name, isPart: row.isPart, in: session, room: $0) }
@@ -80,7 +82,7 @@ extension WatchScreen {
             return .spans([Span(burst.text + "  ", .text), Span(fields, .jsonKey)])
         }
         var columns: [Column<StreamList.Row>] = [
-            Column("TIME", hasFractions ? 12 : 8, rank: 3, times),
+            Column("TIME", hasFractions ? 12 : hasBounds ? 11 : 8, rank: 3, times),
             Column("", 1, rank: 0, cell({ .spans([mark(of: $0)]) }, burst: { _ in .spans([Span("›", .accent)]) })),
             Column("KEY", keyWidth, rank: 1, keys),
             Column("CHANGE", 16, rank: 2, isFlexible: true, changes),
@@ -242,6 +244,9 @@ private struct ShownRow {
         name = Format.text(KeyOutline.name(of: indexes.lazy.map { line.changes[$0].event.key }))
         (isPart, isOpen) = (row.change != nil, session.list.opened?.line == row.line)
     }
+
+    /// Only the latest possible time of its write is known.
+    var isLate: Bool { line.writtenBy != nil && !line.isPast && line.writer.name == nil }
 
     /// nil: it is older than the watch, and no ledger has its time.
     var time: Moment? { if case .known(_, _, let at) = line.writer { at } else { line.isPast ? nil : line.at } }

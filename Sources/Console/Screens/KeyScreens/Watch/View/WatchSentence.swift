@@ -5,12 +5,15 @@ import QuarterdeckWidgets
 extension WatchScreen {
     /// A watch that does not receive its changes, or else the news of the selected one.
     package var sentence: Sentence {
-        guard let selected = state.selected else { return clusterSentence }
-        let cluster = clusterSentence
+        guard let selected = state.selected else { return dataSentence }
+        let cluster = dataSentence
         guard cluster.tone != .bad else { return cluster }
         if let trouble = ([selected] + state.sessions).lazy.compactMap(trouble).first { return trouble }
         var own = news(of: selected)
         own.next = losses(of: selected)
+        if own.next == nil, selected.total > 0, selected.hasNoKeys {
+            own.next = Sentence.Line(tone: .neutral, texts: ["No key matches now."])
+        }
         if cluster.tone == .warning {
             (own.line, own.next) = (cluster.line, Sentence.Line(tone: .neutral, texts: own.line.texts))
         }
@@ -21,7 +24,15 @@ extension WatchScreen {
     private func trouble(of session: WatchSession) -> Sentence? {
         let watch = "The watch on \(Format.fittedTail(session.target.title, 40))"
         switch session.state {
-        case .opening, .live: return nil
+        case .opening: return nil
+        case .live:
+            guard let seconds = session.behindSeconds else { return nil }
+            let lag = "about \(Format.span(seconds: seconds)) behind"
+            var sentence = Sentence(.warning, "\(watch) is \(lag).", "The watch is \(lag).")
+            let advice = "Narrow the prefix."
+            let cause = "The writes are too much for the link or this console."
+            sentence.next = Sentence.Line(tone: .neutral, texts: ["\(cause) \(advice)", cause, advice])
+            return sentence
         case .resuming(let since):
             let age = Format.age(milliseconds: now - since)
             return Sentence(.warning, "\(watch) has been interrupted for \(age).", "Interrupted for \(age).")
@@ -55,17 +66,19 @@ extension WatchScreen {
             let hint = [Span("space", .key, .bold), Span(" follows", .dim)]
             return Sentence(.neutral, "The stream is held. \(text)", "Held. \(text)", facts: [hint])
         }
+        if session.total == 0, let start = session.fromRevision, let newest = session.revision, start > newest + 1 {
+            let fact = "The watch begins at revision \(Format.count(start))"
+            return Sentence(.warning, "\(fact), and the cluster is only at \(Format.count(newest)).", fact + ".")
+        }
+        if session.total == 0, session.hasNoKeys {
+            let fact = "No key matches \(name) now."
+            return Sentence(.neutral, "\(fact) The watch is live.", fact, "No key matches now.")
+        }
         if session.total == 0 {
             return Sentence(.good, "The watch on \(name) is live. No change yet.", "Live. No change yet.")
         }
         let rate = session.traffic.rates(at: now).events
         let total = Format.plural(Int64(session.total), "event")
-        if let newest = cluster.revision, let own = session.revision, rate >= 100,
-            newest.since(own) > 3 * Int64(rate) + 1_000
-        {
-            let lag = "\(Format.count(newest.since(own))) revisions behind"
-            return Sentence(.warning, "The watch on \(name) is \(lag). A smaller prefix can keep up.", "It is \(lag).")
-        }
         let gap = session.hasNewHistory ? "the store was replaced" : "some were compacted and are lost"
         let missed = session.hasGap ? Span(gap, .warn) : Span("none missed", .ok)
         let speed = Span("\(Format.rate(rate)) events/s · ", .dim)
@@ -80,7 +93,7 @@ extension WatchScreen {
         let lines = session.list.lines.suffix(8).compactMap { session.log[$0] }
         guard session.selection.folds, !session.busy.panel.rows.isEmpty,
             let line = lines.last(where: { $0.note == nil || $0.note?.burst != nil }),
-            !line.isPast, now - line.at < 60_000
+            !line.isPast, line.writtenBy == nil, line.note?.burst?.isLate != true, now - line.at < 60_000
         else { return [] }
         if let burst = line.note?.burst {
             let name = Format.fitted(key: Format.text(burst.name), 40)

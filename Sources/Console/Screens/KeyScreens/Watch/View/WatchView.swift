@@ -71,7 +71,9 @@ extension WatchScreen {
     private func stateCell(_ session: WatchSession) -> TableCell {
         switch session.state {
         case .opening: .text("opening…", .dim)
-        case .live: .text(session.list.isHeld ? "live, held" : "live", .dim)
+        case .live:
+            session.behindSeconds.map { .text("! \(Format.span(seconds: $0)) behind", .warn) }
+                ?? .text(session.list.isHeld ? "live, held" : "live", .dim)
         case .resuming(let since): .text("! resuming \(Format.age(milliseconds: now - since))", .warn)
         case .stopped(_, let reason, let nextTry):
             .text("! again in \(Format.age(milliseconds: nextTry - now)): \(reason)", .warn)

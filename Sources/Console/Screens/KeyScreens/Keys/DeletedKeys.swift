@@ -1,0 +1,79 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+/// The search `is:del`, which lists the deleted keys that the cluster still has.
+extension KeysScreen {
+    mutating func listDeleted() {
+        closeSearch()
+        (state.search, panel) = (KeySearch("is:del "), .tree)
+        filtered(.tree)
+    }
+
+    /// Why deleted keys cannot be listed.
+    var deletionsObstacle: String? {
+        if cluster.file != nil || replay != nil { return "is:del needs a running cluster: = compares with a revision" }
+        return state.past == nil && state.comparison == nil ? nil : "is:del lists what is gone now: Esc returns to now"
+    }
+
+    mutating func receive(deleted keys: [RankedKey], _ progress: DeletionProgress) {
+        let present = state.present.index
+        changeResults { $0.show(deleted: keys, progress, present: present) }
+        // A key may have been deleted several times.
+        for key in keys {
+            state.listed.forget(key.summary.key)
+            if state.value.key == key.summary.key { state.value = ValuePane() }
+        }
+    }
+
+    mutating func readOlderDeletions() {
+        state.search?.deletionDepth *= 2
+        runSearch()
+    }
+
+    /// The revisions that have the last values of these keys.
+    func lastRevisions(of keys: [Key]) -> [Key: Revision] {
+        keys.reduce(into: [:]) { $0[$1] = state.search?.deletion(of: $1).map { $0 - 1 } }
+    }
+
+    mutating func askToRestore() {
+        guard let choice = chosenKeys, let results = state.search?.results else { return }
+        guard state.hiddenMarkCount == 0 else {
+            return say("the filter hides marked keys: * takes the marks off", .warn)
+        }
+        let keys: [Key] =
+            switch choice {
+            case .keys(let keys): keys
+            case .folder(let prefix): results.map(\.key).filter { $0.hasPrefix(prefix) }
+            }
+        ask(toWrite: KeyWrite(.restore(lastRevisions(of: keys)), from: originOfChoice))
+    }
+
+    func obstacle(amongDeletedTo verb: KeysVerb) -> String? {
+        switch verb {
+        case .edit, .externalEdit, .rename, .duplicate, .delete, .lease, .restoreVersion, .together, .setValue, .export:
+            return "these keys are deleted: B brings them back"
+        case .past, .newer: return "these keys are deleted: Esc returns to all keys"
+        case .older:
+            guard let progress = state.search?.deletions, progress.isFinished else { return "the search still runs" }
+            return progress.hasOlder ? nil : "the cluster keeps no older revisions"
+        default: return nil
+        }
+    }
+
+    /// Says how far back the list goes, from the longest text to the shortest.
+    func texts(of progress: DeletionProgress) -> [String] {
+        let (after, total) = (Format.count(progress.after), progress.end.since(progress.after))
+        guard progress.isFinished else {
+            let part = "\(Format.count(progress.reached.since(progress.after))) of \(Format.plural(total, "revision"))"
+            return ["Looking for deleted keys: \(part) read.", "\(part) read"]
+        }
+        let isWhole = progress.after <= 1
+        let head = isWhole ? "Keys deleted since the first revision." : "Keys deleted after revision \(after)."
+        let limit = isWhole ? "" : progress.hasOlder ? " Press [ for older ones." : " Older ones are compacted."
+        guard progress.isEndAssumed else { return [head + limit, head] }
+        let doubt = " This etcd does not confirm that it has sent all."
+        return [head + limit + doubt, head + limit + " More may come.", head + limit, head]
+    }
+}

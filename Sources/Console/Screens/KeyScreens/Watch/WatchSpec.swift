@@ -1,0 +1,59 @@
+import Base
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckValues
+
+/// A watch as it is typed in the form or the palette: a prefix or a pattern, and after ` @` a point in the past.
+package struct WatchSpec: Sendable {
+    var target: WatchTarget
+    private var start = PastPhrase.now
+
+    package init(_ text: String, in model: Model) throws(Refusal) {
+        let (keys, past) = KeyNotation.splitPast(text)
+        target = try Self.target(keys)
+        guard let past else { return }
+        if past.allSatisfy(\.isWhitespace) { throw Refusal("a revision or a time is missing after @") }
+        do { start = try PastPhrase.read(past, now: model.now, zone: model.timeZone) } catch {
+            throw Refusal(error.description)
+        }
+    }
+
+    static func target(_ text: String) throws(Refusal) -> WatchTarget {
+        let key: Key
+        do { key = try Key(typed: text) } catch { throw Refusal(error.description, at: error.offset) }
+        let isFilter = text.contains("*") || text.contains(" !") || text.hasPrefix("~^") || text.hasPrefix("^")
+        guard isFilter else { return .prefix(key) }
+        let filter = Filter(text, for: .keys)
+        if let mistake = filter.mistake {
+            let isAboutValues = Filter(text, for: .events).mistake == nil
+            throw Refusal(isAboutValues ? "a watch selects by name: / then filters its events" : mistake.description)
+        }
+        let prefix = Key(filter.keyPrefix)
+        let whole = Filter.word(prefix.bytes) + "*"
+        return text == whole || text == "^" + whole ? .prefix(prefix) : .pattern(text, prefix: prefix)
+    }
+
+    package func open(in model: inout Model) {
+        guard model.enter(.watch) else { return }
+        switch start {
+        case .now: open(from: nil, in: &model)
+        case .revision(let revision): open(from: revision, in: &model)
+        case .back(let count):
+            guard let newest = model.cluster.revision else {
+                return model.say("the cluster's revision is not known yet", .warn)
+            }
+            open(from: max(1, newest - count), in: &model)
+        case .time(let moment):
+            if let first = model.screens[WatchScreen.self].firstSeen, moment < first.at {
+                let time = Format.clock(first.at, zone: model.timeZone)
+                let note = "from \(time) only: etcd has no times, @-900 goes further"
+                return WatchScreen.act(in: &model) { $0.openWatch(target, from: first.revision + 1, note: note) }
+            }
+            model.send(FindRevision(at: moment, verb: "watch") { open(from: $1.revision + 1, in: &$0) })
+        }
+    }
+
+    private func open(from revision: Revision?, in model: inout Model) {
+        WatchScreen.act(in: &model) { $0.openWatch(target, from: revision) }
+    }
+}
