@@ -41,6 +41,8 @@ package struct TypeAhead: Sendable {
         case escape(reason: String)
     }
 
+    package static let pauseMilliseconds: Int64 = 700
+
     package var wait: Wait
     package private(set) var typed: [Input] = []
     /// A key press counts as one byte.

@@ -9,7 +9,6 @@ extension Model {
     private static let typeAheadLimitBytes = 2 << 20
     /// Nobody reacts to a screen faster. Input before such a quick answer was typed for the screen that follows it.
     private static let reactionMilliseconds: Int64 = 250
-    private static let pauseMilliseconds: Int64 = 700
 
     private var keyboard: KeyboardUse {
         overlay.map { $0.isWaiting ? .waiting : .text } ?? shownScreen.keyboard(in: self)
@@ -161,7 +160,7 @@ extension Model {
     }
 
     private mutating func waitForPause(after input: Moment) {
-        let end = input.advanced(byMilliseconds: Self.pauseMilliseconds)
+        let end = input.advanced(byMilliseconds: TypeAhead.pauseMilliseconds)
         console.typeAhead = end > now ? TypeAhead(.pause(until: end)) : nil
     }
 

@@ -150,7 +150,12 @@ struct Review: FormSequel {
     }
 
     private mutating func confirm(_ key: KeyPress, in model: inout Model) -> Bool {
-        if case .reading = stage { complaint = "wait until the keys are read" }
+        if case .reading = stage {
+            complaint = "wait until the keys are read"
+            // The next keys were typed for the screen after the write, and must not confirm this page.
+            let end = model.now.advanced(byMilliseconds: TypeAhead.pauseMilliseconds)
+            model.console.typeAhead = TypeAhead(.pause(until: end))
+        }
         guard stage == .ready else { return true }
         if set.isEmpty { return close(in: &model) }
         if !set.forbidden.isEmpty {
