@@ -41,7 +41,7 @@ import Testing
         }
     }
 
-    @Test(arguments: ["/w/ !x", "~^/w", "^w"]) func aWatchTakesAFilterWithoutAStar(text: String) throws {
+    @Test(arguments: ["~^/w", "^w"]) func aWatchTakesAFilterWithoutAStar(text: String) throws {
         #expect(try WatchSpec.target(text) == .pattern(text, prefix: Key(text == "^w" ? "w" : "")))
     }
 

@@ -21,7 +21,7 @@ package struct WatchSpec: Sendable {
     static func target(_ text: String) throws(Refusal) -> WatchTarget {
         let key: Key
         do { key = try Key(typed: text) } catch { throw Refusal(error.description, at: error.offset) }
-        let isFilter = text.contains("*") || text.contains(" !") || text.hasPrefix("~^") || text.hasPrefix("^")
+        let isFilter = text.contains("*") || text.hasPrefix("~^") || text.hasPrefix("^")
         guard isFilter else { return .prefix(key) }
         let filter = Filter(text, for: .keys)
         if let mistake = filter.mistake {
