@@ -175,7 +175,7 @@ extension Integration.ChangeSetTests {
             try await bench.type(":go /prod/\n=/typo/\n", until: "there is no key below /typo/")
             bench.press(KeyPress(.escape))
             try await bench.type(":go /prod/\n=/staging/\n", until: "3 keys differ")
-            try await bench.type("aB", until: "x → newer")
+            try await bench.type("aB", until: "~ /prod/99  x → newer")
             try await bench.type("y", until: "No key differs")
             #expect(try await client.get("/prod/0") == nil)
             #expect(try await client.count("/prod") == 250)
