@@ -128,6 +128,8 @@ private struct Stop {
             guard let key = entry.keys.first else { return }
             var stop = Stop("\(entry.name) in \(place)", way + keys + key.typed, changes: entry.changes, answers[entry.name] ?? ["\r"])
             stop.isProse = isProse
+            // The later stops need the tree on `/` again.
+            if entry.name == "next-separator" { stop.keys += ";;" }
             stops.append(stop)
         }
         // Whose rights are meant depends on the panel.

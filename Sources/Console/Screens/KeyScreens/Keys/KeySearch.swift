@@ -28,6 +28,8 @@ package struct KeySearch: Hashable, Sendable {
     /// The results are deleted keys.
     private(set) var listsDeleted = false
     var isReversed = false
+    /// The user has returned to these rows. They are usable while the search runs again.
+    var isRevisited = false
     /// Without its index, which would keep old names in memory.
     private var running: SearchRequest?
     /// The changes since the scan began, which its reports may lack. nil: it has ended.
@@ -93,7 +95,7 @@ package struct KeySearch: Hashable, Sendable {
         for key in changed.values.sorted(by: { $0.summary.key < $1.summary.key }) {
             matches.update(key.summary, rank: key.rank)
         }
-        let selected = keepsSelection ? selectedRow?.path : nil
+        let selected = keepsSelection || isRevisited ? selectedRow?.path : nil
         results = matches
         tree?.replaceIndex(with: matches.index)
         let row = selected.flatMap { tree == nil ? matches.row(of: $0) : tree?.row(of: $0) }
@@ -199,7 +201,7 @@ package struct KeySearch: Hashable, Sendable {
     /// Called after each key of the filter. A changed text is searched for after a pause.
     mutating func followFilter(at now: Moment) {
         guard cursor.filter.text != text else { return }
-        (text, wantsAll) = (cursor.filter.text, false)
+        (text, wantsAll, isRevisited) = (cursor.filter.text, false, false)
         // Each search for deleted keys makes the server read its history.
         let isCostly = cursor.applied.listsDeleted
         askAt = now.advanced(byMilliseconds: (isCostly && listsDeleted ? 10 : 2) * KeysState.restMilliseconds)
@@ -212,7 +214,7 @@ package struct KeySearch: Hashable, Sendable {
         _ id: RequestID, _ loader: IndexLoader, usesIndex: Bool, isFilling: Bool, separator: UInt8?
     ) -> ClusterCommand {
         var pattern = KeyPattern([])
-        failure = nil
+        (failure, isRevisited) = (nil, false)
         do { pattern = try self.pattern } catch { failure = "\(error)" }
         let listedDeleted = listsDeleted
         (listsDeleted, deletions) = (failure == nil && filter.listsDeleted, nil)

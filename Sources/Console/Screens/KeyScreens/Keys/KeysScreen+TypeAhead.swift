@@ -50,7 +50,8 @@ extension KeysScreen {
         if let write, !hasSeen(since: write.since) { return "the write" }
         if state.pendingMarks != nil { return "the marks" }
         if let own = state.ownWrite, own.revision > state.watch.revision { return "the write" }
-        if state.isListGrowing, !hasSeen(since: state.growingSince) { return "all results" }
+        let isSeen = state.search?.isRevisited == true || hasSeen(since: state.growingSince)
+        if state.isListGrowing, !isSeen { return "all results" }
         if state.showsTree {
             if state.reveal != nil { return "the key" }
             if state.browser.unfolding != nil || state.isRereading || state.listedRow?.isGap == true {

@@ -50,6 +50,7 @@ extension KeysScreen {
     mutating func returnToResults() {
         (state.search, state.reveal) = (state.formerSearch.take(), nil)
         runSearch()
+        state.search?.isRevisited = true
     }
 
     mutating func receive(_ id: RequestID, _ news: SearchNews) {
@@ -61,7 +62,9 @@ extension KeysScreen {
         case .found(let matches, let scanned, let isFinished):
             // Better matches may still come. The cursor follows the best one until the user turns to a key.
             let isInUse = state.list.selection > 0 || panel != .tree || state.editor != nil || overlay != nil
+            let selected = state.search?.isRevisited == true ? state.selectedKey : nil
             state.search?.show(matches, scanned: scanned, isFinished: isFinished, keepsSelection: isInUse)
+            if let selected, state.selectedKey != selected { lostSelection() }
         }
     }
 
