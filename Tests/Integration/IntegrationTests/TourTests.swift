@@ -317,15 +317,12 @@ private final class Tour {
                 if index == 0 { texts.append(text) }
             }
         }
-        var before = Self.anywhere
-        // In Keys, ^U is also a move that may wait for data. An Esc during that wait would drop the keys after it.
-        if visitors.contains(where: { $0.terminal.screen.text.contains("[2 Keys]") }) {
-            for keys in [Self.undo, Self.escape + Self.undo] {
-                for visitor in visitors { visitor.type(keys) }
-                for visitor in visitors { _ = try visitor.look(at: "the end of the stop before \(stop.name)") }
-            }
-            before = String(repeating: Self.escape, count: 5)
+        // ^U is also a move, which may wait for data. An Esc during that wait would drop the keys after it.
+        for keys in [Self.undo, Self.escape + Self.undo] {
+            for visitor in visitors { visitor.type(keys) }
+            for visitor in visitors { _ = try visitor.look(at: "the end of the stop before \(stop.name)") }
         }
+        var before = String(repeating: Self.escape, count: 5)
         for step in stop.way where !before.isEmpty || !visitors.allSatisfy({ $0.terminal.screen.text.contains(step.awaited) }) {
             for visitor in visitors { visitor.type(before + step.keys) }
             before = ""
