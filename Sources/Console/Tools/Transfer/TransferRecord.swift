@@ -33,7 +33,7 @@ package struct DumpHead: Hashable, Sendable {
     package var cluster: UInt64
     /// All keys are as they were then, unless `DumpEnd` says something else.
     package var revision: Int64
-    /// What was asked for. Nothing else in them existed. Empty in a filtered dump.
+    /// The requested ranges. They had no other keys. Empty in a filtered dump.
     package var ranges: [KeyBounds]
 
     package init(cluster: UInt64, revision: Int64, ranges: [KeyBounds]) {

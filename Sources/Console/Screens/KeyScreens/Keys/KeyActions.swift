@@ -92,7 +92,7 @@ extension KeysScreen {
             removing = Set(keys).intersection(tree.keys.filter { $0.kind == .added }.map(\.key)).sorted()
         }
         let isDirectory = state.marks.isEmpty && state.selectedRow?.isDirectory == true
-        // A directory's row stands only for the keys that were compared, and that the filter shows.
+        // A directory's row includes only the keys that were compared, and that the filter shows.
         if case .folder(let prefix) = choice, let comparison = state.comparison {
             let shown = comparison.tree.shown.map(\.key).filter { $0.hasPrefix(prefix) }
             let compared = prefix.hasPrefix(comparison.prefix) ? prefix : comparison.prefix
