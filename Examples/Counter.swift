@@ -20,5 +20,11 @@ while true {
     let count = Transaction(
         if: [isUnchanged, isFirst],
         then: [.put(PutCommand("visits", next)), .put(PutCommand(receipt, next, lease: lease))])
-    if case .refused(let error) = try await WriteOutcome({ try await client.txn(count) }) { throw error }
+    switch try await WriteOutcome({ try await client.txn(count) }) {
+    case .refused(let error): throw error
+    case .unknown(.service(.noSpace)):
+        // A full cluster may have applied it, but takes no further attempt.
+        if try await client.get(receipt) == nil { throw EtcdError.service(.noSpace) }
+    case .done, .unknown: continue
+    }
 }

@@ -19,7 +19,8 @@ while jobs.isEmpty, let job = try await client.range(oldest).kvs.first {
         then: [.delete(DeleteCommand(key)), .put(PutCommand(receipt, job.valueText, lease: lease))])
     sending: while true {
         switch try await WriteOutcome({ try await client.txn(take) }) {
-        case .done: break sending
+        // A full cluster may have applied it. If not, the next lease fails.
+        case .done, .unknown(.service(.noSpace)): break sending
         case .refused(let error): throw error
         case .unknown: continue
         }

@@ -42,11 +42,11 @@ public enum EtcdError: Error, Hashable, Sendable, CustomStringConvertible {
         if case .service(let error) = self { error.code == .unimplemented } else { false }
     }
 
-    /// True when a write that ended with this error may have been carried out, now or later: no answer came, or the server gave up waiting for the other
-    /// members. Read what is there before you write again. False: the write was refused, or never sent.
+    /// False only if this error proves that a write was refused or never sent. After any other error the write may have
+    /// been applied, or may still be. Read what is there before you write again.
     public var leavesWriteOpen: Bool {
         switch self {
-        case .service(let error): error.leavesWriteOpen
+        case .service(let error): !error.provesRefusal
         case .transport(_, _, let wasSent): wasSent
         case .deadlineExceeded, .malformedResponse: true
         case .compacted, .watchCanceled, .leaseExpired, .closed, .configuration: false
@@ -60,16 +60,38 @@ public enum EtcdError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 extension ServiceError {
-    /// These refusals have the code of a broken connection, but come before anything is done.
-    private static let earlyRefusals: Set<String> = Set(
-        [ServiceError.noLeader, .notCapable, .unhealthy, .notSupportedForLearner, .clusterVersionUnavailable].map(\.message))
+    /// Refusals whose code also occurs after a write was proposed. `noSpace` is not one of them: etcd applies the
+    /// writes that are under way when its quota fills, and then returns that error.
+    private static let refusalTexts: Set<String> = {
+        let errors: [ServiceError] = [
+            .noLeader, .notCapable, .unhealthy, .notSupportedForLearner, .clusterVersionUnavailable,
+            .requestTooManyRequests, .corrupt, .electionNotLeader, .missingLeaderKey,
+        ]
+        return Set(errors.map(\.message) + ["raft proposal dropped"])
+    }()
 
-    fileprivate var leavesWriteOpen: Bool {
+    fileprivate var provesRefusal: Bool {
+        if Self.refusalTexts.contains(message) { return true }
         switch code {
-        case .unavailable: !ServiceError.earlyRefusals.contains(message)
-        case .canceled, .deadlineExceeded, .internal: true
-        case .unknown: message == ServiceError.leaderTransferTimeout.message
-        default: false
+        case .invalidArgument, .notFound, .alreadyExists, .permissionDenied, .failedPrecondition, .outOfRange,
+            .unimplemented, .unauthenticated:
+            return true
+        case .resourceExhausted: return message.hasPrefix(Self.sizePrefix) && !message.hasSuffix(Self.responseSuffix)
+        // etcd passes some errors of its auth store on without a code.
+        case .unknown: return message.hasPrefix("auth: ") || message.hasPrefix("bcrypt: ")
+        case .ok, .canceled, .deadlineExceeded, .aborted, .internal, .unavailable, .dataLoss: return false
         }
+    }
+
+    private static let sizePrefix = "grpc: received message larger than max ("
+    private static let responseSuffix = " in the response"
+
+    /// gRPC has one text for a request that the server refuses for its size, and for a response that the client or a
+    /// proxy refuses. This marks the second case, in which the write was applied.
+    func markingLargeResponse(requestBytes: Int, responseLimitBytes: Int) -> ServiceError {
+        guard code == .resourceExhausted, message.hasPrefix(Self.sizePrefix) else { return self }
+        let isRequest =
+            message.hasPrefix("\(Self.sizePrefix)\(requestBytes) vs.") && !message.hasSuffix(" \(responseLimitBytes))")
+        return isRequest ? self : ServiceError(code, message + Self.responseSuffix)
     }
 }

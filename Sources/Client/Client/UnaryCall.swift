@@ -262,7 +262,11 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
         if status.isUnprocessed {
             return failed(.transport(endpoint: connection.endpoint.text, reason: status.message, wasSent: false), mayRepeat: true)
         }
-        let error = ServiceError(status)
+        var error = ServiceError(status)
+        if !method.isRepeatable {
+            let limit = core.configuration.maximumAnswerBytes
+            error = error.markingLargeResponse(requestBytes: request.count, responseLimitBytes: limit)
+        }
         // The server knows the time limit too, and may be the first to end the call.
         if NIODeadline.now() + Self.timerSlack >= deadline { core.doubtToken(usedToken) }
         if status.isNoLeader {

@@ -10,7 +10,8 @@ public enum WriteOutcome<Value: Sendable>: Sendable {
     case done(Value)
     /// It was not carried out, and will not be.
     case refused(EtcdError)
-    /// No answer came. It may have been carried out, or may still be. Read what is there before you write again.
+    /// No answer came, or the error does not prove a refusal, such as `noSpace`. It may have been carried out, or may
+    /// still be. Read what is there before you write again.
     case unknown(EtcdError)
 
     /// Makes one write. Throws errors of other types than `EtcdError`, such as `CancellationError`.

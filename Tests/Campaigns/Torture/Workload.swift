@@ -178,20 +178,16 @@ struct Caller: Sendable {
 
     private func outcome(of error: EtcdError, _ call: ClientOperation.Call) -> ClientOperation.Outcome {
         switch error {
-        case .transport(_, _, wasSent: false), .configuration: return .refused("not sent")
         case .service(let service):
-            switch service.code {
-            // What the state machine or the door says of the request itself. Everything else (no leader, too slow, stopping) may come after
-            // it was proposed.
-            case .invalidArgument, .notFound, .failedPrecondition, .outOfRange, .alreadyExists, .resourceExhausted, .permissionDenied: return .refused(service.message)
-            default: return .unknown
-            }
+            // A member may lose its leader after it has passed a renewal on.
+            if case .leaseKeepAlive = call, service.code == .unavailable { return .unknown }
+            return error.leavesWriteOpen ? .unknown : .refused(service.message)
         // The library keeps no header of it: 1 says nothing.
         case .leaseExpired: return .lease(revision: 1, ttlSeconds: 0)
         case .malformedResponse(let detail):
             history.report(Violation("malformed-response", "\(call): \(detail)"))
             return .unknown
-        default: return .unknown
+        default: return error.leavesWriteOpen ? .unknown : .refused("not sent")
         }
     }
 

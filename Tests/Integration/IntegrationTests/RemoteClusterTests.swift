@@ -122,6 +122,22 @@ extension Integration.RemoteClusterTests {
         }
     }
 
+    @Test func anEditInAFullClusterNamesTheCauseAndTheFix() async throws {
+        try await withRealEtcd { endpoint, _ in
+            let client = try EtcdClient(endpoints: [endpoint])
+            let member = try await client.put("/key", "old").header.memberID
+            _ = try await client.raise(Alarm(member: member, kind: .noSpace))
+            let bench = try ConsoleBench([endpoint], mode: .readWrite)
+            bench.type(":go /key\n")
+            try await bench.wait("the value") { bench.keys.value.current != nil }
+            bench.type("enew, ")
+            bench.press(.control("s"))
+            try await bench.wait(for: "put failed: the cluster is full (NOSPACE): free space in Members")
+            #expect(try await client.get("/key")?.valueText == "old")
+            await bench.end()
+        }
+    }
+
     @Test func keysAndWritesContinueWithoutTheOnlyGivenMember() async throws {
         try await withEtcd(3, .v3_5) { cluster in
             let other = try EtcdClient(endpoints: Array(cluster.endpoints[1...]))

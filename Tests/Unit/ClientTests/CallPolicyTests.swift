@@ -30,14 +30,40 @@ import Testing
         try await live.stop()
     }
 
+    @Test func aLargeRequestIsRefusedButALargeResponseIsUnknown() async throws {
+        let server = ScriptedServer()
+        server.unary[.put] = { connection, stream, _, request in
+            if request.count > 2_000 {
+                let text = "grpc: received message larger than max (\(request.count) vs. 2000)"
+                return connection.finish(stream, ServiceError(.resourceExhausted, text))
+            }
+            var response = PBPutResponse()
+            response.prevKv.value = .init([UInt8](repeating: 0, count: 5_000))
+            connection.respond(stream, response)
+        }
+        try await server.start()
+        var configuration = ClientConfiguration(endpoints: [server.endpoint])
+        configuration.maximumAnswerBytes = 1_000
+        let client = try EtcdClient(configuration: configuration)
+        let request = await failure { try await client.put("a", String(repeating: "x", count: 3_000)) } as? EtcdError
+        let response = await failure { try await client.put("a", "b") } as? EtcdError
+        #expect(request?.leavesWriteOpen == false)
+        #expect(response?.leavesWriteOpen == true && response?.description.contains("larger than max") == true)
+        await client.close()
+        try await server.stop()
+    }
+
     @Test func anErrorTellsWhetherAWriteMayHaveHappened() {
         let open: [EtcdError] = [
             .transport(endpoint: "a", reason: "", wasSent: true), .deadlineExceeded(last: nil), .service(.timeout), .service(.timeoutDueToLeaderFail), .service(.stopped),
             .service(.deadlineExceeded), .malformedResponse(""), .service(ServiceError(.unavailable, "upstream connect error")),
+            .service(.noSpace), .service(ServiceError(.aborted, "?")), .service(ServiceError(.dataLoss, "?")),
+            .service(ServiceError(.unknown, "etcdserver: the request was applied at revision 5, but ...")),
+            .service(ServiceError(.resourceExhausted, "grpc: trying to send message larger than max (9 vs. 8)")),
         ]
         for error in open { #expect(error.leavesWriteOpen, "\(error)") }
         let refused: [EtcdError] = [
-            .transport(endpoint: "a", reason: "", wasSent: false), .service(.noLeader), .service(.unhealthy), .service(.noSpace), .service(.permissionDenied), .service(.leaseNotFound),
+            .transport(endpoint: "a", reason: "", wasSent: false), .service(.noLeader), .service(.unhealthy), .service(.corrupt), .service(.permissionDenied), .service(.leaseNotFound),
             .service(.requestTooManyRequests), .closed, .leaseExpired(LeaseID(1)),
         ]
         for error in refused { #expect(!error.leavesWriteOpen, "\(error)") }

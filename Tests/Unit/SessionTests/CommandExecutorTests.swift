@@ -57,6 +57,18 @@ import Testing
         #expect(outcomes == [.unknown("no answer (\(lost)), and none since: \(lost)")])
     }
 
+    /// etcd applies the writes that are under way when its quota fills.
+    @Test func aWriteIntoAFullClusterIsLookedFor() async {
+        let findings: [Inquiry.Finding<CommandOutcome>] = [.done(.succeeded()), .unchanged, .hidden("")]
+        for finding in findings {
+            let id = RequestID(number: 1)
+            commands.run(id) { try await commands.write(id, { throw EtcdError.service(.noSpace) }, found: { finding }) }
+            await commands.idle()
+        }
+        let advice = "the cluster is full (NOSPACE): free space in Members"
+        #expect(outcomes == [.succeeded(), .failed(advice), .unknown(advice)])
+    }
+
     @Test func aFaultIsOnTheScreenBeforeItsResult() async throws {
         try await PlaygroundSession.run { session in
             let node = session.followers[0]

@@ -127,7 +127,11 @@ final class CommandExecutor: Sendable {
     func write<Response: Sendable>(
         _ id: RequestID, _ call: () async throws -> Response, found look: () async throws -> Inquiry.Finding<Response>
     ) async throws -> Response {
-        do { return try await call() } catch let error as EtcdError where error.leavesWriteOpen {
+        do {
+            return try await call()
+        } catch let error as EtcdError where error.isService(.noSpace) {
+            return try await Inquiry.answerOfFullCluster(error, look)
+        } catch let error as EtcdError where error.leavesWriteOpen {
             mailbox.post(.unanswered(id, reason: error.description))
             journal.isUnanswered(id, error.description)
             return try await Inquiry().answer(after: error, look)
@@ -151,4 +155,11 @@ extension CommandResult.Outcome {
 }
 
 /// One line for the user.
-func errorText(_ error: any Error) -> String { error is CancellationError ? "cancelled" : "\(error)" }
+func errorText(_ error: any Error) -> String {
+    switch error {
+    case is CancellationError: "cancelled"
+    case let error as EtcdError where error.isService(.noSpace):
+        "the cluster is full (NOSPACE): free space in Members"
+    default: "\(error)"
+    }
+}

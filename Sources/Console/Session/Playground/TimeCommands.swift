@@ -64,7 +64,7 @@ struct TimeCommands: SessionPart {
             let answer = try await client.put(Array(Self.entryKey.utf8), Array(name.utf8), options: options)
             return .done(revision: answer.header.revision, detail: "\(name) acknowledged the put of \(Self.entryKey)")
         } catch let error as EtcdError where error.leavesWriteOpen {
-            return .unknown("\(name) did not answer (\(errorText(error))). The write may still take effect")
+            return .unknown("\(name) did not confirm the write (\(errorText(error))). It may still take effect")
         } catch {
             return .failed(errorText(error))
         }

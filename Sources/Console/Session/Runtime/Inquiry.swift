@@ -53,6 +53,19 @@ struct Inquiry: Sendable {
             try await Clock.sleep(for: pause)
         }
     }
+
+    /// Finds the result of a write that ended with NOSPACE. etcd returns that error instead of a write or after it, but
+    /// never before it, so one read decides.
+    /// - Throws: `error` if the write was not applied. `UnansweredWrite` if the result cannot be found.
+    static func answerOfFullCluster<Answer: Sendable>(
+        _ error: EtcdError, _ look: () async throws -> Finding<Answer>
+    ) async throws -> Answer {
+        switch try? await look() {
+        case .done(let answer)?: return answer
+        case .unchanged?: throw error
+        case .hidden?, nil: throw UnansweredWrite(isOpen: true, reason: errorText(error))
+        }
+    }
 }
 
 /// All that is known of a write whose answer never came.

@@ -240,7 +240,7 @@ final class Workload: Sendable {
             } catch {
                 outages.ended(since, succeeded: false)
                 state.withLock {
-                    $0.checker.endWrite(number, Workload.wasNeverSent(error) ? .refused : .unknown, at: now())
+                    $0.checker.endWrite(number, Workload.wasRefused(error) ? .refused : .unknown, at: now())
                 }
                 finish(turn, start, attempts: 1, failure: errorText(error))
             }
@@ -280,7 +280,7 @@ final class Workload: Sendable {
                     ))
                 return (answer, attempts.withLock { $0 })
             } catch {
-                guard endpoint != nil, turn.isPut ? Workload.wasNeverSent(error) : Workload.isWorthRepeating(error),
+                guard endpoint != nil, Workload.isWorthRepeating(error), !turn.isPut || Workload.wasRefused(error),
                     Clock.monotonicNanoseconds() + 20_000_000 < deadline, !Task.isCancelled
                 else { throw error }
                 try await Clock.sleep(for: .milliseconds(20))
@@ -288,9 +288,7 @@ final class Workload: Sendable {
         }
     }
 
-    private static func wasNeverSent(_ error: any Error) -> Bool {
-        if case EtcdError.transport(_, _, wasSent: false) = error { true } else { false }
-    }
+    private static func wasRefused(_ error: any Error) -> Bool { (error as? EtcdError)?.leavesWriteOpen == false }
 
     private static func isWorthRepeating(_ error: any Error) -> Bool {
         if case EtcdError.transport = error { true } else { false }

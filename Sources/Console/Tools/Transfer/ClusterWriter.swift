@@ -221,7 +221,18 @@ package final class ClusterWriter {
         } catch let error as EtcdError where !error.leavesWriteOpen {
             unanswered = []
             throw error
+        } catch let error as EtcdError where error.isService(.noSpace) {
+            if await isUnchanged(transaction) { unanswered = [] }
+            throw error
         }
+    }
+
+    /// Whether the first key still has the revision that the transaction requires, which proves that it was not applied.
+    private func isUnchanged(_ transaction: Transaction) async -> Bool {
+        guard let first = transaction.comparisons.first, case .modRevision(let revision) = first.target,
+            let found = try? await client.range(RangeQuery(first.range, keysOnly: true))
+        else { return false }
+        return found.kvs.first?.modRevision ?? .zero == revision
     }
 
     /// Until the next try. Throws when that would not help, or the cluster was away for too long.
@@ -420,7 +431,8 @@ package final class ClusterWriter {
     package var doubt: String? {
         guard let first = unanswered.first, let last = unanswered.last else { return nil }
         let names = unanswered.count <= 4 ? unanswered.map { KeyNotation.drawn($0) }.joined(separator: ", ") : "from \(KeyNotation.drawn(first)) to \(KeyNotation.drawn(last))"
-        return "No answer came, so \(Format.plural(Int64(unanswered.count), "key")) may or may not be written: \(names)"
+        let count = Format.plural(Int64(unanswered.count), "key")
+        return "The last write was not confirmed, so \(count) may or may not be written: \(names)"
     }
 }
 
