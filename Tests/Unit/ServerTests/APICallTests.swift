@@ -205,6 +205,23 @@ import Testing
         }
     }
 
+    @Test func aLearnerRefusesWithTheCodeOfTheClientsRelease() async throws {
+        try await TestBed.run { bed in
+            bed.member.published = ScriptedMember.status(isLearner: true)
+            let client = try await bed.client()
+            _ = await client.call(.status)
+            let newer = ["3.6", "3.6.14", "3.7", "3.10", "4.0"]
+            for version in ["", "3.4", "3.5", "3.5.33", "3", "unknown"] + newer {
+                let metadata = version.isEmpty ? [] : [MetadataField("client-api-version", version)]
+                let put = await client.call(.put, putRequest("k", "v"), metadata: metadata).status
+                let watch = await client.start(.watch, metadata: metadata).end().status
+                let code: StatusCode = newer.contains(version) ? .failedPrecondition : .unavailable
+                #expect(put.code == code && watch.code == code, "\(version)")
+                #expect(put.message == ServiceError.notSupportedForLearner.message)
+            }
+        }
+    }
+
     @Test func deadlinesEndCallsAtTheClientAndTheMember() async throws {
         try await TestBed.run { bed in
             try await bed.member.setScript { event, _ in if case .request = event { true } else { false } }

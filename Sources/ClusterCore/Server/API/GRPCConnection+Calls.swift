@@ -36,7 +36,7 @@ extension GRPCConnection {
         guard let method = MethodID(rawValue: head.method) else { preconditionFailure("method \(head.method)") }
         loop.counters.start(method)
         loop.counters.count(head.clientAPIVersion, of: method)
-        if loop.member.isLearner { return refuse(stream, method, .service(.notSupportedForLearner)) }
+        if loop.member.isLearner { return refuse(stream, method, .service(head.learnerRefusal)) }
         if isOver(head) { return refuse(stream, method, .service(ClientLoop.timeIsUp)) }
         guard admits(.watchers) else { return refuse(stream, method, .service(.requestTooManyRequests)) }
         let deadline = deadline(head)
@@ -110,7 +110,7 @@ extension GRPCConnection {
     // MARK: Unary calls
 
     private func handle(_ method: MethodID, _ stream: StreamID, _ head: RequestHead, _ raw: UnsafeRawBufferPointer) throws(CallFault) {
-        if loop.member.isLearner { try passLearnerGate(method, raw) }
+        if loop.member.isLearner { try passLearnerGate(method, head, raw) }
         var reader = ByteReader(raw)
         switch method {
         case .range:
@@ -272,7 +272,9 @@ extension GRPCConnection {
     static let maxLeaseTTLSeconds: Int64 = 9_000_000_000
 
     /// On a learner only what needs no quorum and is meant for it. (§1.3)
-    private func passLearnerGate(_ method: MethodID, _ raw: UnsafeRawBufferPointer) throws(CallFault) {
+    private func passLearnerGate(
+        _ method: MethodID, _ head: RequestHead, _ raw: UnsafeRawBufferPointer
+    ) throws(CallFault) {
         switch method {
         case .status, .snapshot, .observeMember: return
         case .range:
@@ -281,7 +283,7 @@ extension GRPCConnection {
             if request.serializable { return }
         default: break
         }
-        throw .service(.notSupportedForLearner)
+        throw .service(head.learnerRefusal)
     }
 
     // MARK: Steps
@@ -404,5 +406,18 @@ private struct LocalAnswer {
         var writer = ByteWriter(capacity: 64)
         body(&writer)
         return writer.bytes
+    }
+}
+
+extension RequestHead {
+    /// Go's client tries another member only after the code that a learner of its own release returns: UNAVAILABLE
+    /// until 3.5, FAILED_PRECONDITION from 3.6 on. (§1.3)
+    fileprivate var learnerRefusal: ServiceError {
+        let numbers = clientAPIVersion.split(separator: UInt8(ascii: ".")).prefix(2).compactMap {
+            Int(String(decoding: $0, as: UTF8.self))
+        }
+        var error = ServiceError.notSupportedForLearner
+        if !numbers.lexicographicallyPrecedes([3, 6]) { error.code = .failedPrecondition }
+        return error
     }
 }
