@@ -285,8 +285,9 @@ final class ClientConnection: ChannelInboundHandler, GRPCClientDelegate {
     }
 
     /// An answer is overdue: the server has to give a sign of life now, not only after the usual silence.
+    /// Does nothing without an open call: servers end a connection that is pinged while it is idle.
     func probe() {
-        guard isReady, !isClosed, let context else { return }
+        guard isReady, !isClosed, !receivers.isEmpty, let context else { return }
         let now = NIODeadline.now()
         let isWaiting = pingDeadline != nil && lastRead < pingSentAt
         // etcd ends a connection whose probes come too often.

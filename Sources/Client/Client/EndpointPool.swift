@@ -400,6 +400,7 @@ final class EndpointPool {
         let rest = min(configuration.minimumBackoff * (1 << Int64(shift)), configuration.maximumBackoff)
         slot.link = .resting(until: .now() + .nanoseconds(rest.nanoseconds), reason: reason)
         configuration.logger.debug("connection lost", metadata: ["endpoint": "\(slot.endpoint)", "reason": "\(reason)"])
+        if reason == ConnectionTimeout.keepAlive { closeIdleConnections(to: slot.endpoint, reason) }
         let pinned = slot.waiters
         slot.waiters.removeAll()
         for waiter in pinned {
@@ -409,6 +410,14 @@ final class EndpointPool {
         if members.first == index { prefer(index, isLast: true) }
         for waiter in waiters { noteFailure(index, reason, of: waiter) }
         waiters.removeAll { $0.answer == nil }
+    }
+
+    /// Idle connections cannot be pinged, so they end with the one whose ping was not answered. Otherwise the next
+    /// write would be sent into a dead connection, and its outcome would be unknown.
+    private func closeIdleConnections(to endpoint: Endpoint, _ reason: String) {
+        for slot in slots where slot.endpoint == endpoint {
+            if case .ready(let connection) = slot.link, connection.openCalls == 0 { connection.close(reason) }
+        }
     }
 
     /// A waiter gives up when every endpoint has failed while it waited.

@@ -49,11 +49,12 @@ final class HealthCheck: CallReceiver {
 
     private func timeUp() {
         guard connection.healthCheck === self else { return }
-        if let stream { connection.cancel(stream) }
         // The check waits behind a large response. Another member would send it over the same link again.
-        if connection.receivedBytes - bytesBefore >= InboundTraffic.bulkBytes { return end(isWell: true) }
-        core.pool.gaveNoAnswer(connection, within: HealthCheck.patience)
-        end(isWell: false)
+        let isWell = connection.receivedBytes - bytesBefore >= InboundTraffic.bulkBytes
+        // This comes before the cancellation, because the check may be the connection's last call.
+        if !isWell { core.pool.gaveNoAnswer(connection, within: HealthCheck.patience) }
+        if let stream { connection.cancel(stream) }
+        end(isWell: isWell)
     }
 
     override func finished(_ status: CallStatus, from connection: ClientConnection) {

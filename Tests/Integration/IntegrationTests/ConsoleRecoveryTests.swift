@@ -229,6 +229,25 @@ extension Integration {
             }
         }
 
+        @Test func aMinuteWithoutAQuorumLeavesNoWarningAboutTheConsole() async throws {
+            try await withServers(3) { cluster in
+                let terminal = try PseudoTerminal(
+                    [quarterdeck, "attach", cluster.endpoints.joined(separator: ",")],
+                    environment: ["HOME": cluster.scratch.path])
+                try terminal.wait(for: "3/3")
+                let survivor = try await cluster.waitForLeader()
+                for node in cluster.nodes where node !== survivor {
+                    _ = Foundation.kill(try #require(node.process).pid, SIGSTOP)
+                }
+                try terminal.wait(untilGone: "3/3")
+                // The claim is about this time: a server ends a connection at its fourth ping, and they are 5 s apart.
+                let end = ContinuousClock.now + .seconds(60)
+                try terminal.wait("end of the minute", seconds: 120) { _ in ContinuousClock.now >= end }
+                let warnings = survivor.log.split(separator: "\n").filter { $0.contains("client connection") }
+                #expect(warnings.isEmpty && survivor.log.contains(#""level":"info""#))
+            }
+        }
+
         @Test func theServerSaysHowMuchItTakes() async throws {
             // Half a MiB above the limit gRPC refuses before etcd looks.
             let refusals: [Int: String?] = [8 << 20: nil, 1_700_000: "etcdserver: request is too large", 1 << 20: "grpc: received message larger than max"]

@@ -30,6 +30,38 @@ import Testing
         try await live.stop()
     }
 
+    /// The first connection is idle. The second one has a call that gets no answer.
+    @Test(arguments: [false, true]) func anIdleConnectionIsNeverPinged(isServerGone: Bool) async throws {
+        let pinged = NIOLockedValueBox<Set<Int>>([])
+        let server = ScriptedServer()
+        server.serveRange(as: "a")
+        server.unary[.put] = { _, _, _, _ in }
+        server.onPing = { connection in pinged.withLockedValue { _ = $0.insert(connection.number) } }
+        try await server.start()
+        var configuration = ClientConfiguration(endpoints: [server.endpoint])
+        configuration.separatesPinnedCalls = true
+        let client = try EtcdClient(configuration: configuration)
+        _ = try await client.get("who")
+        _ = try await client.get("who", options: CallOptions(endpoint: server.endpoint))
+        try await server.perform { server in
+            for connection in server.connections { connection.isDeaf = isServerGone }
+        }
+        let short = CallOptions(timeout: .milliseconds(300), endpoint: server.endpoint)
+        _ = await failure { try await client.put("a", "b", options: short) }
+        if isServerGone {
+            try await eventually("the end of both connections") {
+                try await server.loop.submit { server.connections.isEmpty }.get()
+            }
+        } else {
+            try await eventually("a ping") { pinged.withLockedValue { $0.contains(2) } }
+            // A ping on the first connection would arrive before this call.
+            _ = try await client.get("who")
+            #expect(pinged.withLockedValue { $0 } == [2])
+        }
+        await client.close()
+        try await server.stop()
+    }
+
     @Test func aLargeRequestIsRefusedButALargeResponseIsUnknown() async throws {
         let server = ScriptedServer()
         server.unary[.put] = { connection, stream, _, request in
