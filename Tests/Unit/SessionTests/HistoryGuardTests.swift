@@ -3,6 +3,7 @@ import Client
 import Foundation
 import QuarterdeckSystem
 import QuarterdeckTransfer
+import Synchronization
 import Testing
 import QuarterdeckWire
 
@@ -82,12 +83,55 @@ import QuarterdeckWire
             server.unary[.range] = { connection, stream, _, request in
                 var (response, beat) = (PBRangeResponse(), PBKeyValue())
                 (beat.key, beat.value, beat.modRevision) = (Data("beat".utf8), Data("alive".utf8), 6)
+                beat.version = 2
                 if (try? PBRangeRequest(decoding: request))?.key == beat.key { response.kvs = [beat] }
                 response.header = header(9)
                 connection.respond(stream, response)
             }
         }
         #expect(try await witness.contradiction(in: client) != nil)
+        await client.close()
+        try await server.stop()
+    }
+
+    @Test func aWitnessDownloadsOnlySmallValues() async throws {
+        let server = ScriptedServer()
+        let large = String(repeating: "x", count: HistoryWitness.valueLimitBytes + 1)
+        let store = Mutex(["first": putEvent("first", 2, value: large).kv])
+        let downloaded = Mutex<Set<String>>([])
+        server.unary[.range] = { connection, stream, _, bytes in
+            let request = (try? PBRangeRequest(decoding: bytes)) ?? PBRangeRequest()
+            let name = request.rangeEnd.isEmpty ? String(decoding: request.key, as: UTF8.self) : "first"
+            var response = PBRangeResponse()
+            response.count = Int64(store.withLock { $0.count })
+            if !request.countOnly, var stored = store.withLock({ $0[name] }) {
+                if request.keysOnly { stored.value = Data() } else { downloaded.withLock { _ = $0.insert(name) } }
+                response.kvs = [stored]
+            }
+            connection.respond(stream, response)
+        }
+        try await server.start()
+        let client = try EtcdClient(configuration: quick(server.endpoint))
+        var witness = try await HistoryWitness(of: .prefix(Key("")), at: 2, with: client)
+        for (key, value, revision) in [("large", large, 3), ("small", "a", 4)] as [(String, String, Int64)] {
+            store.withLock { $0[key] = putEvent(key, revision, value: value).kv }
+            let put = KeyValue(
+                key: Array(key.utf8), value: Array(value.utf8), createRevision: Revision(revision),
+                modRevision: Revision(revision), version: 1)
+            witness.advance(by: [WatchEvent(kind: .put, kv: put)], to: put.modRevision)
+        }
+        #expect(try await witness.contradiction(in: client) == nil)
+        #expect(downloaded.withLock { $0 } == ["small"])
+        let history = store.withLock { $0 }
+        let changes: [(inout [String: PBKeyValue]) -> Void] = [
+            { $0["small"]?.value = Data("b".utf8) }, { $0["large"]?.version = 2 }, { $0["first"]?.createRevision = 1 },
+        ]
+        for change in changes {
+            var other = history
+            change(&other)
+            store.withLock { [other] in $0 = other }
+            #expect(try await witness.contradiction(in: client) != nil)
+        }
         await client.close()
         try await server.stop()
     }

@@ -167,7 +167,8 @@ final class Follower: Sendable {
             let (cluster, revision) = try await link.position()
             if let change = Follower.change(from: timeline, next, to: cluster, revision) { return change }
             guard let witness else {
-                let first = try await HistoryWitness(of: .from(Key([0])), at: Revision(next - 1), with: link.client)
+                let first = try await HistoryWitness(
+                    of: .from(Key([0])), at: Revision(next - 1), with: link.client, comparesAllValues: true)
                 state.withLock { $0.witness = first }
                 return nil
             }

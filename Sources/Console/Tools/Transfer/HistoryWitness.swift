@@ -8,22 +8,52 @@ import Client
 package struct HistoryWitness: Sendable {
     /// One key is not enough: a heartbeat may write the same value at the same revision in both histories.
     package static let keyLimit = 8
+    /// Larger values are not compared, so that a check downloads at most 64 KiB.
+    package static let valueLimitBytes = 8 << 10
+
+    /// One version of a key.
+    private struct Sample {
+        /// Its value is empty unless `hasValue` is set.
+        private(set) var version: KeyValue
+        let hasValue: Bool
+
+        init(_ version: KeyValue, hasValue: Bool) {
+            self.version = version
+            self.hasValue = hasValue
+            if !hasValue { self.version.value = [] }
+        }
+
+        /// Ignores the lease, which etcd 3.7 omits from a response without values.
+        func matches(_ stored: KeyValue) -> Bool {
+            stored.modRevision == version.modRevision && stored.createRevision == version.createRevision
+                && stored.version == version.version && (!hasValue || stored.value == version.value)
+        }
+    }
 
     package let range: KeyRange
     package private(set) var revision: Revision
     /// The last keys that were put and still exist, the newest last. Before any put, the first key of the range.
-    private var keys: [KeyValue] = []
+    private var keys: [Sample] = []
     /// nil: the range could not be read.
     private var keyCount: Int64?
+    private let comparesAllValues: Bool
 
-    package var newestChange: Revision { keys.last?.modRevision ?? 0 }
+    package var newestChange: Revision { keys.last?.version.modRevision ?? 0 }
 
     /// - Parameter revision: the one before the first event of the watch.
-    package init(of range: KeyRange, at revision: Revision, with client: EtcdClient) async throws {
-        (self.range, self.revision) = (range, revision)
+    /// - Parameter comparesAllValues: for a caller that downloads all values anyway. Otherwise a value is read only if
+    ///   an event has shown that it is small.
+    package init(
+        of range: KeyRange, at revision: Revision, with client: EtcdClient, comparesAllValues: Bool = false
+    ) async throws {
+        self.range = range
+        self.revision = revision
+        self.comparesAllValues = comparesAllValues
         do {
-            let found = try await read(RangeQuery(range, limit: 1, isSerializable: true), client)
-            (keys, keyCount) = (found?.kvs ?? [], found?.count)
+            let query = RangeQuery(range, limit: 1, isSerializable: true, keysOnly: !comparesAllValues)
+            let found = try await read(query, client)
+            keys = (found?.kvs ?? []).map { Sample($0, hasValue: comparesAllValues) }
+            keyCount = found?.count
         } catch let error as EtcdError where error.isService(.futureRev) {
             // The watch starts in the future, or the member lags. The first put gives a sample.
         }
@@ -32,10 +62,11 @@ package struct HistoryWitness: Sendable {
     /// - Parameter events: all events of the range after the last call, up to `revision`.
     package mutating func advance(by events: [WatchEvent], to revision: Revision) {
         for event in events {
-            keys.removeAll { $0.key == event.kv.key }
+            keys.removeAll { $0.version.key == event.kv.key }
             if event.kind == .put {
                 if keys.count == Self.keyLimit { keys.removeFirst() }
-                keys.append(event.kv)
+                let isSmall = event.kv.value.count <= Self.valueLimitBytes
+                keys.append(Sample(event.kv, hasValue: isSmall || comparesAllValues))
                 if event.kv.version == 1 { keyCount? += 1 }
             } else {
                 keyCount? -= 1
@@ -57,10 +88,9 @@ package struct HistoryWitness: Sendable {
 
     private func compare(with client: EtcdClient, isSerializable: Bool) async throws -> ResponseHeader? {
         for key in keys.reversed() {
-            let query = RangeQuery(.single(key.path), isSerializable: isSerializable)
+            let query = RangeQuery(.single(key.version.path), isSerializable: isSerializable, keysOnly: !key.hasValue)
             guard let found = try await read(query, client) else { break }
-            let stored = found.kvs.first
-            if stored?.modRevision != key.modRevision || stored?.value != key.value { return found.header }
+            guard let stored = found.kvs.first, key.matches(stored) else { return found.header }
         }
         let count = RangeQuery(range, isSerializable: isSerializable, countOnly: true)
         guard let keyCount, let found = try await read(count, client) else { return nil }

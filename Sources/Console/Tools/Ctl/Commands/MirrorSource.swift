@@ -21,7 +21,8 @@ struct MirrorSource {
         let key: [UInt8] = prefix.isEmpty ? [0] : prefix
         let probe = RangeQuery(.single(Key(key)), countOnly: true)
         let header = try await client.range(probe).header
-        witness = try await HistoryWitness(of: .prefix(Key(prefix)), at: revision ?? header.revision, with: client)
+        witness = try await HistoryWitness(
+            of: .prefix(Key(prefix)), at: revision ?? header.revision, with: client, comparesAllValues: true)
         (self.client, self.probe, cluster, reached) = (client, probe, header.clusterID, header.revision)
     }
 
