@@ -143,6 +143,15 @@ extension WorkloadSettings {
     /// The limit for the rate times the value size. More would overload the machine.
     public static let bytesPerSecondLimit = 64 << 20
 
+    /// The workload and the canary stop before a member's database has this share of its quota. The console warns from
+    /// 80% on.
+    package static let quotaLimitPercent: Int64 = 75
+    /// The bytes that a put of the workload or the canary stores besides its value: the key, revisions and page headers.
+    package static let putOverheadBytes = 80
+
+    /// The growth of the database without a compaction.
+    package var growthBytesPerHour: Int { putsPerSecond * (valueBytes + WorkloadSettings.putOverheadBytes) * 3_600 }
+
     /// The reason why these settings cannot be used. nil: they can.
     public var problem: String? {
         func outside(_ value: Int, _ range: ClosedRange<Int>, _ what: String) -> String? {

@@ -138,6 +138,22 @@ extension Integration.RemoteClusterTests {
         }
     }
 
+    @Test func theWorkloadStopsBeforeEtcdIsFull() async throws {
+        try await withRealEtcd(extra: ["--quota-backend-bytes", "4000000"]) { endpoint, _ in
+            let bench = try ConsoleBench([endpoint], mode: .readWrite)
+            try await bench.wait("the quota") { bench.model.cluster.members.first?.quotaBytes != nil }
+            bench.model.world.workload.settings = WorkloadSettings(putsPerSecond: 500, valueBytes: 2_100)
+            bench.type("Wy")
+            try await bench.wait(for: "workload stopped: ", "would pass 75% of its quota of 4.0 MB")
+            try await bench.wait("the last sample") { bench.model.workload.last?.isFinal == true }
+            #expect(!bench.model.workload.isOn)
+            let client = try EtcdClient(endpoints: [endpoint])
+            try await client.put("/after", "fits")
+            #expect(try await client.alarms().isEmpty)
+            await bench.end()
+        }
+    }
+
     @Test func keysAndWritesContinueWithoutTheOnlyGivenMember() async throws {
         try await withEtcd(3, .v3_5) { cluster in
             let other = try EtcdClient(endpoints: Array(cluster.endpoints[1...]))

@@ -20,6 +20,7 @@ final class PlaygroundSession {
     private(set) var raft: [RaftEvent] = []
     private(set) var samples: [NodeSample] = []
     private(set) var canary: [CanaryWrite] = []
+    private(set) var notices: [String] = []
     private(set) var logs: [LogLine] = []
     private(set) var results: [RequestID: CommandResult.Outcome] = [:]
     private(set) var watchUpdates: [WatchUpdate] = []
@@ -29,10 +30,12 @@ final class PlaygroundSession {
     /// Runs `body` when all nodes follow one leader and have the same log.
     /// - Parameter electionMilliseconds: by default so long that only the test lets a timer run out.
     static func run(
-        nodes: Int = 3, electionMilliseconds: Int = 20_000, _ body: (PlaygroundSession) async throws -> Void
+        nodes: Int = 3, electionMilliseconds: Int = 20_000, quotaBytes: Int64? = nil,
+        _ body: (PlaygroundSession) async throws -> Void
     ) async throws {
         let base = try TestPorts.base(nodes)
-        let options = PlaygroundOptions(nodeCount: nodes, basePort: base, electionMilliseconds: electionMilliseconds)
+        var options = PlaygroundOptions(nodeCount: nodes, basePort: base, electionMilliseconds: electionMilliseconds)
+        options.quotaBytes = quotaBytes
         let session = try PlaygroundSession(options)
         do {
             try await session.settle()
@@ -98,6 +101,7 @@ final class PlaygroundSession {
             case .raft(let fresh): raft += fresh
             case .samples(let fresh): samples += fresh
             case .canary(let writes): canary += writes
+            case .notice(let text, _): notices.append(text)
             case .logs(let lines): logs += lines
             case .watch(_, let update): watchUpdates.append(update)
             case .finished(let result): results[result.request] = result.outcome

@@ -392,6 +392,14 @@ extension Sample {
         #expect(settings.putsPerSecond == 300 && settings.readsPerSecond == 50)
     }
 
+    @Test func theFormStatesTheGrowthForAnHour() {
+        var session = Session()
+        session.press(KeyPress("5"), KeyPress("e"))
+        #expect(session.screen.contains("Adds about 37.4 MB an hour, and stops before 75% of the quota."))
+        session.type("5000")
+        #expect(session.screen.contains("Adds about 3.7 GB an hour"))
+    }
+
     @Test func theFormChangesARunningWorkload() {
         var session = LatencyScene.play(.live, Size(columns: 80, rows: 24))
         session.press(KeyPress("e"))

@@ -109,7 +109,9 @@ package struct ScenarioCommand: ParsableCommand {
         let connection = ConnectionOptions(endpoints: host.nodes.map(\.clientEndpoint))
         let session = try ClusterSession(cluster: cluster, connection: connection, host: host, playground: options, mailbox: mailbox)
         if let record { try session.recordFromStart(record) }
-        let stage = try SessionStage(session, scenario: scenario.name, isOwner: true, isLesson: scenario.isLesson)
+        let stage = try SessionStage(
+            session, scenario: scenario.name, isOwner: true, isLesson: scenario.isLesson,
+            mayFillQuota: scenario.options.quotaBytes != nil)
         let isQuiet = json
         if !isQuiet { ScenarioCommand.say("\(scenario.title)\n\(scenario.nodes) nodes, \(options.engine.rawValue)\n") }
         let runner = ScenarioRunner(scenario, on: stage, engine: host.engine ?? "embedded") { news in

@@ -8,16 +8,32 @@ import Synchronization
 final class TrafficCommands: SessionPart {
     let context: SessionContext
     let canary: Canary
+    let space = SpaceGuard()
     private let outages: OutageMeter
     private let workload = Mutex<Workload?>(nil)
+    private let fullReason = Mutex<String?>(nil)
     private let hasGuide = Atomic(false)
 
     init(_ context: SessionContext) {
         let (mailbox, configuration) = (context.mailbox, context.client.configuration)
         self.context = context
         outages = OutageMeter { mailbox.publish(.outage($0)) }
-        canary = Canary(configuration: configuration, in: context.tasks, outages: outages) { mailbox.post($0) }
+        canary = Canary(
+            configuration: configuration, in: context.tasks, outages: outages, space: space,
+            onFull: { Self.report("canary stopped: \($0)", to: mailbox) }, post: { mailbox.post($0) })
+        mailbox.tap("space") { [space] event in
+            if case .cluster(let cluster) = event { space.observe(cluster.members) }
+        }
     }
+
+    /// The footer shows the text now, and the list of events keeps it.
+    private static func report(_ text: String, to mailbox: Mailbox) {
+        mailbox.post(.notice(text, isBad: true))
+        mailbox.note(text, isBad: true)
+    }
+
+    /// The reason why the last load has stopped by itself. nil: it has not.
+    var loadStopReason: String? { fullReason.withLock { $0 } }
 
     var isLoading: Bool { workload.withLock { $0 != nil } }
 
@@ -34,7 +50,10 @@ final class TrafficCommands: SessionPart {
 
     func setCanary(_ id: RequestID, isOn: Bool) {
         commands.runNow(id) {
-            if isOn { try checkPrefix() }
+            if isOn {
+                try checkPrefix()
+                try checkSpace(valueBytes: Canary.valueBytes)
+            }
             canary.use(client.learnedConfiguration.endpoints)
             canary.setWished(isOn)
             return .succeeded()
@@ -47,6 +66,10 @@ final class TrafficCommands: SessionPart {
     private func checkPrefix() throws {
         guard !mayWrite else { return }
         throw CommandFailure(description: "it writes below \(Key.consolePrefix), which is outside of --prefix")
+    }
+
+    private func checkSpace(valueBytes: Int) throws {
+        if let obstacle = space.obstacle(valueBytes: valueBytes) { throw CommandFailure(description: obstacle) }
     }
 
     /// A guided experiment is on the screen.
@@ -68,11 +91,14 @@ final class TrafficCommands: SessionPart {
     func startLoad(_ settings: WorkloadSettings) throws {
         if let problem = settings.problem { throw NodeHostError(problem) }
         try checkPrefix()
+        if settings.putsPerSecond > 0 { try checkSpace(valueBytes: settings.valueBytes) }
         if let running = workload.withLock({ $0 }) { return running.change(settings) }
+        fullReason.withLock { $0 = nil }
         let new = try Workload(
             configuration: client.learnedConfiguration, settings: settings,
             leader: { [monitor] in monitor.leaderEndpoint() },
-            outages: outages,
+            outages: outages, space: space,
+            onFull: { [weak self] in self?.loadHasStopped($0, because: $1) },
             post: { [weak self] sample in
                 var sample = sample
                 // The next load is already running.
@@ -82,6 +108,18 @@ final class TrafficCommands: SessionPart {
         workload.withLock { $0 = new }
         tasks.add { await new.run() }
         mailbox.publish(.event(.workload(isOn: true)))
+    }
+
+    private func loadHasStopped(_ load: Workload, because reason: String) {
+        let isCurrent = workload.withLock { current in
+            guard current === load else { return false }
+            current = nil
+            return true
+        }
+        guard isCurrent else { return }
+        fullReason.withLock { $0 = reason }
+        mailbox.publish(.event(.workload(isOn: false)))
+        Self.report("workload stopped: \(reason)", to: mailbox)
     }
 
     /// The load reads everything back and cleans up in the background. Its last sample reports the end.

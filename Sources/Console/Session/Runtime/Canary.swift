@@ -15,6 +15,8 @@ import Synchronization
 final class Canary: Sendable {
     static let prefix = Key.consolePrefix + "canary/"
     static let periodNanoseconds: Int64 = 20_000_000
+    /// The longest value: "canary" and a number.
+    static let valueBytes = 16
     private static let timeoutNanoseconds: Int64 = 1_000_000_000
     /// Slower writes are a sign of trouble.
     private static let troubleMicroseconds = 100_000
@@ -42,19 +44,26 @@ final class Canary: Sendable {
     private let quietNanoseconds: Int64
     private let tasks: TaskTree
     private let outages: OutageMeter
+    private let space: SpaceGuard
+    private let onFull: @Sendable (_ reason: String) -> Void
     private let post: @Sendable (DataEvent) -> Void
     private let state: Mutex<State>
 
     /// - Parameter quiet: the time without trouble after which it stops by itself. It must exceed the time limit of a
     ///   write, so that a stall is noticed.
+    /// - Parameter onFull: called when a run ends because `space` has refused a put.
     init(
         configuration: ClientConfiguration, in tasks: TaskTree, quiet: TimeSpan = .seconds(10),
-        outages: OutageMeter = OutageMeter(), post: @escaping @Sendable (DataEvent) -> Void
+        outages: OutageMeter = OutageMeter(), space: SpaceGuard = SpaceGuard(),
+        onFull: @escaping @Sendable (_ reason: String) -> Void = { _ in },
+        post: @escaping @Sendable (DataEvent) -> Void
     ) {
         self.tasks = tasks
         state = Mutex(State(configuration: configuration))
         quietNanoseconds = quiet.nanoseconds
         self.outages = outages
+        self.space = space
+        self.onFull = onFull
         self.post = post
     }
 
@@ -69,9 +78,9 @@ final class Canary: Sendable {
         if isOn { start() }
     }
 
-    /// Call this before an action on the nodes.
+    /// Call this before an action on the nodes. Without room for its puts, the canary stays off.
     func arm() {
-        guard !isResting else { return }
+        guard !isResting, space.obstacle(valueBytes: Canary.valueBytes) == nil else { return }
         state.withLock { $0.armedUntil = max($0.armedUntil, Clock.monotonicNanoseconds() + quietNanoseconds) }
         start()
     }
@@ -142,6 +151,11 @@ final class Canary: Sendable {
                     await rest()
                     due = Clock.monotonicNanoseconds()
                     continue
+                }
+                if let reason = space.reserve(valueBytes: Canary.valueBytes) {
+                    setWished(false)
+                    onFull(reason)
+                    break
                 }
                 let this = (number: number, due: due)
                 state.withLock { $0.writes.append(nil) }

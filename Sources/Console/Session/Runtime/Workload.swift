@@ -85,6 +85,8 @@ final class Workload: Sendable {
     private let leader: @Sendable () -> Endpoint?
     private let post: @Sendable (WorkloadSample) -> Void
     private let outages: OutageMeter
+    private let space: SpaceGuard
+    private let onFull: @Sendable (Workload, _ reason: String) -> Void
     private let state: Mutex<State>
     private let started = Clock.monotonicNanoseconds()
     /// A separate prefix for this run, so that it ignores the keys of other consoles and of crashed ones.
@@ -92,9 +94,12 @@ final class Workload: Sendable {
 
     /// - Parameter configuration: the cluster's settings. The workload uses separate connections, to all endpoints in
     ///   turn.
+    /// - Parameter onFull: called once if the workload stops by itself, because `space` has refused a put.
     init(
         configuration: ClientConfiguration, settings: WorkloadSettings, leader: @escaping @Sendable () -> Endpoint?,
-        outages: OutageMeter = OutageMeter(), post: @escaping @Sendable (WorkloadSample) -> Void
+        outages: OutageMeter = OutageMeter(), space: SpaceGuard = SpaceGuard(),
+        onFull: @escaping @Sendable (Workload, _ reason: String) -> Void = { _, _ in },
+        post: @escaping @Sendable (WorkloadSample) -> Void
     ) throws {
         var configuration = configuration
         configuration.balancing = .roundRobin
@@ -102,6 +107,8 @@ final class Workload: Sendable {
         self.leader = leader
         self.post = post
         self.outages = outages
+        self.space = space
+        self.onFull = onFull
         keyPrefix = Workload.prefix + String(UInt32.random(in: 0x10_0000...0xff_ffff), radix: 16) + "/"
         state = Mutex(
             State(
@@ -130,7 +137,7 @@ final class Workload: Sendable {
 
     var verdict: ConsistencyVerdict { state.withLock { $0.checker.verdict } }
 
-    /// Runs until `stop` is called. If its task is cancelled, it ends at once and leaves its keys.
+    /// Runs until `stop` is called or the space ends. If its task is cancelled, it ends at once and leaves its keys.
     func run() async {
         await alongside({ await self.holdLease() }) {
             outages.join()
@@ -224,6 +231,11 @@ final class Workload: Sendable {
         }
         if isLate { return }
         if turn.isPut {
+            if let reason = space.reserve(valueBytes: turn.settings.valueBytes) {
+                let wasStopping = state.withLock { exchange(&$0.isStopping, with: true) }
+                if !wasStopping { onFull(self, reason) }
+                return
+            }
             outages.began(since)
             let (number, lease) = state.withLock { ($0.checker.beginWrite(key: turn.key, at: now()), $0.lease) }
             let command = PutCommand(

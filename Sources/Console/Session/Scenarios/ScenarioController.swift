@@ -54,7 +54,10 @@ package final class ScenarioController: Sendable {
 
     private func run(_ scenario: Scenario, in session: ClusterSession) throws {
         if let obstacle = scenario.obstacle(on: host, playground: playground) { throw NodeHostError(obstacle) }
-        let isLesson = scenario.isLesson, stage = try SessionStage(session, scenario: isLesson ? "the lesson" : scenario.name, isOwner: false, isLesson: isLesson)
+        let isLesson = scenario.isLesson
+        let stage = try SessionStage(
+            session, scenario: isLesson ? "the lesson" : scenario.name, isOwner: false, isLesson: isLesson,
+            mayFillQuota: scenario.options.quotaBytes != nil)
         try state.withLock { state in
             if let running = state.run { throw NodeHostError("scenario \(running.name) runs already") }
             guard !state.isClosed else { return }

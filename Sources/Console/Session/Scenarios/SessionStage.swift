@@ -19,6 +19,8 @@ package final class SessionStage: ScenarioStage {
     private let isOwner: Bool
     /// The learner's faults count as the lesson's own. The canary does not run, since its writes would change the revisions that the texts name.
     private let isLesson: Bool
+    /// The scenario sets the quota of its own nodes, and may fill it on purpose.
+    private let mayFillQuota: Bool
     private let state = Mutex(State())
 
     private struct State {
@@ -35,7 +37,9 @@ package final class SessionStage: ScenarioStage {
     /// The load reads everything back for ten seconds at most, after up to five seconds for its last operations.
     private static let loadEndMilliseconds: Int64 = 20_000
 
-    package init(_ session: ClusterSession, scenario: String, isOwner: Bool, isLesson: Bool = false) throws {
+    package init(
+        _ session: ClusterSession, scenario: String, isOwner: Bool, isLesson: Bool = false, mayFillQuota: Bool = false
+    ) throws {
         guard let host = session.host, let board = session.faults.board else {
             throw NodeHostError("scenarios and faults need nodes that this console started")
         }
@@ -46,6 +50,7 @@ package final class SessionStage: ScenarioStage {
         name = scenario
         self.isOwner = isOwner
         self.isLesson = isLesson
+        self.mayFillQuota = mayFillQuota
         survey = try PlaygroundNodes(host, session.monitor.observer, client: session.client)
     }
 
@@ -56,6 +61,7 @@ package final class SessionStage: ScenarioStage {
     package func begin() async throws {
         guard await board.active.isEmpty else { throw NodeHostError("faults are on: heal all of them first") }
         guard !session.traffic.isLoading else { throw NodeHostError("the workload runs: stop it first") }
+        session.traffic.space.setSuspended(mayFillQuota)
         log.receive(.cluster(session.monitor.cluster), at: Clock.now())
         session.mailbox.tap("scenario") { [log] in log.receive($0, at: Clock.now()) }
         let period = isLesson ? SessionStage.lessonLookMilliseconds : SessionStage.lookMilliseconds
@@ -108,6 +114,7 @@ package final class SessionStage: ScenarioStage {
             return state.isLoading
         }) else { return }
         let before = log.facts.endedLoads
+        if let reason = session.traffic.loadStopReason { throw NodeHostError("the load has stopped: \(reason)") }
         session.traffic.stopLoad()
         let limit = Clock.monotonicNanoseconds() + SessionStage.loadEndMilliseconds * 1_000_000
         while log.facts.endedLoads == before {
@@ -160,6 +167,7 @@ package final class SessionStage: ScenarioStage {
         defer {
             for task in tasks { task.cancel() }
             session.mailbox.tap("scenario", nil)
+            session.traffic.space.setSuspended(false)
         }
         if isAbandoned { return }
         if timeMode ?? .normal != .normal { try? await changeTime(.normal) }

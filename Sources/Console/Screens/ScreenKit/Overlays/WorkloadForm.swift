@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckWidgets
 
 package struct WorkloadForm: FormContent {
     package let title = "Workload"
@@ -27,6 +28,13 @@ package struct WorkloadForm: FormContent {
                 .init("open", "sends at a fixed rate, so a stall counts in the latency of queued requests"),
                 .init("closed", "each client waits for its answer before the next request"),
             ])
+    }
+
+    package func notes(_ model: Model) -> [[Span]] {
+        guard let rate = try? puts.number(), let size = try? valueBytes.number(), rate > 0 else { return [] }
+        let growth = Format.bytes(WorkloadSettings(putsPerSecond: rate, valueBytes: size).growthBytesPerHour)
+        let limit = WorkloadSettings.quotaLimitPercent
+        return [[Span("Adds about \(growth) an hour, and stops before \(limit)% of the quota.", .text)]]
     }
 
     package func submit(in model: inout Model) throws(Refusal) {
