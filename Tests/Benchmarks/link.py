@@ -49,27 +49,44 @@ class CallCounter:
 class Link:
     """`ports` lead to `targets`. `counts` has the calls, the requests for names, and the bytes to the client."""
 
-    def __init__(self, targets, round_trip, bits_per_second=None):
+    def __init__(self, targets, round_trip, bits_per_second=None, host="127.0.0.1"):
         self.delay, self.rate, self.counts = round_trip / 2, bits_per_second, Counter()
         self.free_at = {"up": 0, "down": 0}
-        self.connections = set()
+        self.connections, self.clients, self.is_cut = set(), set(), False
         self.loop = asyncio.new_event_loop()
-        self.servers = [self.loop.run_until_complete(self.listen(target)) for target in targets]
+        self.servers = [self.loop.run_until_complete(self.listen(host, target)) for target in targets]
         self.ports = [server.sockets[0].getsockname()[1] for server in self.servers]
         threading.Thread(target=self.loop.run_forever, daemon=True).start()
 
-    async def listen(self, target):
+    def cut(self):
+        """Closes all connections, and also each new one until `restore`."""
+
+        def close_all():
+            while self.clients:
+                self.clients.pop().close()
+
+        self.is_cut = True
+        self.loop.call_soon_threadsafe(close_all)
+
+    def restore(self):
+        self.is_cut = False
+
+    async def listen(self, host, target):
         async def connect(reader, writer):
             # The loop keeps only weak references to its tasks.
             self.connections.add(asyncio.current_task())
+            self.clients.add(writer)
             await asyncio.sleep(2 * self.delay)  # TCP's handshake
+            if self.is_cut:
+                writer.close()
+                return
             try:
                 far_reader, far_writer = await asyncio.open_connection("127.0.0.1", target)
                 await asyncio.gather(self.carry(reader, far_writer, "up"), self.carry(far_reader, writer, "down"))
             except OSError:
                 writer.close()
 
-        return await asyncio.start_server(connect, "127.0.0.1", 0, limit=4 << 20)
+        return await asyncio.start_server(connect, host, 0, limit=4 << 20)
 
     async def carry(self, reader, writer, direction):
         counter = CallCounter(self.counts)

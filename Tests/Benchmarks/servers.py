@@ -100,6 +100,15 @@ class Cluster:
         with open(f"{self.dir}/n{node}.log", "a") as log:
             self.processes[node] = subprocess.Popen(self.processes[node].args, stdout=log, stderr=log)
 
+    def advertise(self, node: int, address: str) -> None:
+        """Restarts a node with this client address. The console also dials the addresses of the member list."""
+        process = self.processes[node]
+        process.terminate()
+        process.wait()
+        process.args[process.args.index("--advertise-client-urls") + 1] = f"http://{address}"
+        self.restart(node)
+        first_read_ms(self.clients[node], time.time() + 60)
+
     def metric(self, node, name):
         text = urllib.request.urlopen(f"http://127.0.0.1:{self.clients[node]}/metrics", timeout=10).read().decode()
         m = re.search(rf"^{name} (\S+)$", text, re.M)
