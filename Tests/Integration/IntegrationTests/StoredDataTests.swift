@@ -133,6 +133,43 @@ extension Integration.StoredDataTests {
         #expect(try playground.waitForExit(seconds: 60) == 0)
     }
 
+    @Test func filteredDumpsAPrefixAndASeparatorAreRead() async throws {
+        let scratch = try Scratch()
+        let file = Checkout.fixtures + "/StoredData/files-68d5e5ff.tar.xz"
+        try await run("tar", "-xJf", file, "-C", scratch.path, "--strip-components=1", in: scratch)
+        let script = #"""
+            for port in 21900 21910 21920; do
+                export ETCDCTL_ENDPOINTS=127.0.0.1:$port
+                etcdctl --command-timeout 60s get '' --prefix --count-only -w fields | grep -x '"Count" : 5'
+                etcdctl endpoint hashkv -w fields | grep -x '"Hash" : 2207701501'
+            done
+            { echo; seq -f 'get k%g' 200; echo; echo; } | etcdctl --command-timeout 60s txn >/dev/null
+            for dump in "$1/filtered.jsonl" "$1/filtered.yaml"; do
+                etcdctl del app:db:host
+                if "$0" load "$dump" --yes --delete; then exit 1; fi
+                "$0" load "$dump" --yes
+                etcdctl get app:db:host --print-value-only | grep -x b
+            done
+            "$0" report "$1/recorder" | grep n3
+            echo checked
+            read line
+            """#
+        try await eventually("the members' ports are free") { (21_900...21_922).allSatisfy(LoopbackPort.isFree) }
+        let command = ["sh", "-ec", script, quarterdeck, scratch.path]
+        let playground = try PseudoTerminal(
+            [quarterdeck, "playground", "--data-dir", scratch.file("playground"), "--"] + command,
+            environment: scratch.scriptEnvironment().compactMapValues { $0 })
+        try playground.wait(for: "checked", seconds: 120)
+        let console = try PseudoTerminal([quarterdeck, "attach", "fixture"], environment: ["HOME": scratch.file("home")])
+        try console.wait(for: "Keys", seconds: 60)
+        console.send("2")
+        for text in ["begin with app:", "tree :"] { try console.wait(for: text, seconds: 60) }
+        console.signal(SIGTERM)
+        _ = try console.waitForExit(seconds: 60)
+        playground.send("\r")
+        #expect(try playground.waitForExit(seconds: 60) == 0)
+    }
+
     private func run(_ command: String..., in scratch: Scratch) async throws {
         let process = try ChildProcess(command, in: scratch)
         try await eventually("the end of \(command)", seconds: 120) { process.status != nil }
