@@ -70,8 +70,7 @@ struct SourcePages {
     /// They grow in steps, because a few small values say little about the next ones.
     mutating func nextSized() async throws -> [Client.KeyValue]? {
         guard let page = try await next() else { return nil }
-        let bytes = page.reduce(0) { $0 + $1.key.count + $1.value.count }
-        size = min(Int64(Self.pageBytes / max(1, bytes / page.count)), 4 * size).clamped(to: Self.sizes)
+        size = min(Int64(Self.pageBytes / max(1, page.sizeBytes / page.count)), 4 * size).clamped(to: Self.sizes)
         return page
     }
 

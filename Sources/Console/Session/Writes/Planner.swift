@@ -21,14 +21,20 @@ struct Planner: Sendable {
     private static let pageLimitBytes = 4 << 20
 
     func plan(_ intent: KeyIntent) async throws -> ChangeSet {
+        do { return try await changeSet(of: intent) } catch let error as EtcdError where error.isService(.compacted) {
+            let remedy = "A snapshot may have them: = compares with a file"
+            throw CommandFailure(description: "the cluster has compacted these versions. \(remedy)")
+        }
+    }
+
+    private func changeSet(of intent: KeyIntent) async throws -> ChangeSet {
         var doubts: [Doubt] = []
         let source: KeyListing
         switch intent.source {
         case .nothing: source = KeyListing()
         case .keys(let choice, let point): source = try await read(choice, at: point, needsAll: intent.needsAllKeys)
         case .text(let text): source = KeyListing(try EditableText.read(text).map(Self.keyValue))
-        case .versions(let revisions):
-            source = KeyListing(try await read(revisions.keys.sorted(), keys.source) { revisions[$0] ?? .zero })
+        case .versions(let revisions): source = KeyListing(try await read(revisions, keys.source))
         case .file(let path):
             do { source = try read(file: path, &doubts) } catch let error where "\(error)".contains(" --") {
                 throw CommandFailure(description: "\(error). That is a flag of quarterdeck load, in a shell")
@@ -42,7 +48,7 @@ struct Planner: Sendable {
             throw CommandFailure(description: refusal)
         }
         let unread = intent.unreadKeys(of: set)
-        set.rebase(unread, on: try await read(unread, keys.source) { _ in .zero }, wereSeen: intent.hasExpectations)
+        set.rebase(unread, on: try await read(unread, keys.source, at: .zero), wereSeen: intent.hasExpectations)
         let effect = WriteEffect(
             added: set.edits.count { $0.seen == nil }, overwritten: set.edits.count(where: \.losesValue))
         if let refusal = Safeguard().refusal(of: effect, doubts, flag: nil) {
@@ -103,7 +109,7 @@ struct Planner: Sendable {
     func text(of choice: KeyChoice) async throws -> KeyText {
         let found = try await read(choice, at: .now, needsAll: true).keys
         if found.isEmpty { throw CommandFailure(description: "there is no key") }
-        guard found.count <= Self.textKeyLimit, Self.size(of: found) <= Self.textLimitBytes else {
+        guard found.count <= Self.textKeyLimit, found.sizeBytes <= Self.textLimitBytes else {
             let limits = "\(Format.count(Self.textKeyLimit)) keys and \(Self.textLimitBytes >> 20) MiB"
             throw CommandFailure(description: "one text holds \(limits): mark fewer keys with space")
         }
@@ -124,7 +130,7 @@ struct Planner: Sendable {
     private func read(_ choice: KeyChoice, at point: KeyPoint, needsAll: Bool) async throws -> KeyListing {
         let (source, revision) = try await keys.places.source(of: point, own: keys.source)
         switch choice {
-        case .keys(let names): return KeyListing(try await read(names, source) { _ in revision })
+        case .keys(let names): return KeyListing(try await read(names, source, at: revision))
         case .folder(let prefix): return try await read(below: prefix, source, at: revision, needsAll: needsAll)
         }
     }
@@ -139,8 +145,8 @@ struct Planner: Sendable {
         var sizeBytes = 0
         while sizeBytes <= ChangeSet.sizeLimitBytes, let page = try await pages.next() {
             listing.keys += page
-            sizeBytes += Self.size(of: page)
-            pages.size = Self.pageSize(bytes: Self.pageLimitBytes, keyBytes: Self.size(of: page) / max(1, page.count))
+            sizeBytes += page.sizeBytes
+            pages.size = Self.pageSize(bytes: Self.pageLimitBytes, keyBytes: page.sizeBytes / max(1, page.count))
             // Grow step by step, since later values may be much larger.
             pages.size = min(pages.size, 4 * Int64(max(1, page.count)))
             if all.count > ChangeSet.keyLimit { break }
@@ -158,22 +164,17 @@ struct Planner: Sendable {
         return listing
     }
 
-    /// The keys that exist, in their order. Each is read by itself: the range between two keys may hold millions.
-    private func read(
-        _ names: [Key], _ source: any KeySource, at revision: @escaping @Sendable (Key) -> Revision
-    ) async throws -> [KeyValue] {
+    private func read(_ names: [Key], _ source: any KeySource, at revision: Revision) async throws -> [KeyValue] {
+        try await read(Dictionary(names.map { ($0, revision) }) { first, _ in first }, source)
+    }
+
+    /// The keys that exist, in their order.
+    private func read(_ revisions: [Key: Revision], _ source: any KeySource) async throws -> [KeyValue] {
         var found: [KeyValue] = []
         var sizeBytes = 0
-        var (rest, width) = (names[...], Self.width)
-        while !rest.isEmpty {
-            let some = try await rest.prefix(width).concurrentMap(width: width) {
-                try await source.range(RangeQuery(.single($0), revision: revision($0)))
-            }.flatMap(\.kvs)
-            rest = rest.dropFirst(width)
-            // Small values need fewer round trips.
-            width = Self.size(of: some) < Self.pageLimitBytes / 16 ? min(2 * width, 8 * Self.width) : Self.width
+        try await NamedKeys(source).read(revisions) { some in
             found += some
-            sizeBytes += Self.size(of: some)
+            sizeBytes += some.sizeBytes
             if sizeBytes > ChangeSet.sizeLimitBytes { throw Self.tooLarge }
         }
         return found.sorted { $0.path < $1.path }
@@ -210,8 +211,6 @@ struct Planner: Sendable {
     private static func keyValue(_ record: TransferRecord) -> KeyValue {
         KeyValue(key: record.key, value: record.value, lease: record.lease)
     }
-
-    private static func size(of keys: [KeyValue]) -> Int { keys.reduce(0) { $0 + $1.key.count + $1.value.count } }
 
     private static func pageSize(bytes: Int, keyBytes: Int) -> Int64 {
         Int64((bytes / max(1, keyBytes)).clamped(to: 1...pageLimit))
