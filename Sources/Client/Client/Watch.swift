@@ -74,6 +74,8 @@ public struct WatchBatch: Hashable, Sendable {
     public internal(set) var isMemberBehind = false
     /// The member in `header` has taken the watch. The batch has no events, and is not a progress report.
     package internal(set) var isAccepted = false
+    /// The watch's `ReplayGuard` has left out these revisions. The batch has no events, and is not a progress report.
+    package internal(set) var skipped: ClosedRange<Revision>?
 }
 
 /// The changes of a range of keys, each exactly once and in order, for as long as somebody reads.
@@ -115,7 +117,13 @@ public struct WatchStream: AsyncSequence, Sendable {
 extension EtcdClient {
     /// Watches from `query.startRevision` on. Returns at once; connecting and reconnecting go on in the background.
     public func watch(_ query: WatchQuery, options: CallOptions = CallOptions()) -> WatchStream {
-        let watcher = Watcher(core: core, query: query, options: options)
+        watch(query, options: options, guardedBy: nil)
+    }
+
+    package func watch(_ query: WatchQuery, options: CallOptions = CallOptions(), guardedBy replayGuard: ReplayGuard?)
+        -> WatchStream
+    {
+        let watcher = Watcher(core: core, query: query, options: options, replayGuard: replayGuard)
         let loop = core.loop
         loop.execute { watcher.start() }
         return WatchStream(handle: StreamHandle(watcher.buffer, of: self), watcher: watcher)
@@ -136,6 +144,9 @@ final class Watcher: StreamSource, @unchecked Sendable {
     private(set) var buffer: StreamBuffer<WatchBatch>!
     private let query: WatchQuery
     private let options: CallOptions
+    private let replayGuard: ReplayGuard?
+    /// The stream is open, and waits for the guard's decision.
+    private var isDeciding = false
     private var cursor: WatchCursor
     private(set) var call: StreamCall?
     private var retry: Scheduled<Void>?
@@ -162,8 +173,9 @@ final class Watcher: StreamSource, @unchecked Sendable {
     /// A member that is restarted or left for another one is back before that.
     private static let unreportedOutage = TimeAmount.seconds(2)
 
-    init(core: ClientCore, query: WatchQuery, options: CallOptions) {
+    init(core: ClientCore, query: WatchQuery, options: CallOptions, replayGuard: ReplayGuard? = nil) {
         self.core = core
+        self.replayGuard = replayGuard
         self.query = query
         var options = options
         options.timeout = nil
@@ -183,10 +195,11 @@ final class Watcher: StreamSource, @unchecked Sendable {
         self.call = call
         pieces.removeAll()
         trustsAnswers = false
+        isDeciding = false
         cursor.connect()
         call.onOpen = { [unowned self] in
             setMayBeBehind(true)
-            $0.send(encodedCreate())
+            create(on: $0)
         }
         call.onMessage = { [unowned self] in received($0) }
         // Strong: the watcher lives as long as its call, even if the reader only holds an iterator.
@@ -194,10 +207,35 @@ final class Watcher: StreamSource, @unchecked Sendable {
         call.start()
     }
 
+    private func create(on call: StreamCall) {
+        let first = cursor.resume
+        guard let replayGuard, replayGuard.isResumed || started.isDone, first != .zero, let endpoint = call.endpoint
+        else { return call.send(encodedCreate()) }
+        isDeciding = true
+        let bound = NIOLoopBound(call, eventLoop: core.loop)
+        core.loop.makeFutureWithTask { try await replayGuard.decide(first, endpoint) }.whenComplete { [self] result in
+            let call = bound.value
+            guard self.call === call else { return }
+            isDeciding = false
+            guard case .success(let last) = result else {
+                call.cancel()
+                self.call = nil
+                return tryAgain()
+            }
+            if let last, last >= first {
+                cursor.notified(of: last)
+                var news = WatchBatch(header: ResponseHeader(), events: [], nextRevision: cursor.resume)
+                news.skipped = first...last
+                push(news, bytes: 0)
+            }
+            call.send(encodedCreate())
+        }
+    }
+
     func stop() { finish(nil) }
 
     func requestProgress() {
-        guard let call, let connection = call.connection else { return }
+        guard !isDeciding, let call, let connection = call.connection else { return }
         // What the answer will be worth has to be known before it comes.
         ProgressProbe.run(on: connection, core: core, range: query.range) { [weak self] isTrue in
             guard let self, self.call === call else { return }
@@ -414,6 +452,8 @@ final class Watcher: StreamSource, @unchecked Sendable {
             header.revision = min(header.revision, cursor.reported)
         }
         if trustsAnswers { setMayBeBehind(false) }
+        // Otherwise a watch on quiet keys would count as far behind after each interruption.
+        if trustsAnswers, replayGuard != nil { cursor.notified(of: header.revision) }
         push(WatchBatch(header: header, events: [], nextRevision: max(cursor.resume, WatchCursor.after(header.revision))), bytes: bytes)
     }
 

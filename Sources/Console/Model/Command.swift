@@ -113,6 +113,8 @@ public enum WatchUpdate: Hashable, Sendable {
     case resumed(afterRevision: Revision, endpoint: String, milliseconds: Int64)
     /// The events after revision `after` up to `compactRevision` are compacted and lost. The stream continues with the revisions after them.
     case compacted(compactRevision: Revision, after: Revision = 0)
+    /// The watch was interrupted, and has left out these revisions: their replay would hold up the cluster's writes.
+    case skipped(ClosedRange<Revision>)
     /// A progress notification: everything up to this revision has been seen.
     case progress(revision: Revision)
     /// Events arrive about so long after their writes. nil: the watch has caught up.

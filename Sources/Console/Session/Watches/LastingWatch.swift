@@ -20,6 +20,8 @@ final class LastingWatch: SessionPart {
         case resumed(after: Revision, member: MemberID, milliseconds: Int64)
         /// The events after revision `after`, up to `through`, are compacted. The watch continues after them.
         case lost(after: Revision, through: Revision)
+        /// Their replay would have held up the cluster's writes. The watch continues after them.
+        case skipped(ClosedRange<Revision>)
         case stopped(reason: String, isRefusal: Bool, nextTry: Moment)
     }
 
@@ -27,6 +29,8 @@ final class LastingWatch: SessionPart {
         var stream: WatchStream?
         /// The first revision that has not been reported. 0: start with the next change.
         var next: Revision
+        /// A server has accepted the watch before.
+        var hasBegun = false
         /// The member that sent the last message.
         var member: MemberID?
         var interruptedAt: Moment?
@@ -128,20 +132,30 @@ final class LastingWatch: SessionPart {
     }
 
     private func follow() async throws {
-        let start = state.withLock { $0.next }
+        let (start, isResumed) = state.withLock { ($0.next, $0.hasBegun) }
         var query = WatchQuery(range, startRevision: start, wantsPrevious: wantsPrevious, wantsProgress: true)
         query.reportsAcceptance = true
-        let stream = client.watch(query)
+        let stream = client.watch(query, guardedBy: context.replayGuard(reading: range.start, isResumed: isResumed))
         defer { stream.cancel() }
         state.withLock { state in
             state.stream = stream
             (state.isAnswering, state.isDelivering) = (false, false)
         }
         var isFirst = true
+        var skipped: ClosedRange<Revision>?
         for try await batch in stream {
+            if let revisions = batch.skipped {
+                // Another history has other revisions, so the report waits for the check of the next acceptance.
+                skipped = (skipped ?? revisions).lowerBound...revisions.upperBound
+                continue
+            }
             if batch.isAccepted { try await checkHistory(of: batch.header) }
             guard history.number == historyNumber else { return }
             history.saw(batch.header, in: historyNumber)
+            if let revisions = skipped.take() {
+                isFirst = false
+                try await skip(revisions, header: batch.header)
+            }
             if exchange(&isFirst, with: false) { began(at: batch.header.revision) }
             if batch.isAccepted {
                 // A member without later revisions owes no event. Otherwise its events or its progress will follow.
@@ -166,8 +180,21 @@ final class LastingWatch: SessionPart {
         history.end(historyNumber, at: ClusterFingerprint(found), ClusterFingerprint.replaced)
     }
 
+    private func skip(_ revisions: ClosedRange<Revision>, header: ResponseHeader) async throws {
+        state.withLock { state in
+            state.next = revisions.upperBound + 1
+            state.witness = nil
+            state.interruptedAt = nil
+            state.member = nil
+        }
+        began(at: header.revision)
+        report(.skipped(revisions))
+        try await checkHistory(of: header)
+    }
+
     private func began(at revision: Revision) {
         let lost = state.withLock { state -> (after: Revision, through: Revision)? in
+            state.hasBegun = true
             if state.next == 0 { state.next = revision + 1 }
             state.lastMessageAt = Clock.monotonicNanoseconds()
             guard let lost = state.lost else { return nil }

@@ -51,6 +51,8 @@ package struct WatchSession: Sendable {
     private(set) var past: Revision = 0
     /// Changes were compacted before the server could send them.
     var hasGap = false
+    /// The last gap was left out to spare the cluster.
+    var hasSkipped = false
     /// Events arrive about so long after their writes. nil: the watch keeps up.
     var behindSeconds: Int64?
     /// A read found no key of the target at this revision.

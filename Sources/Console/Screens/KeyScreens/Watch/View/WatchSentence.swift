@@ -79,7 +79,8 @@ extension WatchScreen {
         }
         let rate = session.traffic.rates(at: now).events
         let total = Format.plural(Int64(session.total), "event")
-        let gap = session.hasNewHistory ? "the store was replaced" : "some were compacted and are lost"
+        let cause = session.hasSkipped ? "some were skipped after an outage" : "some were compacted and are lost"
+        let gap = session.hasNewHistory ? "the store was replaced" : cause
         let missed = session.hasGap ? Span(gap, .warn) : Span("none missed", .ok)
         let speed = Span("\(Format.rate(rate)) events/s · ", .dim)
         let texts = latest(in: session) + ["\(total) on \(name).", "\(total)."]

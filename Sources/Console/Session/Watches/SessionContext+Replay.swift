@@ -1,0 +1,50 @@
+import Base
+import Client
+import QuarterdeckModel
+
+extension SessionContext {
+    /// Makes an interrupted watch continue at the newest revision, if a replay would hold up the member's writes.
+    /// - Parameter key: one that the user may read.
+    func replayGuard(reading key: Key, isResumed: Bool) -> ReplayGuard {
+        ReplayGuard(isResumed: isResumed) { [self] first, endpoint in
+            let newest: Revision
+            var storeBytes: Int64?
+            do {
+                // The store may have grown during the outage, so the observer's last poll is of no use.
+                let status = try await client.status(of: endpoint)
+                newest = status.header.revision
+                storeBytes = status.storeBytes
+            } catch let error as EtcdError where error.isRefusal {
+                // If this is refused too, the watch will report why.
+                let query = RangeQuery(.single(key), isSerializable: true, countOnly: true)
+                do { newest = try await client.range(query).header.revision } catch let error as EtcdError
+                    where error.isRefusal
+                {
+                    return nil
+                }
+            }
+            let kept = monitor.cluster.keptRevisions(upTo: newest)
+            let budget = ReplayBudget(storeBytes: storeBytes, keptRevisions: kept)
+            return budget.allowsCatchingUp(newest.since(first) + 1) ? nil : newest
+        }
+    }
+
+    /// The used part of the database. nil: the cluster does not report it to this user.
+    func storeBytes() async throws -> Int64? {
+        do { return try await client.status().storeBytes } catch let error as EtcdError where error.isRefusal {
+            return monitor.cluster.storeBytes
+        }
+    }
+}
+
+extension MemberStatus {
+    fileprivate var storeBytes: Int64 { dbSizeInUseBytes > 0 ? dbSizeInUseBytes : dbSizeBytes }
+}
+
+extension EtcdError {
+    /// A server has answered, and would answer the same again.
+    fileprivate var isRefusal: Bool {
+        guard case .service(let error) = self else { return false }
+        return error.code != .unavailable && error.code != .deadlineExceeded
+    }
+}
