@@ -135,6 +135,7 @@ extension Model {
     package mutating func receive(progress id: RequestID, keyCount: Int) {
         guard let index = console.pending.firstIndex(where: { $0.id == id }) else { return }
         console.pending[index].keyCount = keyCount
+        console.pending[index].isUnanswered = false
     }
 
     package mutating func receive(unanswered id: RequestID, _ reason: String) {

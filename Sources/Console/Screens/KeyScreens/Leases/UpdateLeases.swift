@@ -116,6 +116,11 @@ extension LeasesScreen {
         case .examined(let request, let reading, let obstacle):
             state.hear([reading], at: now, electedAt: cluster.electedAt)
             guard var confirmation = overlay as? Confirmation, var question = confirmation.question as? RevokeLease, question.request == request else { return }
+            // The session would refuse the revocation.
+            if others[KeysScreen.self].access.prefix != nil, let reason = reading.failure ?? reading.keys?.refusal {
+                overlay = nil
+                return say("the lease stays: \(reason)", .warn)
+            }
             (question.reading, question.obstacle) = (reading, obstacle)
             confirmation.question = question
             overlay = confirmation
