@@ -60,6 +60,18 @@ public struct DifferenceCounts: Hashable, Sendable {
     }
 }
 
+/// The snapshot file on the other side of a comparison.
+package struct SnapshotFacts: Hashable, Sendable {
+    package var revision: Revision
+    /// The file's last change.
+    package var savedAt: Moment?
+
+    package init(revision: Revision, savedAt: Moment?) {
+        self.revision = revision
+        self.savedAt = savedAt
+    }
+}
+
 /// A part of a comparison's answer.
 public struct DifferenceNews: Hashable, Sendable {
     /// By key, after those of the parts before.
@@ -71,6 +83,8 @@ public struct DifferenceNews: Hashable, Sendable {
     public var failure: String?
     /// The current step before the comparison begins.
     public var preparation: String?
+    /// Only the first part has it.
+    package var snapshot: SnapshotFacts?
 
     public init(found: [KeyDifference], counts: DifferenceCounts, scanned: Int64, isFinished: Bool, failure: String? = nil, preparation: String? = nil) {
         self.preparation = preparation

@@ -14,12 +14,20 @@ public struct SearchRequest: Hashable, Sendable {
     package var skipsGaps = false
     /// The scan continues past the limit, to count the other matches.
     package var countsAll = false
-    /// The search is for the keys that were deleted in so many last revisions. nil: it is for existing keys.
-    package var deletionDepth: Int64?
+    /// nil: the search is for existing keys.
+    package var deletions: DeletionDepth?
 
     package init(prefix: Key, pattern: KeyPattern, limit: Int) {
         (self.prefix, self.pattern, self.limit) = (prefix, pattern, limit)
     }
+}
+
+/// How far back a search for deleted keys reads.
+package enum DeletionDepth: Hashable, Sendable {
+    /// The deletions that were read already, or else as many as the `ReplayBudget` allows.
+    case usual
+    /// The user has asked for so many last revisions.
+    case revisions(Int64)
 }
 
 /// A version of a key, as a search has judged it.
@@ -38,16 +46,29 @@ public struct DeletionProgress: Hashable, Sendable {
     package var reached: Revision
     /// The newest revision at the start of the search.
     package var end: Revision
-    /// The cluster keeps revisions before `after`.
-    package var hasOlder: Bool
+    /// The oldest revision that the cluster keeps.
+    package var oldest: Revision
+    package var budget: ReplayBudget
     /// Older releases of etcd do not report that a watch has caught up. There it has only been silent for long.
     package var isEndAssumed = false
 
-    package init(after: Revision, end: Revision, hasOlder: Bool) {
-        (self.after, reached, self.end, self.hasOlder) = (after, after, end, hasOlder)
+    package init(after: Revision, of kept: ClosedRange<Revision>, budget: ReplayBudget) {
+        self.after = after
+        self.budget = budget
+        reached = after
+        end = kept.upperBound
+        oldest = kept.lowerBound
     }
 
+    package var hasOlder: Bool { after > oldest }
     package var isFinished: Bool { reached >= end }
+
+    package func compacted(at revision: Revision) -> DeletionProgress {
+        var progress = self
+        progress.after = max(after, revision)
+        progress.oldest = max(oldest, revision)
+        return progress
+    }
 }
 
 public enum SearchNews: Hashable, Sendable {

@@ -3,8 +3,8 @@ import Base
 /// Exports of keys, from the Keys screen.
 public struct TransferCommand: Hashable, Sendable {
     public enum Act: Hashable, Sendable {
-        /// Write keys to a new file, whose name determines the format. `folders` mean all keys with these prefixes. Without any keys and folders: all keys.
-        case export(keys: [Key], folders: [Key], path: String)
+        /// Write keys to a new file, whose name determines the format. Revision 0 is now.
+        case export(KeyChoice, at: Revision, path: String)
         /// Stop the running transfer.
         case stop
     }

@@ -84,7 +84,7 @@ import Testing
 
     @Test func eachOfSeveralFiltersApplies() throws {
         let filter = try #require(try FilterFlag.parse(["--filter", "test-*", "--filter", "!keep"]).parsed())
-        #expect(["test-1", "test-keep", "latest"].filter { filter.passes(Array($0.utf8), []) } == ["test-1"])
+        #expect(["test-1", "test-keep", "latest"].filter { filter.passes(Array($0.utf8), [], 0) } == ["test-1"])
     }
 
     private func parsed(_ text: String) throws -> KeyFilter? { try FilterFlag.parse(["--filter=" + text]).parsed() }

@@ -6,13 +6,15 @@ import QuarterdeckValues
 extension FakeCluster {
     mutating func search(_ id: RequestID, _ request: SearchRequest) -> SearchNews {
         guard let matcher = try? KeyMatcher(request.pattern, below: request.prefix) else { return .failed("bad filter") }
-        if let depth = request.deletionDepth {
-            let after = max(keptFrom, revision - depth)
-            var progress = DeletionProgress(after: after, end: revision, hasOlder: after > keptFrom)
+        if let depth = request.deletions {
+            let budget = ReplayBudget(storeBytes: 1 << 20, keptRevisions: revision.since(keptFrom))
+            let count = if case .revisions(let count) = depth { count } else { budget.freeRevisions }
+            let after = max(keptFrom, revision - count)
+            var progress = DeletionProgress(after: after, of: keptFrom...revision, budget: budget)
             progress.reached = revision
             let keys = past.keys.sorted().compactMap { key -> RankedKey? in
                 guard let last = past[key]!.first(where: { $0.version == 0 })?.revision, last > after,
-                    matcher.rank(key, value: at(last - 1).entry(key)?.value ?? []) != nil
+                    let entry = at(last - 1).entry(key), matcher.rank(entry.summary, value: entry.value) != nil
                 else { return nil }
                 let summary = KeySummary(key: key, createRevision: 0, modRevision: 0, version: 0)
                 return RankedKey(summary, rank: Int(last.rawValue))
@@ -27,7 +29,7 @@ extension FakeCluster {
             indexed.filter { !gaps.contains($0.key.bytes) }.map { Entry(summary: $0, value: []) }
             + at(request.revision).entries.filter { gaps.contains($0.summary.key.bytes) && access.allows($0.summary.key) }
         var matches = matcher.emptyMatches(limit: request.limit)
-        for entry in tested { matches.update(entry.summary, rank: matcher.rank(entry.summary.key, value: entry.value)) }
+        for entry in tested { matches.update(entry.summary, rank: matcher.rank(entry.summary, value: entry.value)) }
         return .found(matches, scanned: Int64(tested.count), isFinished: true)
     }
 

@@ -56,17 +56,18 @@ import Testing
         session.press(KeyPress("3"), KeyPress("a"), KeyPress(.enter))
         #expect(session.model.watch.selected?.target == .key(key) && session.model.watch.selected?.fromRevision == nil)
         session.press(KeyPress("a"), KeyPress(.end))
-        session.type(" @7\n")
+        session.type(" @7\ny")
         #expect(session.model.watch.selected?.target == .key(key) && session.model.watch.selected?.fromRevision == 7)
-        session.order("watch", key)
+        session.order("watch --prefix", key)
         #expect(session.model.watch.selected?.target == .prefix(key) && session.model.watch.selected?.fromRevision == nil)
     }
 
     @Test(arguments: keys) func theFilterFindsTheKey(key: Key) {
         var session = Self.at(key)
         session.press(KeyPress("/"))
-        // A blank would begin another word of the filter, and `!` would negate that.
-        session.act(.paste(KeyNotation.write(key.bytes).replacing(" !", with: "\\x20!")))
+        // A blank would begin another word of the filter, `!` would negate that, and `/` would make it a prefix.
+        let text = KeyNotation.write(key.bytes).replacing(" !", with: "\\x20!").replacing(" /", with: "\\x20/")
+        session.act(.paste(text))
         session.wait()
         #expect(session.model.keys.search?.results.contains { $0.key == key } == true)
         // What is found and selected is a key also where the tree has not been opened.
@@ -97,7 +98,7 @@ import Testing
         }
         var session = Self.at(Key("/app/dir /x"))
         #expect(session.screen.contains(#"▾ dir\x20/"#))
-        session.order("watch", Key("ends "))
+        session.order("watch --prefix", Key("ends "))
         #expect(session.screen.contains(#"ends\x20*"#))
     }
 
@@ -137,7 +138,7 @@ import Testing
         var session = Self.at(Key("/app/web/cfg/motd"))
         session.press(KeyPress("3"), KeyPress("a"))
         #expect(session.screen.contains("/app/web/cfg/motd") && session.screen.contains("typing replaces it"))
-        session.type("/locks/ @9\n")
+        session.type("/locks/ @9\ny")
         #expect(session.model.watch.selected?.target == .prefix(Key("/locks/")) && session.model.watch.selected?.fromRevision == 9)
     }
 

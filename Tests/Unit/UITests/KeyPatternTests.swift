@@ -41,8 +41,8 @@ import Testing
         }
     }
 
-    @Test(arguments: ["~^/w", "^w"]) func aWatchTakesAFilterWithoutAStar(text: String) throws {
-        #expect(try WatchSpec.target(text) == .pattern(text, prefix: Key(text == "^w" ? "w" : "")))
+    @Test(arguments: ["~^/w", "w$", "w"]) func aWatchTakesAFilterWithoutAStar(text: String) throws {
+        #expect(try WatchSpec.target(text) == .pattern(text, prefix: Key([])))
     }
 
     @Test func aWatchFromAFutureRevisionSaysSo() {

@@ -18,7 +18,7 @@ import Testing
     @Test func selectedDirectoryIsExported() throws {
         var session = Self.session()
         session.press(KeyPress("x"), KeyPress(.enter))
-        #expect(Self.acts(session) == [.export(keys: [], folders: [Key("/")], path: "~/keys.jsonl")])
+        #expect(Self.acts(session) == [.export(.folder(Key("/")), at: 0, path: "~/keys.jsonl")])
         // The form closes after a second. The same key ends the export, and nothing else begins meanwhile.
         session.wait(1_000)
         session.press(KeyPress("x"))

@@ -39,7 +39,7 @@ import Testing
     @Test func changesFromBeforeTheWatchHaveNoTime() {
         var session = WatchTests.open()
         session.press(KeyPress("a"))
-        session.type("/app/ @2\n")
+        session.type("/app/ @2\ny")
         let opened = session.cluster.revision
         let at = session.model.now
         session.tell(

@@ -340,7 +340,7 @@ import Testing
 
     @Test func watchFromARevision() {
         var session = Self.open()
-        session.type("a/app/* @1,200\n")
+        session.type("a/app/* @1,200\ny")
         #expect(
             session.commands.last == .openWatch(WatchID(number: 2), target: .prefix(Key("/app/")), fromRevision: 1_200))
     }
@@ -354,7 +354,8 @@ import Testing
         ]
         for (text, target, revision) in cases {
             var session = Self.open()
-            session.type(start + text + "\n")
+            // Revision 12 is so far back that the console asks.
+            session.type(start + text + (revision == 12 ? "\ny" : "\n"))
             #expect(session.commands.contains(.openWatch(WatchID(number: 2), target: target, fromRevision: revision)))
         }
         for text in ["/config/ @10m", "/config/ @14:30"] {

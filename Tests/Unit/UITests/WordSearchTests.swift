@@ -31,7 +31,9 @@ import Testing
             return String((0..<length).compactMap { _ in "abcA/_éê日".randomElement(using: &random) })
         }
         let keys = (0..<60).map { _ in text(1...14) }
-        let pattern = (0...Int.random(in: 0...1, using: &random)).map { _ in text(1...3) }.joined(separator: " ")
+        // A word that begins with a slash is a prefix, and is not ranked.
+        let words = (0...Int.random(in: 0...1, using: &random)).map { _ in text(1...3) }
+        let pattern = words.map { $0.first == "/" ? "a" + $0 : $0 }.joined(separator: " ")
         func folded(_ key: String) -> String { pattern.contains("A") ? key : key.lowercased() }
         let expected = keys.filter { key in
             pattern.split(separator: " ").allSatisfy { word in

@@ -1,4 +1,6 @@
 import ArgumentParser
+import Base
+import QuarterdeckModel
 import QuarterdeckTransfer
 import QuarterdeckValues
 
@@ -20,15 +22,18 @@ package struct FilterFlag: ParsableArguments {
 
     /// nil: the flag was not given.
     package func parsed() throws -> KeyFilter? {
-        let filters = texts.map { Filter($0, for: [.keys, .values]) }
-        guard let prefix = filters.map(\.keyPrefix).max(by: { $0.count < $1.count }) else { return nil }
+        let filters = texts.map { Filter($0, for: .stored) }
+        guard !filters.isEmpty else { return nil }
         if let mistake = filters.compactMap(\.mistake).first { throw ValidationError("--filter \(mistake)") }
         // An unset variable in a script must not select all keys.
         if texts.contains(where: { $0.allSatisfy(\.isWhitespace) }) {
             throw ValidationError("--filter is empty: leave it out for all keys")
         }
-        return KeyFilter(prefix: prefix, needsValues: filters.contains(where: \.needsValues)) { key, value in
-            filters.allSatisfy { $0.passes(FilterRow(keys: [key], value: value)) }
+        let bounds = filters.reduce(KeyBounds.everything) { (bounds: KeyBounds?, filter) in
+            filter.bounds.flatMap { bounds?.intersection($0) }
+        }
+        return KeyFilter(bounds: bounds, needsValues: filters.contains(where: \.needsValues)) { key, value, lease in
+            filters.allSatisfy { $0.passes(FilterRow(key: key, value: value, lease: lease)) }
         }
     }
 }

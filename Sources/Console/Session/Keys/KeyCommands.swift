@@ -15,6 +15,7 @@ final class KeyCommands: SessionPart {
     private let bookmarks: Bookmarks
     /// Oldest first.
     private let previews = Mutex<[ChildTask<Void>]>([])
+    private let deletions = Mutex<(log: DeletionLog, task: ChildTask<Void>)?>(nil)
     private let readsOld = Atomic(false)
 
     init(_ context: SessionContext, cluster: String) {
@@ -60,12 +61,13 @@ final class KeyCommands: SessionPart {
     }
 
     func search(_ id: RequestID, _ request: SearchRequest) {
-        if let depth = request.deletionDepth {
-            cancelSearch()
-            let search = DeletionSearch(client: client, reader: reader, id: id, request: request, depth: depth)
-            commands.replace(.search) { await search.run() }
-            return
+        if let depth = request.deletions {
+            context.valueSearch.withLock { $0 = nil }
+            let log = deletionLog(below: request.prefix, depth)
+            let search = DeletionSearch(log: log, changes: log.changes(), reader: reader, id: id, request: request)
+            return commands.replace(.search) { await search.run() }
         }
+        closeDeletionLog()
         // First, so that no change after the scan's revision is missed. The scan reports a bad pattern.
         let isLive = request.pattern.isInValues && request.revision == 0
         let matcher = isLive ? try? KeyMatcher(request.pattern, below: request.prefix) : nil
@@ -76,7 +78,21 @@ final class KeyCommands: SessionPart {
     func cancelSearch() {
         context.valueSearch.withLock { $0 = nil }
         commands.cancel(.search)
+        closeDeletionLog()
     }
+
+    private func deletionLog(below prefix: Key, _ depth: DeletionDepth) -> DeletionLog {
+        if depth == .usual, let log = deletions.withLock({ $0?.log }), log.covers(prefix) { return log }
+        // The search of the old log would report its cancellation as a failure.
+        commands.cancel(.search)
+        closeDeletionLog()
+        let log = DeletionLog(context, reader: reader, below: prefix)
+        let task = tasks.start { await log.run(depth) }
+        deletions.withLock { $0 = (log, task) }
+        return log
+    }
+
+    private func closeDeletionLog() { deletions.withLock { $0.take() }?.task.cancel() }
 
     func perform(_ command: BookmarkCommand) { bookmarks.perform(command, telling: mailbox) }
 
@@ -93,7 +109,9 @@ final class KeyCommands: SessionPart {
         case .survey: commands.start { [reader] in await reader.survey() }
         case .compare(let id, let prefix, let from, let to, let limit, let filter):
             commands.replace(.comparison) { [reader] in await reader.compare(id, prefix, from, to, limit, filter) }
-        case .endComparison: commands.cancel(.comparison)
+        case .endComparison:
+            commands.cancel(.comparison)
+            reader.places.release()
         }
     }
 

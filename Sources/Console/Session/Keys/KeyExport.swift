@@ -10,20 +10,20 @@ struct KeyExport: SessionPart {
     let context: SessionContext
 
     func perform(_ command: TransferCommand) {
-        guard case .export(let keys, let folders, let path) = command.act else {
+        guard case .export(let keys, let revision, let path) = command.act else {
             commands.cancel(.transfer)
             return commands.runNow(command.request) { .succeeded() }
         }
         commands.run(command.request, in: .transfer) {
             do {
-                return try await export(keys, folders, path)
+                return try await export(keys, at: revision, path)
             } catch is CancellationError {
                 return .succeeded("export stopped")
             }
         }
     }
 
-    private func export(_ keys: [Key], _ folders: [Key], _ path: String) async throws -> CommandResult.Outcome {
+    private func export(_ keys: KeyChoice, at revision: Revision, _ path: String) async throws -> CommandOutcome {
         if let mismatch = monitor.mismatch { throw CommandFailure(description: "\(mismatch)") }
         // A separate connection with a memory limit for pages of unknown keys, so that other requests do not wait for
         // them.
@@ -31,7 +31,7 @@ struct KeyExport: SessionPart {
         configuration.maximumAnswerBytes = KeyPages.answerLimitBytes
         let client = try EtcdClient(configuration: configuration)
         do {
-            let outcome = try await export(client, keys, folders, path)
+            let outcome = try await export(client, keys, at: revision, path)
             await client.close()
             return outcome
         } catch {
@@ -40,11 +40,18 @@ struct KeyExport: SessionPart {
         }
     }
 
-    private func export(_ client: EtcdClient, _ keys: [Key], _ folders: [Key], _ path: String) async throws
-        -> CommandResult.Outcome
+    private func export(_ client: EtcdClient, _ keys: KeyChoice, at revision: Revision, _ path: String) async throws
+        -> CommandOutcome
     {
-        let ranges = keys.map { KeyRange.single($0) } + folders.map { KeyRange.prefix($0) }
-        let dump = ClusterDump(ranges: KeySelection.bounds(ranges))
+        let ranges: [KeyRange] =
+            switch keys {
+            case .keys(let names): names.map { .single($0) }
+            case .folder(let prefix): [.prefix(prefix)]
+            }
+        // A dump without ranges has all keys.
+        guard !ranges.isEmpty else { throw CommandFailure(description: "no key is selected") }
+        var dump = ClusterDump(ranges: KeySelection.bounds(ranges))
+        dump.revision = revision
         let full = Paths.expanded(path), format = TransferFormat.named(path) ?? .json
         let sink: any DumpSink
         if format == .files {
@@ -54,7 +61,11 @@ struct KeyExport: SessionPart {
         }
         let report = try await dump.run(client, into: sink) { _ in }
         let mixed = report.turns.isEmpty ? "" : ", not all of one revision: the cluster was compacted during the export"
-        let count = Format.plural(Int64(report.keys), "key")
+        var count = Format.plural(Int64(report.keys), "key")
+        if case .keys(let names) = keys, report.keys < names.count {
+            count = "only \(Format.count(report.keys)) of \(Format.plural(Int64(names.count), "key"))"
+        }
+        if revision != .zero { count += " of rev \(Format.count(revision))" }
         return .succeeded("\(count) exported to \(Paths.abbreviated(path)) (\(Format.bytes(report.bytes))\(mixed))")
     }
 }

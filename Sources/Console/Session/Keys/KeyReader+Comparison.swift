@@ -22,7 +22,7 @@ extension KeyReader {
                     break
                 }
                 page = next[...]
-                let bytes = next.reduce(0) { $0 + $1.key.count + $1.value.count }
+                let bytes = next.sizeBytes
                 pages.size = Int64(comparedBytes / max(1, bytes / max(1, next.count))).clamped(to: 10...comparedKeys)
             }
             return page.first
@@ -36,12 +36,17 @@ extension KeyReader {
         let post: @Sendable (DifferenceNews) -> Void = { [mailbox] news in mailbox.post(.differences(id, news)) }
         let prepare: @Sendable (String) -> Void = { text in post(DifferenceNews(found: [], counts: DifferenceCounts(), scanned: 0, isFinished: false, preparation: text)) }
         do {
+            if let snapshot = try await places.prepare(from, progress: prepare) {
+                var news = DifferenceNews(found: [], counts: DifferenceCounts(), scanned: 0, isFinished: false)
+                news.snapshot = snapshot
+                post(news)
+            }
             try await within { access in
                 // Revisions of different histories cannot be compared. In that case, compare the values.
                 let isOneHistory = if case (.revision, .revision) = (from, to) { true } else { false }
                 let keysOnly = isOneHistory && !filter.needsValues
-                let (old, oldRevision) = try await self.places.source(of: from, own: self.source, progress: prepare)
-                let (new, newRevision) = try await self.places.source(of: to, own: self.source, progress: prepare)
+                let (old, oldRevision) = try await self.places.source(of: from, own: self.source)
+                let (new, newRevision) = try await self.places.source(of: to, own: self.source)
                 // A mistyped name must not look like a directory from which all keys were deleted.
                 if case .directory(let other, _) = from,
                     try await old.range(RangeQuery(.prefix(prefix), limit: 1, keysOnly: true)).kvs.isEmpty

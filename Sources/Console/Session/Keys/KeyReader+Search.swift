@@ -22,7 +22,7 @@ extension KeyReader {
         mutating func test(_ key: KeySummary, value: [UInt8] = []) throws {
             try Task.checkCancellation()
             count += 1
-            if let rank = matcher.rank(key.key, value: value) { matches.update(key, rank: rank) }
+            if let rank = matcher.rank(key, value: value) { matches.update(key, rank: rank) }
         }
     }
 
@@ -35,7 +35,7 @@ extension KeyReader {
             let scan = try await within { access in
                 let matches = matcher.emptyMatches(limit: request.limit)
                 var scan = Scan(matcher: matcher, matches: matches, countsAll: request.countsAll)
-                for part in access.parts(from: request.prefix, to: request.prefix.prefixEnd) {
+                for part in access.keys.intervals.compactMap({ matcher.bounds?.intersection($0) }) {
                     var rest: KeyBounds? = part
                     for gap in request.skipsGaps ? [] : request.index?.missing(in: part) ?? [part] {
                         try await self.scanIndex(

@@ -101,7 +101,10 @@ package final class SnapshotRunner: CommandRunner {
         case .search(let id, let request): search { await keys.search(id, request) }
         case .past(.compare(let id, let prefix, let from, let to, let limit, let filter)): search { await keys.compare(id, prefix, from, to, limit, filter) }
         case .registry(.count(let prefix)): search { await keys.countRegistry(prefix) }
-        case .cancelSearch, .past(.endComparison), .registry(.stop): search(nil)
+        case .cancelSearch, .registry(.stop): search(nil)
+        case .past(.endComparison):
+            search(nil)
+            keys.places.release()
         case .past(.survey): tasks.add { await keys.survey() }
         case .past(.find(let id, _)): answer(id, "a snapshot does not record times: give a revision")
         case .followKeys: mailbox.post(.following(.live))

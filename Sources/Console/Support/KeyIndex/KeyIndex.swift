@@ -127,6 +127,14 @@ public struct KeyIndex: Hashable, Sendable {
         }
     }
 
+    /// Drops the names in `bounds`. The first one stays as an old name, so that its directory keeps its row.
+    package mutating func forget(_ bounds: KeyBounds) {
+        invalidate(bounds)
+        guard let second = keys.positions(in: bounds).dropFirst().first else { return }
+        let rest = KeyBounds(start: keys[second].key.bytes, end: bounds.end)
+        keep(only: KeyRangeSet(bounds: KeyBounds.everything.subtracting(rest)))
+    }
+
     /// Drops all other names.
     package mutating func keep(only kept: KeyRangeSet) {
         for part in readable.intervals.flatMap({ $0.subtracting(kept.intervals) }) {

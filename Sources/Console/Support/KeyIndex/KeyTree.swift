@@ -39,7 +39,7 @@ package struct KeyTree: RandomAccessCollection, Hashable, Sendable {
     /// There are more rows than the limit.
     package private(set) var isCut = false
     private let limit: Int
-    private let opensAll: Bool
+    private var opensAll: Bool
     /// The open directories, or with `opensAll` the closed ones. Ascending.
     private var toggled: [Key] = []
     private var slots: [Slot] = []
@@ -150,6 +150,16 @@ package struct KeyTree: RandomAccessCollection, Hashable, Sendable {
     package mutating func close(_ directory: Key) {
         toggled = (toggled.filter { !$0.hasPrefix(directory) } + (opensAll ? [directory] : [])).sorted()
         layOut()
+    }
+
+    /// Opens all directories, or closes them if all are open.
+    /// - Returns: whether they are open now.
+    @discardableResult
+    package mutating func toggleAll() -> Bool {
+        opensAll = slots.contains { ($0.kind == .directory || $0.kind == .top) && !$0.isOpen }
+        toggled = []
+        layOut()
+        return opensAll
     }
 
     private func isOpen(_ directory: Key) -> Bool {

@@ -27,7 +27,7 @@ package enum KeySelection {
     /// Whether a record belongs to one of the words, if there are any, and passes the filter.
     package static func predicate(_ words: [KeyWord], _ filter: KeyFilter?) -> (TransferRecord) -> Bool {
         let named = KeyRangeSet(words.map(\.range))
-        return { (words.isEmpty || named.contains($0.key)) && filter?.passes($0.key, $0.value) != false }
+        return { (words.isEmpty || named.contains($0.key)) && filter?.passes($0.key, $0.value, $0.lease) != false }
     }
 
     /// What all keys of these ranges begin with, up to a slash.

@@ -35,6 +35,9 @@ package struct IndexLoader: Hashable, Sendable {
         static let page = (partial: 5_000, visible: 20_000, rest: 50_000)
         static let pageBytes = 4 << 20
         static let pageMilliseconds: Int64 = 1_000
+        /// The user does not wait for the rest, so its pages may take so many times longer. On a link with loss, most
+        /// of a small page's time is its round trip and the repair of its last packets.
+        static let restFactor = 8
         /// etcd before 3.7 loads the value of each name. These bound that for a page, and for a whole index.
         static let valueBytes: (page: Int64, all: Int64) = (64 << 20, 1 << 30)
         static let missedChanges = 100_000
@@ -123,8 +126,9 @@ package struct IndexLoader: Hashable, Sendable {
 
     private func remainingPages() -> [NameRequest] {
         let gaps = index.missing(in: .everything).prefix(Limit.pages)
+        let size = size(atMost: Limit.page.rest, factor: Limit.restFactor)
         // Most gaps are the small ends of directories, so all of them together bring at most two pages.
-        return gaps.map { NameRequest($0, limit: size(atMost: Limit.page.rest) / (gaps.count > 2 ? 2 : 1)) }
+        return gaps.map { NameRequest($0, limit: size / (gaps.count > 2 ? 2 : 1)) }
     }
 
     private func counts(_ demand: Demand, besides taken: [KeyBounds], atMost limit: Int) -> [NameRequest] {
@@ -135,11 +139,11 @@ package struct IndexLoader: Hashable, Sendable {
         return parts.prefix(max(0, limit)).map { NameRequest($0, limit: 0) }
     }
 
-    private func size(atMost limit: Int) -> Int {
+    private func size(atMost limit: Int, factor: Int = 1) -> Int {
         // The first page has to assume that few keys fill the store.
         let valueBytes = max(1, storeBytes / max(keyCount, Int64(Limit.firstPage)))
         let fitting = min(Limit.pageBytes / bytesPerKey, Int(Limit.valueBytes.page / valueBytes))
-        return max(Limit.smallPage, min(pageSize, limit, fitting))
+        return max(Limit.smallPage, min(factor * pageSize, limit, fitting))
     }
 
     mutating func begin(_ id: RequestID, _ request: NameRequest, at now: Moment) -> ClusterCommand {
@@ -189,6 +193,12 @@ package struct IndexLoader: Hashable, Sendable {
         reads = reads.filter { !$0.value.request.bounds.overlaps(bounds) }
         isPaused = false
         if bounds == .everything { (keyCount, hasDroppedNames) = (Int64(index.keys.count), false) }
+    }
+
+    /// Like `invalidate`, but the names are read again only where they are needed.
+    mutating func forget(_ bounds: KeyBounds) {
+        invalidate(bounds)
+        index.forget(bounds)
     }
 
     var isOverLimit: Bool { index.keys.sizeBytes > limitBytes }

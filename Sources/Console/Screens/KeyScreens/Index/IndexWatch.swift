@@ -21,12 +21,34 @@ struct IndexWatch: Hashable, Sendable {
         var isOnlySelection = false
         /// When the ranges follow the cursor.
         var due: Moment?
+        var size: SizeSample?
+
+        /// Whether the store has grown so slowly that any link carries the changes. It decides once in each calm time.
+        mutating func hasLittleGrowth(in cluster: ClusterState) -> Bool {
+            guard let bytes = cluster.storeBytes, let time = cluster.members.compactMap(\.sampledAt).max() else {
+                return false
+            }
+            let elapsed = size.map { time - $0.at }
+            guard elapsed ?? .max >= widenMilliseconds.calm else { return false }
+            guard let former = exchange(&size, with: SizeSample(bytes: bytes, at: time)), let elapsed else {
+                return false
+            }
+            // After a compaction, the size says nothing about the writes.
+            return (0...elapsed * calmBytesPerMillisecond).contains(bytes - former.bytes)
+        }
+    }
+
+    struct SizeSample: Hashable, Sendable {
+        var bytes: Int64
+        var at: Moment
     }
 
     /// Each range takes a stream.
     static let rangeLimit = (all: 64, narrowed: 8)
     /// A narrowed watch widens after the cluster has been calm for the first time, or else after the second.
     static let widenMilliseconds: (calm: Int64, anyway: Int64) = (10_000, 600_000)
+    /// 16 kB a second.
+    private static let calmBytesPerMillisecond: Int64 = 16
     static let restMilliseconds: Int64 = 300
     /// Behind other views, the watch ends when it has cost more than this, and more than reading the names again.
     static let unseenLimitBytes = 1 << 20

@@ -28,8 +28,8 @@ extension KeysScreen {
 
     private mutating func load(_ demand: IndexLoader.Demand) {
         let (path, now) = (loaderPath, now)
-        let sizes = cluster.members.compactMap { $0.dbSizeInUseBytes ?? $0.dbSizeBytes }
-        state[keyPath: path].storeBytes = sizes.max() ?? 0
+        let storeBytes = cluster.storeBytes ?? 0
+        state[keyPath: path].storeBytes = storeBytes
         if state[keyPath: path].isOverLimit {
             var kept = demand
             kept.sights.append(state.browser.sight)
@@ -59,6 +59,12 @@ extension KeysScreen {
         let path = loaderPath
         state[keyPath: path].retry()
         if !state.isWhollyWatched, names.revision == 0 { state.present.invalidate(bounds) }
+    }
+
+    /// Called before the content of a directory is shown beside the tree. Only its first names are read again.
+    mutating func refreshNames(of directory: KeyRow) {
+        guard state.past == nil, state.isPartlyWatched, !directory.isOpen else { return }
+        state.present.forget(directory.bounds)
     }
 
     mutating func receive(_ id: RequestID, _ response: NameResponse) {
@@ -127,7 +133,8 @@ extension KeysScreen {
         guard var narrowing = state.watch.narrowing, state.past == nil else { return }
         let (calm, anyway) = IndexWatch.widenMilliseconds
         let rate = world.rates.highest(from: now.advanced(byMilliseconds: -calm), to: now)
-        if now - narrowing.since >= (rate.map { 4 * $0 <= narrowing.rate } == true ? calm : anyway) { return reload() }
+        let isCalm = narrowing.hasLittleGrowth(in: cluster) || rate.map { 4 * $0 <= narrowing.rate } == true
+        if now - narrowing.since >= (isCalm ? calm : anyway) { return reload() }
         var wanted = openRanges
         let isTooBusy = narrowing.tooBusy.map { $0.intervals.map(\.range).allSatisfy(wanted.covers) } ?? false
         if isTooBusy { wanted = KeyRangeSet(state.selectedKey.map { [.single($0)] } ?? []) }

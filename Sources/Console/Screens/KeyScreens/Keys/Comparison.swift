@@ -13,21 +13,24 @@ extension KeysScreen {
     }
 
     package mutating func compare(with point: KeyPoint, _ text: String) {
-        closeSearch()
-        panel = .tree
-        state.marks = []
         let directory = state.selectedRow.flatMap { $0.isDirectory && !state.isFlat ? $0.path : nil } ?? state.tree.root
+        endLists()
         start(KeyComparison(from: point, fromText: text, prefix: directory, request: newRequest(), tree: DifferenceTree(separator: state.isFlat ? nil : state.separator)))
     }
 
     /// `B` then copies from `other` to `own`.
     mutating func compare(_ own: Key, with other: Key) {
-        closeSearch()
-        panel = .tree
-        state.marks = []
+        endLists()
         let tree = DifferenceTree(separator: state.separator, flatBelow: own)
         let point = KeyPoint.directory(other, asIfAt: own)
         start(KeyComparison(from: point, fromText: Format.text(other), prefix: own, request: newRequest(), tree: tree))
+    }
+
+    private mutating func endLists() {
+        if state.comparison != nil { endComparison() }
+        closeSearch()
+        state.clearMarks()
+        panel = .tree
     }
 
     mutating func compareAgain() {
@@ -40,9 +43,10 @@ extension KeysScreen {
     }
 
     mutating func endComparison() {
-        if state.comparison?.isFinished == false { ask(.past(.endComparison)) }
+        if state.comparison != nil { ask(.past(.endComparison)) }
+        state.comparison = nil
         // Marks of differences can name keys that do not exist, and would be invisible in the tree.
-        (state.comparison, state.marks) = (nil, [])
+        state.clearMarks()
         schedulePreview()
     }
 

@@ -37,17 +37,16 @@ struct CopyMenu: Overlay {
 
 extension KeysScreen {
     /// One name in each line.
-    private func names(_ keys: [Key]) -> String {
-        keys.map { KeyNotation.write(state.shownName(of: $0).bytes) }.joined(separator: "\n")
-    }
+    private func names(_ keys: [Key]) -> String { keys.map { KeyNotation.write($0.bytes) }.joined(separator: "\n") }
 
     mutating func askWhatToCopy() {
-        guard state.marks.isEmpty else {
-            overlay = CopyMenu(items: [CopyMenu.Item(key: "k", name: state.marksText, text: names(state.marks))])
+        if !state.marks.isEmpty, let selected = state.selected, let keys = selected.names {
+            let shown = keys.map { selected.point(of: $0).name(of: $0) }
+            overlay = CopyMenu(items: [CopyMenu.Item(key: "k", name: selected.title, text: names(shown))])
             return
         }
         guard let row = state.selectedRow else { return }
-        let path = state.shownName(of: row.path)
+        let path = state.point.name(of: row.path)
         let isKey = !row.isDirectory && !row.isGap
         var items = [
             CopyMenu.Item(key: "k", name: isKey ? "the key" : "the directory", text: String(validating: path.bytes, as: UTF8.self) ?? KeyNotation.write(path.bytes))
@@ -65,27 +64,30 @@ extension KeysScreen {
             }
         }
         items.append(CopyMenu.Item(key: "l", name: "the etcdctl get command", text: state.etcdctlLine(row)))
-        if let results = state.search?.results, results.count > 1, !results.isCut, !state.isListGrowing {
-            let name = "all \(Format.count(results.count)) names"
-            items.append(CopyMenu.Item(key: "a", name: name, text: names(results.map(\.key))))
+        if let search = state.search, !search.results.isCut, !state.isListGrowing, !state.hasStaleResults,
+            case let keys = search.exactMatches, keys.count > 1
+        {
+            items.append(CopyMenu.Item(key: "a", name: "all \(Format.count(keys.count)) names", text: names(keys)))
         }
         overlay = CopyMenu(items: items.filter { !$0.text.isEmpty })
     }
 }
 
-extension KeysState {
-    /// The key whose value the panel shows. Between two directories, this is the key of the other one.
-    func shownName(of key: Key) -> Key {
-        guard case .directory(let other, let own) = point else { return key }
+extension KeyPoint {
+    /// The key that is read for a listed one. Between two directories, this is the key of the other one.
+    func name(of key: Key) -> Key {
+        guard case .directory(let other, let own) = self else { return key }
         return Key(other.bytes + key.bytes.dropFirst(own.bytes.count))
     }
+}
 
+extension KeysState {
     /// The etcdctl line that reads the value on the screen, or the selected version, quoted for a shell.
     func etcdctlLine(_ row: KeyRow, isInHistory: Bool = false) -> String {
         var revision = (isInHistory ? historyVersion : value.version)?.revision
         if revision == nil, case .revision(let shown) = point, shown > 0 { revision = shown }
         let flags = (row.isDirectory ? ["--prefix", "--keys-only"] : []) + (revision.map { ["--rev=\($0.rawValue)"] } ?? [])
-        let line = EtcdctlText.get(shownName(of: row.path), flags: flags)
+        let line = EtcdctlText.get(point.name(of: row.path), flags: flags)
         guard case .place = point else { return line }
         return line + "  # reads this cluster, not the other side"
     }

@@ -27,30 +27,25 @@ extension KeysScreen {
         }
     }
 
+    /// Goes four times as far back, after a question if that could hold up writes.
     mutating func readOlderDeletions() {
-        state.search?.deletionDepth *= 2
-        runSearch()
-    }
-
-    /// The revisions that have the last values of these keys.
-    func lastRevisions(of keys: [Key]) -> [Key: Revision] {
-        keys.reduce(into: [:]) { $0[$1] = state.search?.deletion(of: $1).map { $0 - 1 } }
-    }
-
-    mutating func askToRestore() {
-        guard let choice = chosenKeys, let results = state.search?.results else { return }
-        guard state.hiddenMarkCount == 0 else {
-            return say("the filter hides marked keys: * clears the marks", .warn)
-        }
-        let keys: [Key] =
-            switch choice {
-            case .keys(let keys): keys
-            case .folder(let prefix): results.map(\.key).filter { $0.hasPrefix(prefix) }
+        guard let progress = state.search?.deletions else { return }
+        let further = max(ReplayBudget.passRevisions, 4 * progress.end.since(progress.after))
+        // The new search counts from the present revision.
+        let count =
+            min(further, progress.end.since(progress.oldest)) + max(0, cluster.revision?.since(progress.end) ?? 0)
+        afterwards { model in
+            model.replayHistory(count, within: progress.budget) { model in
+                KeysScreen.act(in: &model) { screen in
+                    screen.state.search?.deletionDepth = .revisions(count)
+                    screen.runSearch()
+                }
             }
-        ask(toWrite: KeyWrite(.restore(lastRevisions(of: keys)), from: originOfChoice))
+        }
     }
 
     func obstacle(amongDeletedTo verb: KeysVerb) -> String? {
+        guard state.listsDeleted else { return nil }
         switch verb {
         case .edit, .externalEdit, .rename, .duplicate, .delete, .lease, .restoreVersion, .together, .setValue, .export:
             return "these keys are deleted: B restores them"

@@ -28,7 +28,9 @@ package struct DifferenceTree: Hashable, Sendable {
     private(set) var keys: [KeyDifference] = []
     /// `sums[n]` counts the first n keys.
     private var sums = [DifferenceCounts()]
-    private var expanded: Set<Key> = []
+    private var opensAll = false
+    /// The open directories, or with `opensAll` the closed ones.
+    private var toggled: Set<Key> = []
     package private(set) var rows: [Row] = []
     private(set) var filter = Filter()
     private(set) var isReversed = false
@@ -86,8 +88,15 @@ package struct DifferenceTree: Hashable, Sendable {
     }
 
     package mutating func toggle(_ index: Int) {
-        guard case .directory(let isExpanded, _) = rows[index].kind else { return }
-        if isExpanded { expanded.remove(rows[index].path) } else { expanded.insert(rows[index].path) }
+        guard case .directory = rows[index].kind else { return }
+        toggled.formSymmetricDifference([rows[index].path])
+        layOut()
+    }
+
+    /// Opens all directories, or closes them if all are open.
+    mutating func toggleAll() {
+        opensAll = rows.contains { if case .directory(isExpanded: false, _) = $0.kind { true } else { false } }
+        toggled = []
         layOut()
     }
 
@@ -110,7 +119,7 @@ package struct DifferenceTree: Hashable, Sendable {
             }
             let path = Key(Array(key.bytes[...cut]))
             let end = path.prefixEnd.map { end in keys[next..<range.upperBound].partitioningIndex { !($0.key < end) } } ?? range.upperBound
-            let isExpanded = expanded.contains(path)
+            let isExpanded = toggled.contains(path) != opensAll
             rows.append(Row(path: path, depth: depth, kind: .directory(isExpanded: isExpanded, sums[end] - sums[next])))
             if isExpanded { lay(next..<end, prefix: cut + 1, depth: depth + 1) }
             next = end

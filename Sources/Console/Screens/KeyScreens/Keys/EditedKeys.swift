@@ -32,7 +32,7 @@ extension KeysScreen {
     mutating func editTogether() {
         if let edited = state.edited {
             if edited.request == nil { review(edited) }
-        } else if let choice = chosenKeys {
+        } else if let choice = state.selected?.keys {
             send(ReadKeyText(choice: choice))
         }
     }

@@ -38,25 +38,12 @@ extension KeysScreen {
         schedulePreview()
     }
 
-    /// The marked keys, or else the selected key or directory.
-    var chosenKeys: KeyChoice? {
-        guard state.marks.isEmpty else { return .keys(state.marks) }
-        return state.selectedRow.flatMap { $0.isGap ? nil : $0.isDirectory ? .folder($0.path) : .keys([$0.path]) }
-    }
-
-    var originOfChoice: KeyWrite.Origin { state.marks.isEmpty ? .action : .marks }
-
-    private var markedRevisions: ListedRevisions {
-        var listed = ListedRevisions()
-        for key in state.marks { listed.keys[key] = state.markedRevisions[key] }
-        return listed
-    }
-
-    /// - Parameter typed: nil: the marked or selected keys.
+    /// - Parameter typed: nil: the selected keys.
     package mutating func askDelete(_ typed: KeyChoice? = nil) {
-        guard let choice = typed ?? chosenKeys else { return }
-        var write = KeyWrite(.delete(choice), from: typed == nil ? originOfChoice : .action)
-        if typed == nil { write.listed = markedRevisions }
+        let selected = typed == nil ? state.selected : nil
+        guard let choice = typed ?? selected?.keys else { return }
+        var write = selected.map { KeyWrite(.delete(choice), of: $0) } ?? KeyWrite(.delete(choice))
+        if let selected { write.listed = selected.listed }
         switch choice {
         case .folder(let prefix): write.proof = Self.lastPart(prefix, state.separator)
         case .keys(let keys): if mode == .ask, keys.count == 1 { write.proof = Self.lastPart(keys[0], state.separator) }
@@ -84,29 +71,24 @@ extension KeysScreen {
     }
 
     mutating func askToBringBack() {
-        if state.listsDeleted { return askToRestore() }
-        guard let point = state.comparison?.from ?? state.past.map({ .revision($0.revision) }), var choice = chosenKeys
-        else { return }
-        // A key that is missing there is deleted only if the user has chosen that difference by itself.
-        var removing: [Key] = []
-        if case .keys(let keys) = choice, let tree = state.comparison?.tree {
-            removing = Set(keys).intersection(tree.keys.filter { $0.kind == .added }.map(\.key)).sorted()
-        }
-        let isDirectory = state.marks.isEmpty && state.selectedRow?.isDirectory == true
-        // A directory's row includes only the keys that were compared, and that the filter shows.
-        if case .folder(let prefix) = choice, let comparison = state.comparison {
-            let shown = comparison.tree.shown.map(\.key).filter { $0.hasPrefix(prefix) }
-            let compared = prefix.hasPrefix(comparison.prefix) ? prefix : comparison.prefix
-            choice = comparison.tree.filter.terms.isEmpty ? .folder(compared) : .keys(shown)
-        }
-        var write = KeyWrite(.copy(choice, from: point, removing: removing), from: originOfChoice)
-        if isDirectory, state.comparison?.counts.added != 0 {
-            let keys = state.comparison == nil ? "=, a, B" : "space, B"
-            write.note = "New keys stay. To delete them too: Esc, \(keys)."
-        }
-        for difference in state.comparison?.tree.keys ?? [] {
-            write.listed.keys[difference.key] = difference.new?.modRevision ?? .zero
-            write.listed.sources[difference.key] = difference.old?.modRevision ?? .zero
+        guard let selected = state.selected else { return }
+        let isDirectory = selected.row?.isDirectory == true
+        var write: KeyWrite
+        switch selected.source {
+        case .lastVersions(let revisions):
+            guard selected.hiddenCount == 0 else {
+                return say("the filter hides marked keys: * clears the marks", .warn)
+            }
+            write = KeyWrite(.restore(revisions), of: selected)
+        case .point(let point):
+            // A key that is missing there is deleted only if the user has chosen that difference by itself.
+            write = KeyWrite(
+                .copy(selected.keys, from: point, removing: isDirectory ? [] : selected.absent), of: selected)
+            if state.comparison != nil { write.listed = selected.listed }
+            if isDirectory, state.comparison == nil || !selected.absent.isEmpty {
+                write.note =
+                    "New keys stay. To delete them too: Esc, \(state.comparison == nil ? "=, a, B" : "space, B")."
+            }
         }
         ask(toWrite: write)
     }
@@ -122,11 +104,10 @@ extension KeysScreen {
         if let table = state.focusedTable, let column = state.directory?.selectedColumn {
             let keys = table.rows.indices.map { table.key(row: $0, column) }
             let title = "Set \(Format.fittedTail(Format.text(column.name), 30)) in all \(Format.count(keys.count)) rows"
-            overlay = Form(SharedValue(title: title, keys: keys, field: column.field, origin: .action))
-        } else {
-            let title = "Set the value of \(Format.plural(Int64(state.marks.count), "marked key"))"
-            overlay = Form(
-                SharedValue(title: title, keys: state.marks, field: nil, origin: .marks, listed: markedRevisions))
+            overlay = Form(SharedValue(title: title, keys: keys, field: column.field))
+        } else if let selected = state.selected, let keys = selected.names {
+            let title = "Set the value of \(selected.title)"
+            overlay = Form(SharedValue(title: title, keys: keys, field: nil, selected: selected))
         }
     }
 }
@@ -159,8 +140,8 @@ private struct SharedValue: FormContent {
     let title: String
     let keys: [Key]
     let field: [String]?
-    let origin: KeyWrite.Origin
-    var listed = ListedRevisions()
+    /// nil: the keys are a column.
+    var selected: SelectedKeys?
     let action = "shows the changes"
     var value: FormField = {
         var field = FormField.text("value", ifEmpty: "empty")
@@ -174,8 +155,9 @@ private struct SharedValue: FormContent {
     }
 
     func submit(in model: inout Model) throws(Refusal) {
-        var write = KeyWrite(.set(keys, field: field, to: value.text), from: origin)
-        write.listed = listed
+        let intent = KeyIntent.set(keys, field: field, to: value.text)
+        var write = selected.map { KeyWrite(intent, of: $0) } ?? KeyWrite(intent)
+        if let selected { write.listed = selected.listed }
         model.review(write)
     }
 }

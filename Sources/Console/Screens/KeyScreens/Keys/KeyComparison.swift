@@ -14,6 +14,7 @@ package struct KeyComparison: Hashable, Sendable {
     package var news = DifferenceNews(found: [], counts: DifferenceCounts(), scanned: 0, isFinished: false)
     package var cursor = ListCursor(holdsKey: true)
     var values = ComparedValues()
+    private(set) var snapshot: SnapshotFacts?
 
     package subscript<Value>(dynamicMember member: KeyPath<DifferenceNews, Value>) -> Value { news[keyPath: member] }
 
@@ -25,6 +26,18 @@ package struct KeyComparison: Hashable, Sendable {
     package var point: KeyPoint {
         if case .key(let difference)? = selectedRow?.kind, difference.old == nil { return .now }
         return from
+    }
+
+    /// The list has the first differences, so it has all of a directory that ends before the last one.
+    func listsAll(below prefix: Key) -> Bool {
+        news.counts.sum <= tree.listed || tree.keys.last.map { $0.key > prefix && !$0.key.hasPrefix(prefix) } == true
+    }
+
+    /// `backup.db (rev 48,102, 3 h old)`.
+    func fullName(at now: Moment) -> String {
+        guard let snapshot else { return fromText }
+        let age = snapshot.savedAt.map { ", \(Format.age(milliseconds: max(0, now - $0))) old" } ?? ""
+        return "\(fromText) (rev \(Format.count(snapshot.revision))\(age))"
     }
 
     var keysInSight: [Key] {
@@ -49,6 +62,7 @@ package struct KeyComparison: Hashable, Sendable {
     mutating func receive(_ id: RequestID, _ part: DifferenceNews) {
         guard id == request else { return }
         tree.add(part.found)
+        snapshot = part.snapshot ?? snapshot
         news = part
         news.found = []
     }

@@ -50,6 +50,7 @@ struct NewPlace: FormContent {
 struct NewNames: FormContent {
     let title: String
     let action = "shows the changes"
+    private let selected: SelectedKeys
     private let keys: [Key]
     private let keepsOld: Bool
     private let separator: UInt8
@@ -59,9 +60,12 @@ struct NewNames: FormContent {
     var to: FormField
     var fields: [FieldPath] { [\.to] }
 
-    init(_ state: KeysState, keepsOld: Bool) {
-        (keys, self.keepsOld, separator) = (state.marks, keepsOld, state.separator ?? UInt8(ascii: "/"))
-        title = (keepsOld ? "Copy " : "Rename ") + state.marksText
+    init(_ selected: SelectedKeys, keepsOld: Bool, separator: UInt8?) {
+        self.selected = selected
+        self.keepsOld = keepsOld
+        self.separator = separator ?? UInt8(ascii: "/")
+        keys = selected.names ?? []
+        title = (keepsOld ? "Copy " : "Rename ") + selected.title
         let start = Self.sharedWords(of: keys.map(\.bytes))
         head = start
         tail = Self.sharedWords(of: keys.map { $0.bytes.dropFirst(start.count).reversed() }).reversed()
@@ -107,6 +111,6 @@ struct NewNames: FormContent {
         if names == keys { throw to.refusal("these are their names now") }
         if names.contains(Key([])) { throw to.refusal("one name would be empty") }
         let pairs = Dictionary(uniqueKeysWithValues: zip(keys, names))
-        model.review(KeyWrite(.moveEach(pairs, keepsOld: keepsOld), from: .marks))
+        model.review(KeyWrite(.moveEach(pairs, keepsOld: keepsOld), of: selected))
     }
 }

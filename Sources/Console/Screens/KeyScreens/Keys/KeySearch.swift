@@ -18,16 +18,22 @@ package struct KeySearch: Hashable, Sendable {
     package private(set) var failure: String?
     /// The last key that the user changed. The cursor goes there when the search ends.
     var written: Key?
-    /// The list is as long as a tree, because the user has marked all matches.
+    /// The user has marked all matches. So the list has no fuzzy ones, and is as long as a tree.
     var wantsAll = false
     /// The matches that did not fit when the scan ended. It is complete only with `wantsAll`.
     private(set) var leftOutCount = 0
-    /// For `is:del`: the number of revisions to read.
-    var deletionDepth = firstDeletionDepth
+    /// The sizes of all matches when the scan ended.
+    private var scannedBytes = 0
+    /// For `is:del`. It applies to the next start only.
+    var deletionDepth = DeletionDepth.usual
     private(set) var deletions: DeletionProgress?
     /// The results are deleted keys.
     private(set) var listsDeleted = false
-    var isReversed = false
+    /// The last values of keys that were deleted up to this revision are gone.
+    private var compacted = Revision.zero
+    private(set) var isReversed = false
+    /// The list was reversed without a new search, so the session still ranks in the other order.
+    private var isFlipped = false
     /// The user has returned to these rows. They are usable while the search runs again.
     var isRevisited = false
     /// Without its index, which would keep old names in memory.
@@ -42,7 +48,6 @@ package struct KeySearch: Hashable, Sendable {
     package static let limit = 1_000
     /// A tree has no best matches, and shows far more.
     static let treeLimit = 50_000
-    static let firstDeletionDepth: Int64 = 20_000
     private static let changedLimit = 100_000
 
     init() { cursor.startFilter() }
@@ -52,8 +57,7 @@ package struct KeySearch: Hashable, Sendable {
 
     /// The keys of a directory, the last one first. The keyboard stays in the list.
     init(lastBelow prefix: Key) {
-        let anchor = prefix.bytes.isEmpty || prefix.hasPrefix(Key("/")) ? "" : "^"
-        cursor.paste(anchor + Filter.word(prefix.bytes) + "*")
+        cursor.paste(Filter.text(selecting: prefix, isWhole: false) + "*")
         isReversed = true
     }
 
@@ -72,6 +76,17 @@ package struct KeySearch: Hashable, Sendable {
     /// The index has yet to read names that begin with this.
     var awaitedPrefix: Key? { running.flatMap { $0.skipsGaps ? $0.prefix : nil } }
     var isRanked: Bool { running?.pattern.kind == .words }
+    /// The sum of the matches' sizes. nil: the search has not read their values.
+    var sizeBytes: Int? {
+        guard running?.pattern.isInValues == true, !listsDeleted else { return nil }
+        return results.isCut && isBySize ? scannedBytes : results.listedBytes
+    }
+    /// The results that the filter selects. A ranked list also has keys with only the letters of a word.
+    var exactMatches: [Key] {
+        let filter = isRanked ? filter : Filter()
+        return results.map(\.key).filter { filter.passes(FilterRow(keys: [$0.bytes])) }
+    }
+    var hasFuzzyMatches: Bool { isRanked && exactMatches.count < results.count }
     var rowCount: Int { tree?.count ?? results.count }
     var selectedRow: KeyRow? { cursor.selection < rowCount ? self[cursor.selection] : nil }
 
@@ -90,6 +105,7 @@ package struct KeySearch: Hashable, Sendable {
     mutating func show(_ matches: KeyMatches, scanned: Int64, isFinished: Bool, keepsSelection: Bool) {
         guard let changed else { return }
         (self.scanned, leftOutCount) = (scanned, matches.overflowCount)
+        scannedBytes = matches.listedBytes + matches.overflowBytes
         if isFinished { self.changed = nil } else if isRepeat { return }
         var matches = matches
         for key in changed.values.sorted(by: { $0.summary.key < $1.summary.key }) {
@@ -110,10 +126,29 @@ package struct KeySearch: Hashable, Sendable {
         apply(
             keys.map { key in
                 let written = Int(present.keys[key.summary.key]?.modRevision.rawValue ?? 0)
-                return RankedKey(key.summary, rank: key.rank.flatMap { $0 < written ? nil : isReversed ? -$0 : $0 })
+                let rank = key.rank.flatMap { $0 < written || $0 <= compacted.rawValue ? nil : $0 }
+                return RankedKey(key.summary, rank: rank.map { isReversed ? -$0 : $0 })
             })
-        (deletions, changed, leftOutCount) = (progress, progress.isFinished ? nil : [:], results.overflowCount)
+        deletions = progress.compacted(at: compacted)
+        changed = progress.isFinished ? nil : [:]
+        leftOutCount = results.overflowCount
         if staysAtTop { cursor.select(0) }
+    }
+
+    /// Drops the deleted keys whose last values are compacted.
+    /// - Returns: those keys.
+    mutating func dropDeletions(compactedAt revision: Revision) -> [Key] {
+        guard let progress = deletions, progress.oldest < revision else { return [] }
+        compacted = revision
+        deletions = progress.compacted(at: revision)
+        let lost = results.filter { deletion(of: $0.key).map { $0 <= revision } == true }
+        apply(lost.map { RankedKey($0, rank: nil) })
+        return lost.map(\.key)
+    }
+
+    /// Takes the session's verdicts on changed values.
+    mutating func apply(judged keys: [RankedKey]) {
+        apply(keys.map { RankedKey($0.summary, rank: $0.rank.map { isFlipped ? -$0 : $0 }) })
     }
 
     mutating func fail(_ reason: String) {
@@ -142,7 +177,7 @@ package struct KeySearch: Hashable, Sendable {
             })
     }
 
-    mutating func apply(_ keys: [RankedKey]) {
+    private mutating func apply(_ keys: [RankedKey]) {
         guard running != nil else { return }
         let selected = selectedRow?.path
         for key in keys {
@@ -160,13 +195,34 @@ package struct KeySearch: Hashable, Sendable {
     }
 
     /// - Parameter separator: nil shows a list.
-    mutating func showAsTree(on separator: UInt8?) {
+    /// - Returns: false if the results do not suffice for that form, so that the search must run again.
+    @discardableResult
+    mutating func show(asTreeOn separator: UInt8?, isReversed: Bool = false) -> Bool {
         let selected = selectedRow?.path
+        let flips = isReversed != exchange(&self.isReversed, with: isReversed)
         tree = separator.map { KeyTree(results.index, separator: $0, opensAll: true) }
-        if tree != nil { isReversed = false }
+        var wanted = try? pattern
+        wanted?.isReversed = running?.pattern.isReversed ?? false
+        let suffices = isFinished && askAt == nil && !results.isCut && wanted != nil && wanted == running?.pattern
+        if suffices {
+            let isRanked = isRanked || isBySize || listsDeleted
+            results = results.rebuilt(limit: max(results.limit, limit), isReversed: flips, isRanked: isRanked)
+            tree?.replaceIndex(with: results.index)
+            running?.pattern.isReversed = isReversed
+            isFlipped = isFlipped != flips
+        }
         cursor.resize(to: rowCount)
         cursor.select(selected.flatMap { tree?.row(of: $0) ?? results.row(of: $0) } ?? 0)
+        return suffices
     }
+
+    mutating func toggleAll() {
+        let selected = selectedRow?.path
+        tree?.toggleAll()
+        if let selected { tree?.reveal(selected, with: &cursor) }
+    }
+
+    private var limit: Int { tree == nil && !wantsAll ? Self.limit : Self.treeLimit }
 
     mutating func toggle(_ row: KeyRow) { tree?.change(keeping: &cursor) { $0.toggle(row) } }
 
@@ -179,7 +235,7 @@ package struct KeySearch: Hashable, Sendable {
 
     var filter: Filter { Filter(text, for: .search) }
 
-    /// Plain words are ranked as in fzf, unless the search reads values or fills a tree.
+    /// Plain words are ranked as in fzf, unless the search reads values, fills a tree or is for marks.
     var pattern: KeyPattern {
         get throws {
             let filter = filter
@@ -187,7 +243,7 @@ package struct KeySearch: Hashable, Sendable {
             var pattern = KeyPattern([], isInValues: filter.needsValues)
             pattern.isReversed = isReversed
             if let prefix = filter.sizePrefix { (pattern.bytes, pattern.kind, pattern.isInValues) = (prefix, .largest, true) }
-            let isExact = pattern.isInValues || tree != nil || filter.listsDeleted
+            let isExact = pattern.isInValues || tree != nil || wantsAll || filter.listsDeleted
             let plain = isExact ? [] : filter.terms.filter(\.isPlain).map(\.word)
             pattern.filter = filter.terms.map(\.word).filter { !plain.contains($0) }.joined(separator: " ")
             guard !plain.isEmpty else { return pattern }
@@ -202,32 +258,32 @@ package struct KeySearch: Hashable, Sendable {
     mutating func followFilter(at now: Moment) {
         guard cursor.filter.text != text else { return }
         (text, wantsAll, isRevisited) = (cursor.filter.text, false, false)
-        // Each search for deleted keys makes the server read its history.
-        let isCostly = cursor.applied.listsDeleted
-        askAt = now.advanced(byMilliseconds: (isCostly && listsDeleted ? 10 : 2) * KeysState.restMilliseconds)
-        if isBySize || isCostly && !listsDeleted { tree = nil }
+        askAt = now.advanced(byMilliseconds: 2 * KeysState.restMilliseconds)
+        if isBySize || cursor.applied.listsDeleted && !listsDeleted { tree = nil }
         cursor.select(0)
     }
 
     /// - Returns: the command that searches for the text, or that ends the search if there is nothing to find.
+    ///   nil: the session keeps the deletions that it has read, while the user completes a word.
     mutating func start(
         _ id: RequestID, _ loader: IndexLoader, usesIndex: Bool, isFilling: Bool, separator: UInt8?
-    ) -> ClusterCommand {
+    ) -> ClusterCommand? {
         var pattern = KeyPattern([])
         (failure, isRevisited) = (nil, false)
-        do { pattern = try self.pattern } catch { failure = "\(error)" }
+        isFlipped = false
+        do {
+            if let ambiguity = filter.ambiguity(separator: separator) { throw ambiguity }
+            pattern = try self.pattern
+        } catch {
+            failure = "\(error)"
+        }
         let listedDeleted = listsDeleted
         (listsDeleted, deletions) = (failure == nil && filter.listsDeleted, nil)
         let isEmpty = pattern.bytes.isEmpty && pattern.filter.isEmpty && pattern.kind != .largest && !listsDeleted
-        var prefix = Key(pattern.kind == .largest ? pattern.bytes : filter.keyPrefix)
-        // A text that starts like a path is a prefix. Further words are searched below it.
-        if pattern.kind != .largest, let start = filter.leadingText, !start.isEmpty, start.first == separator {
-            prefix = Key(start)
-            if pattern.bytes == start { (pattern.bytes, pattern.words, pattern.kind) = ([], [], .part) }
-        }
-        let limit = tree == nil && !wantsAll ? Self.limit : Self.treeLimit
+        let prefix = Key(pattern.kind == .largest ? pattern.bytes : filter.keyPrefix)
         var next = SearchRequest(prefix: prefix, pattern: pattern, limit: limit)
-        (next.countsAll, next.deletionDepth) = (wantsAll, listsDeleted ? deletionDepth : nil)
+        next.countsAll = wantsAll
+        next.deletions = listsDeleted ? exchange(&deletionDepth, with: .usual) : nil
         let readsIndex = usesIndex && !pattern.isInValues && !listsDeleted
         next.revision = loader.revision
         next.skipsGaps = readsIndex && isFilling && !loader.index.missing(in: KeyBounds(prefix: prefix)).isEmpty
@@ -237,21 +293,7 @@ package struct KeySearch: Hashable, Sendable {
         (askAt, scanned, pageCount) = (nil, 0, loader.pageCount)
         (request, running, changed) = isEmpty ? (nil, nil, nil) : (id, next, [:])
         if readsIndex || usesIndex && listsDeleted { next.index = loader.index }
-        return isEmpty ? .cancelSearch : .search(id, next)
-    }
-
-    /// The results that `a` marks, and a remark on the others.
-    func toMark(of all: [Key], isMarked: (Key) -> Bool) -> (keys: [Key], remark: String) {
-        // A search for words also finds keys that only have their letters. Those are rarely meant for a write.
-        let words = ((try? pattern)?.words ?? []).map { TextSearch(Self.folded($0)) }
-        let exact = all.filter { key in words.allSatisfy { $0.occurs(in: Self.folded(key.bytes)) } }
-        if exact.count < all.count, !exact.allSatisfy(isMarked) {
-            return (exact, " · a again adds \(Format.count(all.count - exact.count)) that only have the letters")
-        }
-        return (all, "")
-    }
-
-    private static func folded(_ text: [UInt8]) -> [UInt8] {
-        Array(String(decoding: text, as: UTF8.self).lowercased().utf8)
+        guard isEmpty else { return .search(id, next) }
+        return filter.listsDeleted ? nil : .cancelSearch
     }
 }

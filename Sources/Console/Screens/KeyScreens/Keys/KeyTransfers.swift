@@ -4,33 +4,41 @@ import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
 extension KeysScreen {
-    /// Only one file is written at a time. The same key stops it.
-    private mutating func stopsTransfer() -> Bool {
-        guard console.pending.contains(where: { $0.request.verb == "export" }) else { return false }
-        send(Errand("stop", receipt: "stopping", .warn) { .transfer(TransferCommand($0, .stop)) })
-        return true
+    /// Only one file is written at a time.
+    private var isExporting: Bool { console.pending.contains { $0.request.verb == "export" } }
+
+    /// Why the selected keys cannot be exported. While an export runs, its key stops it.
+    var exportObstacle: String? {
+        if isExporting { return nil }
+        if cluster.file != nil { return "a snapshot is not exported: attach to a cluster, and = compares with it" }
+        switch state.comparison?.from {
+        case .place?, .directory?: return "the other side is not exported: Esc returns to the keys of this cluster"
+        case .revision?, nil: return state.selectionObstacle
+        }
     }
 
     mutating func askExport() {
-        if stopsTransfer() { return }
-        let keys: [Key], folders: [Key], what: String
-        var name = "keys"
-        if !state.marks.isEmpty {
-            (keys, folders, what) = (state.marks.sorted(), [], state.marksText)
-        } else {
-            guard let row = state.selectedRow, !row.isGap else { return say("select a key or a directory", .warn) }
-            (keys, folders, what) = (row.isDirectory ? [] : [row.path], row.isDirectory ? [row.path] : [], Format.fittedTail(Format.text(row.path), 50))
-            let last = Self.lastPart(row.path, state.separator).filter { $0.isLetter || $0.isNumber || "-_.".contains($0) }
-            if !last.isEmpty, !last.hasPrefix(".") { name = String(last.prefix(40)) }
+        guard !isExporting else {
+            send(Errand("stop", receipt: "stopping", .warn) { .transfer(TransferCommand($0, .stop)) })
+            return
         }
+        guard let selected = state.selected, case .point(.revision(let revision)) = selected.source else { return }
+        let time = revision == .zero ? "" : " at rev \(Format.count(revision))"
+        guard selected.keys != .keys([]) else { return say("nothing to export: these keys did not exist\(time)", .warn) }
+        let last = selected.row.map { Self.lastPart($0.path, state.separator) } ?? ""
+        let word = last.filter { $0.isLetter || $0.isNumber || "-_.".contains($0) }
+        let name = word.isEmpty || word.hasPrefix(".") ? "keys" : String(word.prefix(40))
         let hint =
             """
             A new file: .jsonl has everything, .yaml is for reading, .sh has etcdctl lines; NAME/ is a directory with \
             a file for each value.
             """
-        let leftOut = state.unmarkedCount == 0 ? "" : " (\(Format.count(state.unmarkedCount)) left out)"
-        overlay = Form(file: "~/\(name).jsonl", title: "Export \(what)\(leftOut)", hint: hint) { model, path in
-            model.send(Errand("export", receipt: "exported") { .transfer(TransferCommand($0, .export(keys: keys, folders: folders, path: path))) })
+        let leftOutCount = selected.leftOutCount + selected.absent.count
+        let leftOut = leftOutCount == 0 ? "" : " (\(Format.count(leftOutCount)) left out)"
+        let title = "Export \(selected.title)\(time)\(leftOut)"
+        overlay = Form(file: "~/\(name).jsonl", title: title, hint: hint) { model, path in
+            let export = TransferCommand.Act.export(selected.keys, at: revision, path: path)
+            model.send(Errand("export", receipt: "exported") { .transfer(TransferCommand($0, export)) })
         }
     }
 }

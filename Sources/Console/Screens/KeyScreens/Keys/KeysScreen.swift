@@ -32,6 +32,7 @@ package struct KeysScreen: Screen {
         CatalogueEntry(.open, "open-key", .tree, KeyPress(.enter), "open", rank: 10),
         CatalogueEntry(.open, "fold", .value, KeyPress(.enter), "fold", rank: 10),
         KeysVerb.row(.foldAll, "fold-all", .value, "z", "fold all", rank: 13),
+        KeysVerb.row(.openAll, "open-all", .tree, "z", nil),
         KeysVerb.row(.nextMatch, "next-match", .value, "n", nil),
         KeysVerb.row(.previousMatch, "previous-match", .value, "N", nil),
         KeysVerb.row(.edit, "edit-key", .keys, "e", "edit", rank: 12),
@@ -117,12 +118,20 @@ package struct KeysScreen: Screen {
             return pastObstacle
         }
         if awaited(by: .own(OwnVerb(verb))) != nil { return nil }
-        if let reason = lossObstacle(to: verb) ?? filterObstacle(to: verb) { return reason }
-        if !state.marks.isEmpty, [.rename, .duplicate, .lease, .copyPart].contains(verb) { return nil }
+        if let reason = lossObstacle(to: verb) ?? obstacle(amongDeletedTo: verb) { return reason }
         switch verb {
-        case .lease where state.selectedRow?.isDirectory == true, .separator: return nil
+        case .lease where !state.marks.isEmpty || state.selectedRow?.isDirectory == true, .rename, .delete:
+            return state.selectionObstacle
+        case .duplicate where state.marks.isEmpty && state.value.version != nil:
+            return "this is an earlier version: Esc shows the present one"
+        case .duplicate: return state.selectionObstacle
+        case .export: return exportObstacle
+        case .copyPart where !state.marks.isEmpty, .separator: return nil
         case .deleted: return deletionsObstacle
-        case .bringBack where state.listsDeleted: return isNothing ? "no deleted key is listed" : nil
+        case .bringBack where state.listsDeleted: return isNothing ? "no deleted key is listed" : state.selectionObstacle
+        case .openAll:
+            let isTree = state.comparison.map { !$0.tree.isFlat } ?? state.search.map { $0.tree != nil } ?? !state.isFlat
+            return isTree ? nil : "this list has no directories"
         case .edit where missingCell != nil: return nil
         case .edit, .externalEdit, .lease: return state.editObstacle
         case .foldAll:
@@ -130,7 +139,6 @@ package struct KeysScreen: Screen {
         case .nextMatch, .previousMatch:
             if let directory = state.directory { return directory.oddCount == 0 ? "no value stands out here" : nil }
             return state.value.document.matches.isEmpty ? "no match: / searches this value" : nil
-        case .rename: return isNothing ? "select a key or a directory" : nil
         case .setValue:
             let hasColumn = state.focusedTable != nil && state.directory?.selectedColumn != nil
             return hasColumn || !state.marks.isEmpty ? nil : "select a column of a table with Tab, or mark keys"
@@ -138,11 +146,10 @@ package struct KeysScreen: Screen {
             if let failure = state.comparison?.failure ?? state.search?.failure { return "not complete: \(failure)" }
             if let mistake = state.comparison?.cursor.applied.mistake { return "not applied: \(mistake)" }
             return state.comparison == nil && state.search == nil ? "nothing to mark: / searches, = compares" : nil
-        case .delete: return state.marks.isEmpty && isNothing ? "select a key or a directory" : nil
         case .history:
             guard case .revision = state.point else { return "the other side's history is not available" }
             return state.selectedKey == nil ? "a directory has no history: select a key" : nil
-        case .copy, .copyPart, .duplicate: return isNothing ? "select a key" : nil
+        case .copy, .copyPart: return isNothing ? "select a key" : nil
         case .oldReads: return hasLeader && !state.isOld ? "not needed: the cluster has a leader" : nil
         case .valueMode: return state.value.current == nil ? "no value to show" : nil
         case .restoreVersion:
@@ -158,11 +165,11 @@ package struct KeysScreen: Screen {
             if state.past == nil, state.comparison == nil {
                 return "nothing to restore: i lists deleted keys, b goes back"
             }
-            return isNothing && state.marks.isEmpty ? "select a key or a directory" : nil
+            return state.selectionObstacle
         case .older, .newer: return cluster.revision == nil ? "the revision is not known yet" : nil
         case .beside: return sideBySideObstacle
-        case .together: return state.edited == nil && state.marks.isEmpty && isNothing ? "select a key or a directory, or mark keys with space" : nil
-        case .add, .clearMarks, .flatList, .past, .compare, .export, .load, .bookmarks: return nil
+        case .together: return state.edited == nil ? state.selectionObstacle : nil
+        case .add, .clearMarks, .flatList, .past, .compare, .load, .bookmarks: return nil
         }
     }
 
@@ -279,7 +286,10 @@ enum KeysVerb: ScreenVerb {
         lease, rights
     case past, older, newer, compare, bringBack, copyPart, export, load, duplicate
     case beside, together, bookmarks, foldAll, nextMatch, previousMatch
-    case markUp, markDown, separator, deleted
+    case markUp, markDown, separator, deleted, openAll
+
+    /// It acts on `KeysState.selected`.
+    var takesSelection: Bool { [.delete, .together, .export, .bringBack, .rename, .duplicate, .lease].contains(self) }
 }
 
 enum EditorVerb: ScreenVerb {

@@ -56,7 +56,7 @@ extension KeysScreen {
             (Sentence.Line(tone: tone, texts: texts), key.map { [[Span($0, .key, .bold), Span(" " + text, .dim)]] } ?? [])
         }
         if let comparison = state.comparison {
-            let other = comparison.fromText, counts = comparison.counts
+            let other = comparison.fullName(at: now), counts = comparison.counts
             if let failure = comparison.failure { return line(.warning, "Not compared with \(other): \(failure)", "Not compared: \(failure)", key: "Esc", does: "all keys") }
             guard comparison.isFinished else { return line(.neutral, "Comparing with \(other): \(Format.count(comparison.scanned)) keys so far.", "Comparing…", key: "Esc", does: "stops") }
             if counts.sum == 0 { return line(.good, "No key differs from \(other).", "No difference.", key: "Esc", does: "all keys") }
@@ -72,7 +72,8 @@ extension KeysScreen {
             let isPart = comparison.prefix.bytes.count > 1 && comparison.tree.flatBelow == nil
             let scope = isPart ? " in \(Format.text(comparison.prefix))" : ""
             return line(
-                .neutral, "\(head) from \(other)\(scope): \(parts).", "\(head)\(scope): \(parts).",
+                .neutral, "\(head) from \(other)\(scope): \(parts).",
+                comparison.snapshot == nil ? "\(head)\(scope): \(parts)." : "\(head) from \(other)\(scope).",
                 "\(head): \(parts).", "\(head).", key: "Esc", does: "all keys")
         }
         if let past = state.past {

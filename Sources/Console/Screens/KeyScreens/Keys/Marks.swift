@@ -19,6 +19,8 @@ extension KeysScreen {
             state.marks.removeAll { row.isDirectory ? $0.hasPrefix(row.path) : $0 == row.path }
         } else {
             mark(row)
+            // After a refusal, the next action must not reach the next row.
+            guard state.hasMark(row) || state.pendingMarks != nil else { return }
         }
         state.list.move(by: 1)
     }
@@ -33,63 +35,81 @@ extension KeysScreen {
 
     private mutating func mark(_ row: KeyRow) {
         if let key = row.summary { return state.mark([key]) }
-        if let comparison = state.comparison {
-            return state.mark(
-                comparison.tree.shown.filter { $0.key.hasPrefix(row.path) }.compactMap { $0.old ?? $0.new })
-        }
         state.pendingMarks = .directory(row.path)
+        if state.showsTree { refreshNames(in: row.bounds) } else if state.hasStaleResults { runSearch() }
         settleMarks()
-    }
-
-    mutating func settleMarks() {
-        switch state.pendingMarks {
-        case .allMatches where !state.isListGrowing:
-            state.pendingMarks = nil
-            if state.search?.wantsAll == true, state.search?.failure == nil { markAll() }
-        case .directory(let prefix):
-            let (index, bounds) = (state.search?.results.index ?? state.loader.index, KeyBounds(prefix: prefix))
-            if index.count(in: bounds) ?? 0 > Self.markLimit - state.marks.count {
-                say("not marked: the limit is \(Format.count(Self.markLimit)) keys", .warn)
-            } else if index.missing(in: bounds).isEmpty {
-                state.mark(index.keys.positions(in: bounds).map { index.keys[$0] })
-            } else if let failure = state.loader.failure {
-                say("not marked: \(failure)", .warn)
-            } else {
-                return
-            }
-            state.pendingMarks = nil
-        default: break
-        }
     }
 
     /// Marks the results of a search, or the differences of a comparison.
     mutating func markAll() {
-        if let search = state.search, search.results.isCut, !search.wantsAll, !search.listsDeleted, !search.isBySize {
-            state.search?.wantsAll = true
-            state.pendingMarks = .allMatches
-            return runSearch()
+        state.pendingMarks = .allMatches
+        if let search = state.search {
+            // The list loses its fuzzy matches. Otherwise one of them would be selected if no key is marked.
+            let isCut = search.results.isCut && !search.listsDeleted && !search.isBySize
+            if search.hasFuzzyMatches || isCut || state.hasStaleResults {
+                state.search?.wantsAll = !search.isBySize
+                runSearch()
+            }
         }
-        var all = state.comparison?.tree.shown.map(\.key) ?? state.search?.results.map(\.key) ?? []
+        settleMarks()
+    }
+
+    /// Sets the pending marks once their names have been read.
+    mutating func settleMarks() {
+        guard let pending = state.pendingMarks, !state.isListGrowing else { return }
+        if let failure = state.search?.failure ?? state.comparison?.failure {
+            say("not marked: \(failure)", .warn)
+        } else if case .directory(let prefix) = pending {
+            guard markDirectory(prefix) else { return }
+        } else {
+            markListedKeys()
+        }
+        state.pendingMarks = nil
+    }
+
+    /// Returns false while names are missing.
+    private mutating func markDirectory(_ prefix: Key) -> Bool {
+        let index = state.loader.index
+        let bounds = KeyBounds(prefix: prefix)
+        let room = Self.markLimit - state.marks.count
+        let limit = "the limit is \(Format.count(Self.markLimit)) keys"
+        var refusal = state.obstacle(toListing: prefix)
+        if state.showsTree, !index.missing(in: bounds).isEmpty {
+            refusal = index.count(in: bounds) ?? 0 > room ? limit : state.loader.failure
+            if refusal == nil { return false }
+        }
+        let keys = refusal == nil ? state.listedKeys(below: prefix) : []
+        if let refusal = refusal ?? (keys.count > room && state.comparison == nil ? limit : nil) {
+            say("not marked: \(refusal)", .warn)
+        } else {
+            state.mark(keys)
+        }
+        return true
+    }
+
+    private mutating func markListedKeys() {
+        let keys = state.listedKeys(below: Key([]))
+        let hiddenCount = state.hiddenMarkCount
+        state.noteRevisions(of: keys)
         // Marks of an earlier search would be written unseen.
-        let (kept, hiddenCount) = (all.filter(state.isMarked), state.hiddenMarkCount)
-        var remark = ""
-        if let search = state.search { (all, remark) = search.toMark(of: all, isMarked: state.isMarked) }
-        state.noteRevisions(of: state.search.map { Array($0.results) } ?? [])
-        state.marks = Set(kept + all).sorted()
+        state.marks = keys.map(\.key)
         state.unmarkedCount =
             state.comparison.map { max(0, Int($0.counts.sum) - Int($0.tree.listed)) } ?? state.search?.leftOutCount ?? 0
-        if let leftOut = state.leftOutText { remark += " · " + leftOut }
-        if hiddenCount > 0 { remark += " · \(Format.plural(Int64(hiddenCount), "hidden mark")) taken off" }
-        say("\(Format.count(state.marks.count)) marked" + remark)
+        var remarks = [SelectedKeys.text(leftOut: state.unmarkedCount)].compactMap(\.self)
+        if hiddenCount > 0 { remarks.append("\(Format.plural(Int64(hiddenCount), "hidden mark")) taken off") }
+        let none = state.search?.wantsAll == true ? "nothing marked: no key has these words" : "nothing marked"
+        let count = keys.isEmpty ? none : "\(Format.count(keys.count)) marked"
+        say(([count] + remarks).joined(separator: " · "), keys.isEmpty ? .warn : .ok)
     }
 }
 
 extension KeysState {
-    /// `6 marked keys`.
-    var marksText: String { Format.plural(Int64(marks.count), "marked key") }
+    /// No watch keeps the results of the search current.
+    var hasStaleResults: Bool { search != nil && past == nil && !listsDeleted && !isWhollyWatched }
 
-    var leftOutText: String? {
-        unmarkedCount == 0 ? nil : "\(Format.count(unmarkedCount)) more did not fit in the list, and are left out"
+    mutating func clearMarks() {
+        marks = []
+        pendingMarks = nil
     }
 
     /// Whether the key, or any key of the directory, is marked.

@@ -28,6 +28,11 @@ struct SearchView {
                 Span(search.results.isCut ? "\(part) \(count)" : count == "1" ? "1 match" : "\(count) matches", .dim)
             ]
         }
+        if search.isFinished, search.askAt == nil, !search.results.isEmpty, let sizeBytes = search.sizeBytes {
+            // A narrow title keeps the first fact.
+            let sum = [Span(Format.bytes(sizeBytes), .dim)]
+            facts = search.isBySize ? sum + [Span(" · ", .dim)] + facts : facts + [Span(" · ", .dim)] + sum
+        }
         if !screen.state.marks.isEmpty { facts = [Span("\(screen.state.marks.count) marked", .match)] }
         let hiddenCount = screen.state.hiddenMarkCount
         if hiddenCount > 0 {

@@ -36,7 +36,7 @@ extension KeysScreen {
 
     mutating func divide(at separator: UInt8?) {
         (state.separator, state.isSeparatorChosen, state.isFlat) = (separator, true, false)
-        if state.search?.tree != nil { state.search?.showAsTree(on: separator) }
+        if state.search?.tree != nil { state.search?.show(asTreeOn: separator) }
         replaceTree()
     }
 }

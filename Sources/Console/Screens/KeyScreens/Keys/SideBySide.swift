@@ -173,9 +173,9 @@ extension KeysScreen {
     /// Shows two marked keys, or a version of the selected key beside its present value.
     mutating func showSideBySide() {
         let marks = state.marks
-        if marks.count == 2 { return show(now(marks[0]), beside: now(marks[1])) }
+        if marks.count == 2 { return show(listed(marks[0]), beside: listed(marks[1])) }
         guard let key = state.selectedKey else { return }
-        if marks.count == 1, marks[0] != key { return show(now(marks[0]), beside: now(key)) }
+        if marks.count == 1, marks[0] != key { return show(listed(marks[0]), beside: listed(key)) }
         if state.point != .now || state.comparison != nil { return show(then(key), beside: now(key)) }
         let versions = state.history.key == key ? state.history.versions : []
         let chosen = panel == .history && state.history.list.selection > 0 ? state.historyVersion : state.value.version ?? (versions.count > 1 ? versions[1] : nil)
@@ -196,6 +196,13 @@ extension KeysScreen {
     private mutating func now(_ key: Key) -> SideBySide.Side {
         guard state.point == .now, let current = state.value.current, current.path == key else { return side(key, at: .now, "now") }
         return SideBySide.Side(key: key, moment: "now", content: .value(current.value))
+    }
+
+    /// The value that the key's row has.
+    private mutating func listed(_ key: Key) -> SideBySide.Side {
+        guard state.comparison == nil, let revision = state.lastRevisions(of: [key])[key] ?? state.past?.revision
+        else { return now(key) }
+        return side(key, at: .revision(revision), "rev \(Format.count(revision))")
     }
 
     /// The value at the point that the tree or the comparison shows.

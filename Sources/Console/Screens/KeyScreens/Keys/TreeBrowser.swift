@@ -44,6 +44,16 @@ struct TreeBrowser: Hashable, Sendable {
         cursor.select(place)
     }
 
+    /// The directories that open by themselves stay open.
+    mutating func toggleAll() {
+        let selected = tree.dropFirst(cursor.selection).first?.path
+        unfolding = tree.toggleAll() ? nil : tree.root
+        cursor.resize(to: tree.count)
+        unfold()
+        cursor.titleRows = tree.hasOneTop ? 1 : 0
+        if let selected { tree.reveal(selected, with: &cursor) }
+    }
+
     // MARK: Names
 
     /// One screen ahead in both directions, so that paging does not wait.
@@ -121,6 +131,12 @@ extension KeyTree {
         let anchor = dropFirst(cursor.selection).first
         change(&self)
         cursor.resize(to: count, selecting: anchor.map(place))
+    }
+
+    /// Selects a path's row, or the closed directory that has it.
+    func reveal(_ path: Key, with cursor: inout ListCursor) {
+        cursor.resize(to: count)
+        if let row = row(of: shownPath(of: path)) { cursor.reveal(row) }
     }
 
     mutating func toggle(_ row: KeyRow) { if row.isOpen { close(row.path) } else { open([row.path]) } }

@@ -74,9 +74,10 @@ struct TreeView {
         let isWide = place.columns >= KeyCells.wideTree
         switch row.kind {
         case .directory(let isExpanded, let count):
+            let more = screen.state.search?.results.hasAll(below: row.path) == false ? "+" : ""
             let facts =
                 (isWide ? [cells.ageSpan(row)] : []) + [
-                    Span(" " + (count.map { Format.count($0) } ?? "…").leftPadded(isWide ? 6 : 0), .dim)
+                    Span(" " + (count.map { Format.count($0) + more } ?? "…").leftPadded(isWide ? 6 : 0), .dim)
                 ]
             let width = end - x - 2 - facts.cellWidth
             canvas.text(isExpanded ? "▾" : "›", x, y, .ink(.accent))

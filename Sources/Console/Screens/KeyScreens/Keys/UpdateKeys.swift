@@ -36,6 +36,7 @@ extension KeysScreen {
     mutating func showKeys(of past: Past?) {
         let selected = selectedPath
         (state.past, state.formerSearch) = (past, nil)
+        state.pendingMarks = nil
         state.pastNames = past.map {
             IndexLoader(state.access, at: $0.revision, limitBytes: IndexLoader.defaultLimitBytes / 4)
         }
@@ -253,8 +254,10 @@ extension KeysScreen {
         case .add:
             overlay = Form(NewKey(in: state.currentDirectory, separator: state.separator))
         case .rename, .duplicate:
-            guard state.marks.isEmpty else { return overlay = Form(NewNames(state, keepsOld: verb == .duplicate)) }
-            guard let row = state.selectedRow else { return }
+            guard let selected = state.selected else { return }
+            guard let row = selected.row else {
+                return overlay = Form(NewNames(selected, keepsOld: verb == .duplicate, separator: state.separator))
+            }
             overlay = Form(NewPlace(row, keepsOld: verb == .duplicate, separator: state.separator))
         case .delete: askDelete()
         case .undo: undo()
@@ -265,7 +268,8 @@ extension KeysScreen {
         case .deleted: listDeleted()
         case .older where state.listsDeleted: readOlderDeletions()
         case .markAll: markAll()
-        case .clearMarks: (state.marks, state.pendingMarks) = ([], nil)
+        case .clearMarks: state.clearMarks()
+        case .openAll: toggleAllDirectories()
         case .valueMode: state.value.changeMode()
         case .foldAll: state.value.toggleAllFolds()
         case .nextMatch, .previousMatch:
@@ -295,9 +299,7 @@ extension KeysScreen {
         case .oldReads: toggleOldReads()
         case .rights: if let row = state.selectedRow { open(AccessScreen.self) { $0.test(row.path) } }
         case .lease where !state.marks.isEmpty || state.selectedKey == nil:
-            guard let keys = chosenKeys else { return }
-            let subject = state.marks.isEmpty ? "all keys of the directory" : state.marksText
-            overlay = Form(LeaseForKeys(title: "Set TTL of " + subject, keys: keys, origin: originOfChoice))
+            if let selected = state.selected { overlay = Form(LeaseForKeys(selected: selected)) }
         case .lease:
             guard let current = state.value.current else { return }
             overlay = Form(LeaseForKey(current, selected: others[LeasesScreen.self].selected))
@@ -333,6 +335,20 @@ extension KeysScreen {
             guard !row.isOpen, state.isPartlyWatched else { return }
             refreshNames(in: row.bounds)
             state.isRereading = true
+        }
+    }
+
+    private mutating func toggleAllDirectories() {
+        if var comparison = state.comparison {
+            let selected = comparison.selectedRow?.path ?? Key([])
+            comparison.tree.toggleAll()
+            comparison.cursor.resize(to: comparison.tree.rows.count)
+            comparison.cursor.reveal(comparison.tree.rows.lastIndex { selected.hasPrefix($0.path) } ?? 0)
+            state.comparison = comparison
+        } else if state.search != nil {
+            state.search?.toggleAll()
+        } else {
+            state.browser.toggleAll()
         }
     }
 
@@ -394,9 +410,11 @@ extension KeysScreen {
             state.cursor.clearFilter()
             let separator = state.filtersTree ? state.separator : nil
             state.search = KeySearch()
-            state.search?.showAsTree(on: separator)
+            state.search?.show(asTreeOn: separator)
         }
         let now = now
+        // They were meant for another list.
+        if state.list.filter.text != state.search?.text { state.pendingMarks = nil }
         state.search?.followFilter(at: now)
     }
 
@@ -410,10 +428,8 @@ extension KeysScreen {
         panel = .tree
         if state.comparison != nil {
             state.comparison?.tree.reverse()
-        } else if state.search != nil {
-            state.search?.showAsTree(on: nil)
-            state.search?.isReversed.toggle()
-            runSearch()
+        } else if let isReversed = state.search?.isReversed {
+            if state.search?.show(asTreeOn: nil, isReversed: !isReversed) == false { runSearch() }
         } else {
             state.search = KeySearch(lastBelow: state.currentDirectory)
             filtered(.tree)

@@ -15,6 +15,12 @@ extension KeysScreen {
         } else if isDue || search.isOutdated(by: state.loader, isFilling: state.fillsIndex) {
             runSearch()
         }
+        if let revision = cluster.compactRevision, let lost = state.search?.dropDeletions(compactedAt: revision),
+            !lost.isEmpty
+        {
+            state.marks.removeAll(where: Set(lost).contains)
+            lostSelection()
+        }
         state.search?.settle()
     }
 
@@ -28,14 +34,17 @@ extension KeysScreen {
             search.fail(reason)
             command = .cancelSearch
         }
-        ask(command)
+        if let command { ask(command) }
         // Marks of deleted keys and of present ones must not mix.
         if search.listsDeleted != listedDeleted { state.marks = [] }
         (state.search, state.lostAt) = (search, nil)
     }
 
     mutating func closeSearch() {
-        if state.search?.request != nil { ask(.cancelSearch) }
+        if state.search != nil {
+            ask(.cancelSearch)
+            state.pendingMarks = nil
+        }
         if state.listsDeleted { state.marks = [] }
         (state.search, state.formerSearch) = (nil, nil)
     }
@@ -56,7 +65,7 @@ extension KeysScreen {
     mutating func receive(_ id: RequestID, _ news: SearchNews) {
         guard state.search?.request == id else { return }
         switch news {
-        case .changed(let keys): changeResults { $0.apply(keys) }
+        case .changed(let keys): changeResults { $0.apply(judged: keys) }
         case .deleted(let keys, let progress): receive(deleted: keys, progress)
         case .failed(let reason): state.search?.fail(reason)
         case .found(let matches, let scanned, let isFinished):
@@ -90,8 +99,7 @@ extension KeysScreen {
     }
 
     private func actsOnRow(_ verb: KeysVerb) -> Bool {
-        let takesMarks = [.delete, .together, .export, .bringBack, .rename, .duplicate, .lease].contains(verb)
-        return takesMarks ? state.marks.isEmpty : verb == .edit || verb == .externalEdit
+        verb.takesSelection ? state.marks.isEmpty : verb == .edit || verb == .externalEdit
     }
 
     /// `s` in a search.
@@ -100,16 +108,7 @@ extension KeysScreen {
         guard !search.isBySize else { return say("a tree has no order by size", .warn) }
         state.filtersTree = search.tree == nil
         let shown = state.filtersTree ? separator : nil
-        state.search?.showAsTree(on: shown)
-        runSearch()
+        if state.search?.show(asTreeOn: shown) == false { runSearch() }
         say(state.filtersTree ? "matches as a tree" : "matches as a list", .dim)
-    }
-
-    /// A filtered tree hides keys of its directories, and these actions would include them.
-    func filterObstacle(to verb: KeysVerb) -> String? {
-        if state.listsDeleted { return obstacle(amongDeletedTo: verb) }
-        guard state.search != nil, actsOnRow(verb) else { return nil }
-        let isDirectory = state.selectedRow?.isDirectory == true
-        return isDirectory ? "the filter hides keys of this directory: a marks the matches, Esc shows all" : nil
     }
 }

@@ -28,7 +28,7 @@ struct ValueView {
         if isFocused, pane.current != nil {
             keys = [Span("m", .key, .bold), Span(keys.isEmpty ? " mode" : " mode  ", .faint)] + keys
         }
-        let name = screen.state.shownName(of: key)
+        let name = screen.state.point.name(of: key)
         var inside = canvas.panel(
             rect, isFocused: isFocused, title: [Span(Format.fittedTail(Format.text(name), room), .title, .bold)],
             right: facts, keys: keys)

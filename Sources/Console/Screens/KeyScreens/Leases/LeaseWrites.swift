@@ -247,16 +247,15 @@ struct LeaseForKey: FormContent {
 
 /// One lease for the marked keys, or for the keys of a directory.
 struct LeaseForKeys: FormContent {
-    let title: String
-    let keys: KeyChoice
-    let origin: KeyWrite.Origin
+    let selected: SelectedKeys
+    var title: String { "Set TTL of " + (selected.row == nil ? selected.title : "all keys of the directory") }
     let action = "shows the changes"
     var lease = FormField.text("lease", hint: "an id, or 30s, 5m … for a new one that they share", ifEmpty: "none")
     var fields: [FieldPath] { [\.lease] }
 
     func submit(in model: inout Model) throws(Refusal) {
         let target = try LeaseForKey.target(in: lease, known: model.screens[LeasesScreen.self].rows)
-        model.review(KeyWrite(.attachAll(keys, to: target), from: origin))
+        model.review(KeyWrite(.attachAll(selected.keys, to: target), of: selected))
     }
 }
 

@@ -6,6 +6,9 @@ import QuarterdeckScreenKit
 extension KeysScreen {
     mutating func settleDirectory() {
         let prefix = state.listedRow.flatMap { $0.isDirectory && state.comparison == nil ? $0.path : nil }
+        if let row = state.listedRow, row.isDirectory, state.showsTree, state.directory?.prefix != row.path {
+            refreshNames(of: row)
+        }
         let children = prefix.map { (state.search?.tree ?? state.tree).children(of: $0, limit: DirectoryPane.childLimit) }
         if state.directory?.prefix != prefix {
             if state.directory?.request != nil { ask(.preview(.endTable)) }
@@ -32,7 +35,7 @@ extension KeysScreen {
         guard !keys.isEmpty else { return }
         let id = newRequest()
         state.listed.begin(id, keys, at: now)
-        if state.listsDeleted { return ask(.preview(.versions(id, lastRevisions(of: keys)))) }
+        if state.listsDeleted { return ask(.preview(.versions(id, state.lastRevisions(of: keys)))) }
         ask(.preview(.values(id, keys, revision: state.loader.revision)))
     }
 

@@ -10,22 +10,19 @@ struct NewWatch: FormContent {
     var fields: [FieldPath] { [\.prefix] }
 
     /// - Parameter place: the selected key or directory in Keys.
-    init(_ place: Key?) {
+    init(_ place: Key?, isKey: Bool = false) {
         let proposal = place == nil ? "" : "typing replaces it, → keeps it · "
         let hint = proposal + "a pattern: /hosts/*/load · from the past: /app/ @10m, @14:30, @-900, @1234"
-        prefix = .pattern("prefix", Filter.word(place?.bytes ?? []), hint: hint)
+        prefix = .pattern("prefix", Filter.text(selecting: place ?? Key([]), isWhole: isKey), hint: hint)
         (prefix.ifEmpty, prefix.isProposed) = ("all keys", true)
     }
 
     func submit(in model: inout Model) throws(Refusal) {
-        var spec: WatchSpec
+        let spec: WatchSpec
         do { spec = try WatchSpec(prefix.text, in: model) } catch {
             // With a place, the next key corrects the text and does not replace it.
             throw prefix.refusal(error.reason, at: error.offset ?? prefix.text.utf8.count)
         }
-        // A text without a star may be one key or a prefix: a known key is a key.
-        let (keys, key) = (model.screens[KeysScreen.self], spec.target.bytes)
-        if !prefix.text.contains("*"), keys.selectedKey == key || keys.hasKey(key) { spec.target = .key(key) }
         spec.open(in: &model)
     }
 }

@@ -8,12 +8,9 @@ extension WatchScreen {
     /// - Parameter note: a warning for the first row.
     package mutating func openWatch(_ target: WatchTarget, from revision: Revision?, note: String? = nil) {
         let access = others[KeysScreen.self].access
-        if let prefix = access.prefix, let refusal = access.prefixRefusal(of: target.bytes) {
-            if case .pattern(let text, let wider) = target, prefix.hasPrefix(wider) {
-                return openWatch(.pattern(text, prefix: prefix), from: revision, note: note)
-            }
-            guard case .prefix(let wider) = target, prefix.hasPrefix(wider) else { return say(refusal, .warn) }
-            return openWatch(.prefix(prefix), from: revision, note: note)
+        guard let target = Self.narrowed(target, to: access) else {
+            let limit = "this user may read \(access.text): watch one of them"
+            return say(access.prefixRefusal(of: target.bytes) ?? limit, .warn)
         }
         if let open = state.sessions.first(where: { $0.target == target }), revision == nil {
             state.list.select(open.id)
@@ -31,6 +28,20 @@ extension WatchScreen {
             ask(.openWatch(id, target: target, fromRevision: revision))
         }
         panel = .stream
+    }
+
+    /// A watch has one range, and etcd refuses it unless all of it is readable. nil: there is no such range.
+    private static func narrowed(_ target: WatchTarget, to access: KeyAccess) -> WatchTarget? {
+        if case .key(let key) = target { return access.prefixRefusal(of: key) == nil ? target : nil }
+        let parts = access.parts(from: target.bytes, to: target.bytes.prefixEnd)
+        guard parts.count == 1, parts[0].isPrefix, access.isCertain || access.isUnrestricted else {
+            // The server decides: the permissions may have changed.
+            return access.prefixRefusal(of: target.bytes) == nil && (parts.count < 2 || !access.isCertain)
+                ? target : nil
+        }
+        let prefix = Key(parts[0].start == [0] ? target.bytes.bytes : parts[0].start)
+        if case .pattern(let text, _) = target { return .pattern(text, prefix: prefix) }
+        return .prefix(prefix)
     }
 
     package mutating func moved(in panel: Panel) {
@@ -71,7 +82,8 @@ extension WatchScreen {
         case .refresh: if state.sessions.isEmpty { findOffers() }
         case .own(OwnVerb(ReadingVerb.uncover)): toggleSecrets()
         case .own(OwnVerb(WatchVerb.add)):
-            overlay = Form(NewWatch(console.lastScreen == .keys ? others[KeysScreen.self].selectedRow?.path : nil))
+            let row = console.lastScreen == .keys ? others[KeysScreen.self].selectedRow : nil
+            overlay = Form(NewWatch(row?.path, isKey: row?.summary != nil))
         case .own(let own): if let verb = own.verb as? WatchVerb, let index = state.index { perform(verb, on: index) }
         default: break
         }

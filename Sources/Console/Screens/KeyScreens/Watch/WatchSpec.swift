@@ -3,14 +3,15 @@ import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckValues
 
-/// A watch as it is typed in the form or the palette: a prefix or a pattern, and after ` @` a point in the past.
+/// A watch as it is typed in the form or the palette: a filter of names, and after ` @` a point in the past.
 package struct WatchSpec: Sendable {
     var target: WatchTarget
     private var start = PastPhrase.now
 
-    package init(_ text: String, in model: Model) throws(Refusal) {
+    /// - Parameter isPrefix: the text is a literal prefix, as with etcdctl's `--prefix`.
+    package init(_ text: String, isPrefix: Bool = false, in model: Model) throws(Refusal) {
         let (keys, past) = KeyNotation.splitPast(text)
-        target = try Self.target(keys)
+        target = try Self.target(keys, isPrefix: isPrefix)
         guard let past else { return }
         if past.allSatisfy(\.isWhitespace) { throw Refusal("a revision or a time is missing after @") }
         do { start = try PastPhrase.read(past, now: model.now, zone: model.timeZone) } catch {
@@ -18,19 +19,20 @@ package struct WatchSpec: Sendable {
         }
     }
 
-    static func target(_ text: String) throws(Refusal) -> WatchTarget {
+    static func target(_ text: String, isPrefix: Bool = false) throws(Refusal) -> WatchTarget {
         let key: Key
         do { key = try Key(typed: text) } catch { throw Refusal(error.description, at: error.offset) }
-        let isFilter = text.contains("*") || text.hasPrefix("~^") || text.hasPrefix("^")
-        guard isFilter else { return .prefix(key) }
+        if isPrefix, !text.contains("*") { return .prefix(key) }
         let filter = Filter(text, for: .keys)
         if let mistake = filter.mistake {
             let isAboutValues = Filter(text, for: .events).mistake == nil
             throw Refusal(isAboutValues ? "a watch selects by name: / then filters its events" : mistake.description)
         }
-        let prefix = Key(filter.keyPrefix)
-        let whole = Filter.word(prefix.bytes) + "*"
-        return text == whole || text == "^" + whole ? .prefix(prefix) : .pattern(text, prefix: prefix)
+        return switch filter.range {
+        case .single(let key)?: .key(key)
+        case .some: .prefix(Key(filter.keyPrefix))
+        case nil: .pattern(text, prefix: Key(filter.keyPrefix))
+        }
     }
 
     package func open(in model: inout Model) {
@@ -47,13 +49,16 @@ package struct WatchSpec: Sendable {
             if let first = model.screens[WatchScreen.self].firstSeen, moment < first.at {
                 let time = Format.clock(first.at, zone: model.timeZone)
                 let note = "from \(time) only: etcd has no times, @-900 goes further"
-                return WatchScreen.act(in: &model) { $0.openWatch(target, from: first.revision + 1, note: note) }
+                return open(from: first.revision + 1, note: note, in: &model)
             }
             model.send(FindRevision(at: moment, verb: "watch") { open(from: $1.revision + 1, in: &$0) })
         }
     }
 
-    private func open(from revision: Revision?, in model: inout Model) {
-        WatchScreen.act(in: &model) { $0.openWatch(target, from: revision) }
+    private func open(from revision: Revision?, note: String? = nil, in model: inout Model) {
+        let depth = revision.flatMap { model.cluster.revision?.since($0) } ?? 0
+        model.replayHistory(depth, within: ReplayBudget(model.cluster)) { model in
+            WatchScreen.act(in: &model) { $0.openWatch(target, from: revision, note: note) }
+        }
     }
 }

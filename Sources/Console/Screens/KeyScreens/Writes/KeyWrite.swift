@@ -25,6 +25,8 @@ struct KeyWrite: Sendable {
     var listed = ListedRevisions()
     /// A fact for the review.
     var note: String?
+    /// The ways in which the keys differ from the list on the screen.
+    var warnings: [String] = []
     /// For an undo: the write that it takes back.
     var undoneTitle = ""
 

@@ -94,12 +94,7 @@ struct ReviewText: Sendable {
         addUndo(of: set, write, model)
         for note in set.notes { add(note, .warn) }
         if let note = write.note { add(note, .dim) }
-        if write.origin == .marks, case let count = model.screens[KeysScreen.self].hiddenMarkCount, count > 0 {
-            add("The marks include \(Self.keys(count)) that the filter hides.", .warn)
-        }
-        if write.origin == .marks, let leftOut = model.screens[KeysScreen.self].leftOutText {
-            add("Not all matches are marked: \(leftOut).", .warn)
-        }
+        for warning in write.warnings { add(warning, .warn) }
         if !model.isSmall { add("") }
         let edits = set.edits.filter { $0.partner == nil || $0.value != nil }
         parts += edits.map(Part.edit)

@@ -108,6 +108,9 @@ extension ActionText {
         ActionText("fold", "Fold block", "Fold or unfold a block of JSON or YAML.", "collapse, unfold"),
         ActionText(
             "fold-all", "Fold all blocks", "Fold or unfold all blocks of the value.", "collapse all, expand all"),
+        ActionText(
+            "open-all", "Open or close all", "Open all directories of the tree, or close them if all are open.",
+            "toggle directories, unfold tree, fold tree"),
         ActionText("next-match", "Next match", "Go to the next search match, or to a table's next unusual value."),
         ActionText("previous-match", "Previous match", "Go to the previous search match or unusual value."),
         ActionText("show-version", "Show version", "Show the value of the selected version."),

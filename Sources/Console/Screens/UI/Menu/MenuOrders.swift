@@ -59,7 +59,7 @@ extension Model {
         let argument = order.argument
         switch order.kind {
         case .go: return [goItem(argument, verb: order.verb)]
-        case .watch: return [watchItem(argument)]
+        case .watch: return [watchItem(argument, isPrefix: order.isPrefix)]
         case .delete: return [deleteItem(order)]
         case .search: return [searchItem(argument)]
         case .put:
@@ -91,11 +91,11 @@ extension Model {
         item("\(verb) \(text)", "Show this key or directory in Keys.", key: text) { $0.show($1) }
     }
 
-    func watchItem(_ text: String) -> MenuItem {
-        let title = "watch \(text)"
+    func watchItem(_ text: String, isPrefix: Bool = false) -> MenuItem {
+        let title = "watch \(text)" + (isPrefix ? " --prefix" : "")
         var item = MenuItem(title: title, detail: "Stream the changes of these keys.", completion: title)
         do {
-            let spec = try WatchSpec(text, in: self)
+            let spec = try WatchSpec(text, isPrefix: isPrefix, in: self)
             item.run = { spec.open(in: &$0) }
         } catch {
             (item.obstacle, item.isUnreadable) = (error.reason, true)

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 
 /// The parser of all filters.
@@ -33,7 +34,7 @@ extension Filter {
                 }
                 guard word.count(where: { $0 == "\"" }) % 2 == 0 else { throw Refusal("the closing quote is missing") }
                 let isNegated = word.first == "!"
-                var parsed = try test(word.dropFirst(isNegated ? 1 : 0), scope)
+                var parsed = try path(word) ?? test(word.dropFirst(isNegated ? 1 : 0), scope)
                 // A pattern selects the same keys in every list, whatever their values are.
                 if case .text(let wildcard, .all) = parsed, wildcard.glob != nil, !hasValueWord {
                     parsed = .text(wildcard, .names)
@@ -62,6 +63,13 @@ extension Filter {
     package static func word(_ key: some Collection<UInt8>) -> String {
         KeyNotation.write(key).replacing(" ", with: #"\x20"#).replacing("*", with: #"\x2a"#)
             .replacing("\"", with: #"\x22"#).replacing("^", with: #"\x5e"#).replacing("$", with: #"\x24"#)
+            .replacing("…", with: #"\xe2\x80\xa6"#)
+    }
+
+    /// A text that selects the keys with this prefix, or with `isWhole` only this key.
+    package static func text(selecting key: Key, isWhole: Bool) -> String {
+        guard !key.bytes.isEmpty else { return "" }
+        return (key.hasPrefix(Key("/")) ? "" : "^") + word(key.bytes) + (isWhole ? "$" : "")
     }
 
     /// The start of a key at the end of a text, for completion. nil: the last word is something else.
@@ -93,6 +101,39 @@ extension Filter {
         if !facts.contains(fact) { throw Refusal("this list has no \(what); quotes search for the text") }
     }
 
+    /// A word that begins with `/` begins with the key. After `!` it is a text, and excludes it at any place.
+    private func path(_ word: Substring) -> Test? {
+        let text = Self.unquoted(word)
+        guard facts.contains(.keys), text.first == "/" || text.hasPrefix(#"\x2f"#) || text.hasPrefix(#"\x2F"#) else {
+            return nil
+        }
+        return .text(Wildcard(String(text), isQuoted: text.count < word.count, isPath: true), .names)
+    }
+
+    /// `leased`, `lease=ID`, `size>1k` or `key</jobs/5`, after `is:`. nil: it is another word.
+    private func property(_ word: Substring) throws -> Test? {
+        let word = word == "leased" ? "lease!=0" : word
+        guard let name = ["lease", "size", "key"].first(where: word.hasPrefix) else { return nil }
+        var rest = word.dropFirst(name.count)
+        guard let relation = Relation(takingFrom: &rest), !Self.unquoted(rest).isEmpty else {
+            throw Refusal("write is:leased, is:lease=ID, is:size>1k or is:key</jobs/5")
+        }
+        switch name {
+        case "lease":
+            try require(.leases, "leases")
+            guard let id = UInt64(rest.trimmingPrefix("0x"), radix: 16), relation.allowsLess == relation.allowsGreater
+            else { throw Refusal("write is:lease=ID, with the hexadecimal ID") }
+            return .lease(relation, LeaseID(Int64(bitPattern: id)))
+        case "size":
+            try require(.values, "values")
+            guard let size = Written.size(rest) else { throw Refusal("write a size as 500, 10k or 1.5MB") }
+            return .size(relation, bytes: size.bytes)
+        default:
+            try require(.keys, "keys")
+            return .name(relation, Key(try KeyNotation.read(String(Self.unquoted(rest)), isPart: true)))
+        }
+    }
+
     /// - Parameter scope: the place of a word without a label.
     private func test(_ word: Substring, _ scope: Scope) throws -> Test {
         func after(_ labels: String...) -> Substring? {
@@ -110,6 +151,7 @@ extension Filter {
             try require(.values, "values")
             throw Refusal("a condition has no blanks, as in .lag>100")
         }
+        if let property = try after("is:").flatMap(property) { return property }
         if let name = after("is:", "kind:") {
             if facts.contains(.deletions) { throw Refusal("this list has no changes; is:del lists the deleted keys") }
             try require(.kinds, "changes")
@@ -148,7 +190,7 @@ extension Filter {
         let text = unquoted(word.dropFirst(isExpression ? 1 : 0))
         guard !text.isEmpty else { throw Refusal("a text is missing after it") }
         if isExpression { return .expression(try RegularExpression(Array(text.utf8)), scope) }
-        return .text(Wildcard(String(text), isQuoted: text.count < word.count), scope)
+        return .text(Wildcard(String(text), isQuoted: text.count < word.count, isPath: false), scope)
     }
 
     private static func field(_ word: Substring, isOld: Bool) throws -> Test {

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 
 /// The filter of a list. A row passes if it meets every term. `docs/reference/filter.md` has the grammar.
@@ -18,8 +19,11 @@ package struct Filter: Hashable, Sendable {
         package static let sizes = Facts(rawValue: 32)
         /// The list can show deleted keys in place of the present ones.
         package static let deletions = Facts(rawValue: 64)
+        package static let leases = Facts(rawValue: 128)
 
-        package static let search: Facts = [.keys, .values, .sizes, .deletions]
+        /// The keys of a cluster or a dump.
+        package static let stored: Facts = [.keys, .values, .leases]
+        package static let search: Facts = [.stored, .sizes, .deletions]
         package static let differences: Facts = [.keys, .values, .kinds]
         package static let events: Facts = [.keys, .values, .kinds, .changes]
     }
@@ -42,6 +46,18 @@ package struct Filter: Hashable, Sendable {
         case writer(TextSearch)
         case changed(DocumentPath)
         case field(DocumentPath, isOld: Bool, FieldCondition)
+        case name(Relation, Key)
+        case size(Relation, bytes: Int64)
+        case lease(Relation, LeaseID)
+
+        /// etcd does not report sizes, and from 3.7 on a list of names does not have the leases.
+        var needsValues: Bool {
+            switch self {
+            case .text(_, let scope), .expression(_, let scope): scope != .names
+            case .changed, .field, .size, .lease: true
+            case .kinds, .transaction, .writer, .name: false
+            }
+        }
     }
 
     package struct Term: Sendable {
@@ -78,15 +94,7 @@ package struct Filter: Hashable, Sendable {
     package var selects: Bool { terms.contains { !$0.isNegated } }
     package var needsWriter: Bool { terms.contains { if case .writer = $0.test { true } else { false } } }
 
-    package var needsValues: Bool {
-        terms.contains { term in
-            switch term.test {
-            case .text(_, let scope), .expression(_, let scope): scope != .names
-            case .changed, .field: true
-            case .kinds, .transaction, .writer: false
-            }
-        }
-    }
+    package var needsValues: Bool { terms.contains { $0.test.needsValues } }
 
     /// Each key that passes begins with it.
     package var keyPrefix: [UInt8] {
@@ -97,10 +105,36 @@ package struct Filter: Hashable, Sendable {
         }
     }
 
-    /// The first term, if it asks for a text anywhere in the key.
-    package var leadingText: [UInt8]? {
-        guard let term = terms.first, !term.isNegated, case .text(let wildcard, .names) = term.test else { return nil }
-        return term.word.hasPrefix("key:") || wildcard.glob != nil ? nil : wildcard.start
+    /// Each key that passes is in it. nil: no key can pass.
+    package var bounds: KeyBounds? {
+        terms.reduce(KeyBounds(prefix: Key(keyPrefix))) { (bounds: KeyBounds?, term) in
+            guard !term.isNegated, case .name(let relation, let key) = term.test else { return bounds }
+            let start = relation.allowsLess ? [] : relation.allowsEqual ? key.bytes : key.bytes + [0]
+            let end = relation.allowsGreater ? nil : relation.allowsEqual ? key.bytes + [0] : key.bytes
+            return bounds?.intersection(KeyBounds(start: start, end: end))
+        }
+    }
+
+    /// Exactly the keys that pass. nil: they are not one key, or all keys with one prefix.
+    package var range: KeyRange? {
+        guard let term = terms.first else { return .prefix(Key([])) }
+        guard terms.count == 1, !term.isNegated, case .text(let wildcard, .names) = term.test else { return nil }
+        return wildcard.glob?.range
+    }
+
+    /// In a tree on `:`, a first word such as `:app` may be meant as a path, but only `/` begins one.
+    package func ambiguity(separator: UInt8?) -> Mistake? {
+        guard let term = terms.first, !term.isNegated, case .text(let wildcard, .names) = term.test,
+            wildcard.glob == nil, !term.word.hasPrefix("key:"), let separator, wildcard.start.first == separator
+        else { return nil }
+        let text = Self.word(wildcard.start)
+        return Mistake(word: term.word, reason: "write ^\(text) for a prefix, or key:\(text) for any place")
+    }
+
+    /// Whether the key passes the terms that need no value.
+    package func mayPass(_ key: Key) -> Bool {
+        var row = FilterRow(keys: [key.bytes])
+        return terms.allSatisfy { $0.test.needsValues || row.meets($0.test) != $0.isNegated }
     }
 
     /// The first text of the filter that occurs in a drawn text, to highlight it. Empty if there is none.

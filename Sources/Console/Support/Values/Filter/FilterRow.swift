@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 
 /// One row of a list, as a filter sees it. Its documents are decoded once, and only for a test that needs them.
@@ -9,6 +10,7 @@ package struct FilterRow {
     package var value: [UInt8]?
     package var oldValue: [UInt8]?
     package var kind: ChangeKind?
+    private var lease = LeaseID.none
     package var isInTransaction = false
     /// The program and the user.
     package var writers: [String] = []
@@ -19,6 +21,12 @@ package struct FilterRow {
 
     package init(keys: [[UInt8]] = [], texts: [[UInt8]] = [], value: [UInt8]? = nil, kind: ChangeKind? = nil) {
         (self.keys, self.texts, self.value, self.kind) = (keys, texts, value, kind)
+    }
+
+    /// A key of a cluster or a dump.
+    package init(key: [UInt8], value: [UInt8], lease: LeaseID) {
+        self.init(keys: [key], value: value)
+        self.lease = lease
     }
 
     /// - Parameter isCopy: two directories are compared. The kinds are then those of a copy, like the signs.
@@ -44,6 +52,11 @@ package struct FilterRow {
         case .kinds(let kinds, let key):
             return kind.map(kinds.contains) == true || key.map { keys.contains(where: $0.occurs) } == true
         case .transaction: return isInTransaction
+        case .name(let relation, let bound): return keys.contains { relation.holds(Key($0), bound) }
+        case .lease(let relation, let id): return relation.holds(lease.rawValue, id.rawValue)
+        case .size(let relation, let bytes):
+            let versions = hasSides ? [value, oldValue] : [value ?? oldValue]
+            return versions.compactMap { $0?.count }.contains { relation.holds(Int64($0), bytes) }
         case .writer(let search): return writers.contains { search.occurs(in: Array($0.utf8)) }
         case .changed(let path):
             let versions = [true, false].map { isOld in

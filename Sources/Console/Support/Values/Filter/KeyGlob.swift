@@ -1,3 +1,5 @@
+import Base
+
 /// A word with stars, as it applies to keys. It ends with the key, and begins with the key or after a `/`.
 struct KeyGlob: Sendable {
     private static let slash = UInt8(ascii: "/")
@@ -14,6 +16,12 @@ struct KeyGlob: Sendable {
 
     /// Each matching key begins with it.
     var prefix: [UInt8] { isRooted ? parts[0] : [] }
+
+    /// nil: the matching keys are not one key, or all keys with one prefix.
+    var range: KeyRange? {
+        if parts.count == 1 { return .single(Key(parts[0])) }
+        return parts.dropFirst().allSatisfy(\.isEmpty) && prefix == parts[0] ? .prefix(Key(prefix)) : nil
+    }
 
     /// The earliest place of each part leaves the most room for the others, so no other place is tried.
     func matches(_ key: [UInt8]) -> Bool {

@@ -1,7 +1,7 @@
 import QuarterdeckModel
 
 /// A text to find anywhere, in which `*` stands for any bytes. So does `…`, with which lists shorten a name.
-/// In keys, a text with `*` is a `KeyGlob`. So is one with fzf's anchors `^` and `$`.
+/// In keys, a text with `*` is a `KeyGlob`. So is one with fzf's anchors `^` and `$`, and a path.
 struct Wildcard: Sendable {
     let source: String
     /// The texts between the stars.
@@ -15,7 +15,8 @@ struct Wildcard: Sendable {
     private let unescaped: [TextSearch]?
 
     /// - Parameter isQuoted: a star means itself.
-    init(_ text: String, isQuoted: Bool) {
+    /// - Parameter isPath: it begins with the key.
+    init(_ text: String, isQuoted: Bool, isPath: Bool) {
         let pieces = text.split(omittingEmptySubsequences: false) { !isQuoted && ($0 == "*" || $0 == "…") }
         func read(_ part: String) -> [UInt8] { (try? KeyNotation.read(part, isPart: true)) ?? Array(part.utf8) }
         source = text
@@ -25,12 +26,14 @@ struct Wildcard: Sendable {
         forms = SearchedForms(for: Array(decoded.joined()))
         typed = bytes.map(TextSearch.init)
         unescaped = decoded == bytes ? nil : decoded.map(TextSearch.init)
-        let (isRooted, hasEnd) = (text.count > 1 && text.first == "^", text.count > 1 && text.last == "$")
-        guard !isQuoted, isRooted || hasEnd || text.contains("*") else { return }
+        let isRooted = !isQuoted && text.count > 1 && text.first == "^"
+        let hasEnd = !isQuoted && text.count > 1 && text.last == "$"
+        let hasStar = !isQuoted && text.contains("*")
+        guard isPath || isRooted || hasEnd || hasStar else { return }
         var around = pieces
         if isRooted { around[0].removeFirst() }
         if hasEnd { around[around.count - 1].removeLast() }
-        if !text.contains("*") { around = (isRooted ? [] : [""]) + around + (hasEnd ? [] : [""]) }
+        if !hasStar { around = (isRooted || isPath ? [] : [""]) + around + (hasEnd ? [] : [""]) }
         glob = KeyGlob(around.map { read(String($0)) }, isRooted: isRooted)
     }
 

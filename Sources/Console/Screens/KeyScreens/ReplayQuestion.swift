@@ -1,0 +1,22 @@
+import QuarterdeckModel
+import QuarterdeckScreenKit
+import QuarterdeckWidgets
+
+extension Model {
+    /// Calls `act`, which makes the cluster replay its last revisions. It asks first if that could hold up writes.
+    mutating func replayHistory(
+        _ revisions: Int64, within budget: ReplayBudget, _ act: @escaping @Sendable (inout Model) -> Void
+    ) {
+        guard !budget.isFree(revisions), replay == nil, cluster.file == nil else { return act(&self) }
+        let (passes, bytes) = budget.cost(of: revisions)
+        let size = bytes.map { "up to about \(Format.bytes(Int($0)))" } ?? "an unknown amount"
+        let times = passes == 1 ? "once" : "\(Format.count(passes)) times"
+        let lines = [
+            [Span("This can hold up the cluster's writes.", .warn, .bold)],
+            [Span("etcd copies \(size) of history \(times). All writes on that member wait for each copy.", .text)],
+            [],
+            [Span("In Keys, = compares with an old revision and lets writes continue.", .dim)],
+        ]
+        overlay = Confirmation("Read the last \(Format.plural(revisions, "revision"))?", lines, act: act)
+    }
+}
