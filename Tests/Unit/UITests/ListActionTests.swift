@@ -94,6 +94,7 @@ import Testing
         var link = SlowLink(showing: ["/a"])
         link.enter(":watch /a @1\n")
         #expect(link.session.screen.contains("This can hold up the cluster's writes."))
+        #expect(link.session.screen.contains("Large recent values make a copy larger"))
         #expect(link.session.model.watch.sessions.isEmpty)
         link.enter("y")
         #expect(link.session.model.watch.selected?.fromRevision == 1)

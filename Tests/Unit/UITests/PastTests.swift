@@ -151,6 +151,17 @@ import Testing
         #expect(session.model.keys.comparison?.cursor.isFiltering == true && session.model.keys.search == nil)
     }
 
+    @Test func aNewComparisonHasNoMarks() {
+        var (session, then) = Self.open()
+        session.type("=\(then)\n")
+        session.wait()
+        session.type("a")
+        #expect(!session.model.keys.marks.isEmpty)
+        session.press(KeyPress(.function(5)))
+        session.wait()
+        #expect(session.model.keys.comparison != nil && session.model.keys.marks.isEmpty)
+    }
+
     @Test func theSliderStaysWithinWhatIsKept() {
         var (session, then) = Self.open()
         session.cluster.keptFrom = then

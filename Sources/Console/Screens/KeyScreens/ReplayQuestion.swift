@@ -9,11 +9,13 @@ extension Model {
     ) {
         guard !budget.isFree(revisions), replay == nil, cluster.file == nil else { return act(&self) }
         let (passes, bytes) = budget.cost(of: revisions)
-        let size = bytes.map { "up to about \(Format.bytes(Int($0)))" } ?? "an unknown amount"
+        let size = bytes.map { "about \(Format.bytes(Int($0)))" } ?? "an unknown amount"
+        let limit = cluster.storeBytes.map { ", up to \(Format.bytes(Int($0)))" } ?? ""
         let times = passes == 1 ? "once" : "\(Format.count(passes)) times"
         let lines = [
             [Span("This can hold up the cluster's writes.", .warn, .bold)],
             [Span("etcd copies \(size) of history \(times). All writes on that member wait for each copy.", .text)],
+            [Span("Large recent values make a copy larger\(limit).", .text)],
             [],
             [Span("In Keys, = compares with an old revision and lets writes continue.", .dim)],
         ]

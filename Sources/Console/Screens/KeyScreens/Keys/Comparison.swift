@@ -34,7 +34,10 @@ extension KeysScreen {
     }
 
     mutating func compareAgain() {
-        if let old = state.comparison { start(old.restarted(as: newRequest())) }
+        guard let old = state.comparison else { return }
+        // The marks were for the old differences.
+        state.clearMarks()
+        start(old.restarted(as: newRequest()))
     }
 
     private mutating func start(_ comparison: KeyComparison) {

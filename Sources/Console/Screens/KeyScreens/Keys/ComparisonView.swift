@@ -28,8 +28,9 @@ struct ComparisonView {
         if comparison.counts.sum > Int64(comparison.tree.listed), comparison.isFinished {
             footer.insert(Span("the first \(Format.count(comparison.tree.listed))  ", .warn), at: 0)
         }
+        let isPlace = if case .place = comparison.from { true } else { false }
         var title = [
-            Span("Since ", .title, .bold),
+            Span(isPlace ? "Against " : "Since ", .title, .bold),
             Span(Format.fitted(comparison.fromText, max(8, rect.columns / 2 - 8)), .warn, .bold),
         ]
         if let own = comparison.tree.flatBelow {

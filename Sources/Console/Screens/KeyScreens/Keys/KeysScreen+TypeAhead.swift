@@ -38,6 +38,7 @@ extension KeysScreen {
     }
 
     package func subject(of verb: Verb) -> Key? {
+        if !state.marks.isEmpty, verb == .own(OwnVerb(KeysVerb.export)) { return nil }
         if state.showsTree, let target = state.reveal { return target }
         return awaitedSelection == nil ? state.selectedRow?.path : nil
     }

@@ -14,7 +14,8 @@ package struct Past: Hashable, Sendable {
 extension KeysScreen {
     package var pastObstacle: String? {
         if let comparison = state.comparison {
-            return "this compares with \(comparison.fromText): Esc returns, B restores"
+            let action = comparison.from.isDirectory ? "copies" : "restores"
+            return "this compares with \(comparison.fromText): Esc returns, B \(action)"
         }
         return state.past.map { "this is \($0.name): Esc returns to now, B restores" }
     }
