@@ -23,6 +23,8 @@ extension [Span] {
 package struct Canvas {
     package var grid: CellGrid
     package private(set) var clip: Rect
+    /// Panels that are narrower than this have a frame, since another one is beside them.
+    package var framedBelowColumns = 0
     private let audit: DrawingAudit?
 
     package init(size: Size, audit: DrawingAudit? = nil) {
@@ -141,6 +143,7 @@ package struct Canvas {
     }
 
     /// Draws a panel's title, a line, and facts at the end of the line. The line is heavy for the panel that has the keyboard.
+    /// It continues as a frame if the panel is narrower than `framedBelowColumns`.
     /// - Parameters:
     ///   - right: facts, the most important first. The last ones are left out where there is no room.
     ///   - keys: keys that act in this panel, and what is being done in it: behind the facts, or below the content where that line has no room.
@@ -149,13 +152,15 @@ package struct Canvas {
     package mutating func panel(_ rect: Rect, isFocused: Bool = false, title: [Span], right: [Span] = [], keys: [Span] = []) -> Rect {
         guard !rect.isEmpty else { return .empty }
         let place = rect.content, width = min(title.cellWidth, place.columns)
+        let isFramed = rect.columns < framedBelowColumns && rect.rows > 1
+        if isFramed { frame(rect, isFocused ? .heavy : .light, .ink(isFocused ? .focus : .border), hasTop: false) }
         spans(title, place.column, rect.row, width: width)
         let start = place.column + width + (width > 0 ? 1 : 0)
         let room = place.endColumn - start - Canvas.shortestLine - 1, gap = right.isEmpty || keys.isEmpty ? [] : [Span("  ")]
         let hasRoom = (right + gap + keys).cellWidth <= room
         let facts = hasRoom ? right + gap + keys : Canvas.shortened(right, room)
-        if !hasRoom { spans(keys, place.column, place.endRow, width: place.columns) }
-        let end = place.endColumn - (facts.isEmpty ? 0 : facts.cellWidth + 1)
+        if !hasRoom { caption(keys, below: rect) }
+        let end = place.endColumn - (facts.isEmpty ? isFramed ? -1 : 0 : facts.cellWidth + 1)
         line(start, rect.row, width: end - start, .ink(isFocused ? .focus : .border), isHeavy: isFocused)
         spans(facts, end + 1, rect.row, width: facts.cellWidth)
         return place
@@ -177,7 +182,7 @@ package struct Canvas {
         fill(Rect(column: column, row: row, columns: max(0, width), rows: 1), isHeavy ? "━" : "─", style)
     }
 
-    /// A frame: for what is drawn over a screen, and for the parts of a diagram. Panels have none.
+    /// A frame: for what is drawn over a screen, such as a form.
     @discardableResult
     package mutating func box(_ rect: Rect, title: [Span] = [], right: [Span] = [], fill: Slot? = nil) -> Rect {
         guard rect.columns >= 2, rect.rows >= 2 else { return .empty }

@@ -1,9 +1,5 @@
 /// Charts made of characters. Values come oldest first; the newest is drawn at the right edge.
 extension Canvas {
-    /// Dots of the left column of a braille cell filled from the bottom up to `level` of 4.
-    package static func leftDots(_ level: Int) -> UInt32 { [0, 0x40, 0x44, 0x46, 0x47][min(4, max(0, level))] }
-    package static func rightDots(_ level: Int) -> UInt32 { [0, 0x80, 0xa0, 0xb0, 0xb8][min(4, max(0, level))] }
-
     /// One row of eighth blocks, one value a cell; nil is a blank. The highest one leaves a gap below the row above.
     package mutating func sparkline(_ values: [Int?], _ column: Int, _ row: Int, width: Int, maximum: Int, color: (Int) -> Color) {
         guard width > 0 else { return }

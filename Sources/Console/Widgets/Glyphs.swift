@@ -13,34 +13,29 @@ enum Glyphs {
     }
 
     private static let asciiSigns = table([
-        ("─−▒▃▄·—–", "-"), ("━╸▓▅▆", "="), ("│┃▎", "|"), ("•♛", "*"), ("┄…≈↵", "~"), ("╌", "c"), ("╎", ":"), ("█▇◆◊▣★", "#"), ("░", "."), ("▁▂", "_"), ("\u{2800}", " "),
+        ("─−▒▃▄·—–", "-"), ("━╸▓▅▆", "="), ("│┃▎", "|"), ("•♛", "*"), ("┄…≈↵", "~"), ("╌", "c"), ("╎", ":"), ("█▇◆◊▣★", "#"), ("░", "."), ("▁▂", "_"),
         ("●", "o"), ("◌", "?"), ("○", "l"), ("‖", "\""), ("≠", "/"), ("✕×", "x"), ("✓±", "+"), ("▸▶›→≥", ">"), ("◂◃←≤", "<"), ("▾▼▽↓", "v"), ("▴▲↑Δ", "^"), ("◷◔", "@"), ("✎", "w"),
     ])
 
     static func ascii(for scalar: UInt32) -> UInt32 {
-        if let sign = asciiSigns[scalar] ?? shade(scalar, [".", ":", "+", "#"], dots: 2) { return sign }
+        if let sign = asciiSigns[scalar] { return sign }
         let isCorner = (0x250c...0x254b).contains(scalar) || (0x256d...0x2570).contains(scalar)
         return UInt32(UInt8(ascii: isCorner ? "+" : "?"))
     }
 
-    /// The signs that fonts of 256 or 512 characters have in common: the kernel's own font, and those of console-setup. None has braille or eighths of a block.
+    /// The signs that fonts of 256 or 512 characters have in common: the kernel's own font, and those of console-setup. None has eighths of a block.
     /// There is one shade less than in unicode.
     private static let consoleSigns = table([
         ("╭┍", "┌"), ("╮┑", "┐"), ("╰", "└"), ("╯", "┘"), ("┃", "║"), ("●•", "•"), ("○", "o"), ("▸", "▶"), ("▾▽", "▼"), ("▴", "▲"), ("◂◃", "◀"), ("▎", "│"), ("▁", "_"),
         ("┏", "┌"), ("┓", "┐"), ("┗", "└"), ("┛", "┘"), ("┠", "├"), ("┨", "┤"), ("┯", "┬"), ("┷", "┴"),
-        ("▓▄▅", "▒"), ("▒▂▃", "░"), ("░", "·"), ("▆▇", "█"), ("\u{2800}", " "),
+        ("▓▄▅", "▒"), ("▒▂▃", "░"), ("░", "·"), ("▆▇", "█"),
     ])
     private static let keptSigns = Set("─│┌┐└┘├┤┬┴┼←↑→↓≤≥≈▲▶▼◀█".unicodeScalars.map(\.value))
 
     static func console(for scalar: UInt32) -> UInt32 {
-        if let sign = consoleSigns[scalar] ?? shade(scalar, ["░", "▒", "█"], dots: 3) { return sign }
+        if let sign = consoleSigns[scalar] { return sign }
         // Letters stay: the owner of the font chose its alphabets.
         let isLetter = scalar < 0x2000 && scalar != 0x394
         return isLetter || keptSigns.contains(scalar) ? scalar : ascii(for: scalar)
-    }
-
-    /// Braille by the number of its dots. nil: another sign.
-    private static func shade(_ scalar: UInt32, _ shades: [Unicode.Scalar], dots: Int) -> UInt32? {
-        (0x2801...0x28ff).contains(scalar) ? shades[min((scalar & 0xff).nonzeroBitCount / dots, shades.count - 1)].value : nil
     }
 }

@@ -24,16 +24,12 @@ package struct ScreenLayout: Hashable {
         let isSmall = ScreenLayout.isSmall(size)
         header = rest.takeTop(1)
         tabs = !isSmall || size.columns >= ScreenLayout.full.columns && size.rows >= 16 ? rest.takeTop(1) : .empty
-        if !isSmall, size.rows >= ScreenLayout.airyRows { _ = rest.takeTop(1) }
         sentence = rest.takeTop(isSmall ? 1 : 2)
         hints = rest.takeBottom(1)
         window = rest
         body = isSmall ? Rect(column: rest.column, row: rest.row, columns: rest.columns + 1, rows: rest.rows + 1) : rest
         news = isSmall ? .empty : Rect(column: rest.column, row: rest.endRow - 1, columns: rest.columns, rows: 1)
     }
-
-    /// From here on there is a blank row above the sentence.
-    private static let airyRows = 30
 }
 
 /// A screen has a layout for each of these: 80×24, 120×36 and 200×60.
@@ -41,7 +37,7 @@ package enum SizeClass {
     case small, medium, large
 
     package init(_ body: Rect) {
-        let isMedium = body.columns >= 110 && body.rows >= 30
-        self = body.columns >= 160 && body.rows >= 44 ? .large : isMedium ? .medium : .small
+        let isMedium = body.columns >= 110 && body.rows >= 31
+        self = body.columns >= 160 && body.rows >= 45 ? .large : isMedium ? .medium : .small
     }
 }

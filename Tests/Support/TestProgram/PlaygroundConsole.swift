@@ -67,7 +67,7 @@ extension VirtualScreen: CustomTestStringConvertible {
     private var boxes: [(name: String, text: String)] {
         let rows: [String] = lines
         return rows.enumerated().flatMap { row, line in
-            line.matches(of: #/[╭┏][─━┄┴┷]*[ ▸]\S (\S+) [^╭┏╮┓]*[╮┓]/#).map { top in
+            line.matches(of: #/[╭┏][─━┄┴┷]*[ ▸]\S (n\d+) [^╭┏╮┓]*[╮┓]/#).map { top in
                 let column: Int = line.distance(from: line.startIndex, to: top.range.lowerBound)
                 let parts: [Substring] = rows[row...].prefix(3).map { $0.dropFirst(column).prefix(top.0.count) }
                 return (String(top.1), parts.joined(separator: "\n"))

@@ -75,7 +75,7 @@ import Testing
 
     @Test func rightsOfAllUsersAreSeenAtOnce() {
         let lines = Self.play(.on).grid.lines
-        #expect(lines.contains { $0.split(separator: " ").suffix(5) == ["grafana", "—", "r", "r", "—"] }, "it may read what is below /app/, and so /app/web/")
+        #expect(lines.contains { $0.cells.suffix(5) == ["grafana", "—", "r", "r", "—"] }, "it may read what is below /app/, and so /app/web/")
     }
 
     @Test(arguments: Scene.allCases, GoldenTests.sizes)

@@ -23,12 +23,12 @@ import Testing
             if number % 50 == 49 { feed.deliver(wait: 1_000) }
         }
         for _ in 0..<3 { feed.deliver(wait: 60_000) }
-        #expect(feed.watch.list.count == 1, "\(feed.session.screen)")
+        #expect(feed.lastingLines.count == 1, "\(feed.session.screen)")
         #expect(feed.row("› /gw/routes/*").contains("200 keys deleted in 3 s"), "\(feed.session.screen)")
         feed.session.type("\n")
         #expect(feed.listed.count == 200 && feed.row("− /gw/routes/199").contains("was up"))
         feed.session.press(.escape)
-        #expect(feed.watch.list.count == 1)
+        #expect(feed.lastingLines.count == 1)
     }
 
     @Test(arguments: [0, 1, 100, 199], [false, true]) func aRareWordHasItsRow(place: Int, isNew: Bool) {
@@ -54,7 +54,7 @@ import Testing
             feed.deliver(wait: 5_000)
             #expect(!feed.session.screen.contains("A transaction"))
         }
-        #expect(feed.watch.list.count <= 3 && feed.busyNames == ["/orders/*"], "\(feed.session.screen)")
+        #expect(feed.lastingLines.count <= 3 && feed.busyNames == ["/orders/*"], "\(feed.session.screen)")
         #expect(Self.bursts(feed).map(\.count).reduce(0, +) + feed.listed.count == 24 * 26)
     }
 
@@ -111,6 +111,6 @@ import Testing
         }
         feed.put("/after", "1")
         feed.deliver(wait: 60_000)
-        #expect(feed.watch.list.lines.map { feed.watch.log[$0]?.note != nil } == [false, true, false])
+        #expect(feed.lastingLines.map { $0.note != nil } == [false, true, false])
     }
 }

@@ -61,7 +61,7 @@ import Testing
         #expect(session.screen.contains("nothing to undo: no active fault"))
         session.press(KeyPress("H"))
         #expect(session.screen.contains("nothing to heal: no active fault"))
-        #expect(session.commands.isEmpty)
+        #expect(session.userCommands.isEmpty)
         Self.isOn(&session, .pause(ids[0]), .disk(ids[2], .stuck))
         session.press(KeyPress("U"))
         #expect({ if case .healFault(_, .disk(ids[2], .stuck))? = session.commands.last { true } else { false } }())

@@ -17,18 +17,18 @@ import Testing
             session.tell(.cluster(state))
             session.wait(1_000)
         }
-        return session.grid.lines.drop { !$0.contains("Last ") }.prefix(4).joined(separator: "\n")
+        return session.grid.lines.drop { !$0.contains("4 Terms") }.prefix { !$0.hasPrefix("╰") }.joined(separator: "\n")
     }
 
     @Test(arguments: [(Int64(50), "50"), (107, "200")]) func theScaleFollowsALastingRise(rate: Int64, top: String) {
         let text = chart(Array(repeating: 1, count: 50) + Array(repeating: rate, count: 5))
-        #expect(text.split(whereSeparator: \.isWhitespace).contains(top[...]) && !text.contains("↑"), "\(text)")
+        #expect(text.contains("0–\(top) ") && !text.contains("↑"), "\(text)")
     }
 
     @Test func aSinglePeakIsMarkedWithItsValueAndFlattensNothing() {
         // The columns of a minute are a little wider than a second, so one second touches two at most.
         let text = chart(Array(repeating: 5, count: 30) + [900] + Array(repeating: 5, count: 25))
-        #expect(text.contains(" 10 ") && text.contains("↑") && text.contains("900"), "\(text)")
+        #expect(text.contains("0–10 ") && text.contains("↑") && text.contains("900"), "\(text)")
     }
 
     @Test(arguments: 0..<20 as Range<UInt64>) func everyKindOfChartMarksTheValuesAboveItsScale(seed: UInt64) {

@@ -137,7 +137,7 @@ import Testing
         #expect(session.screen.contains("orders-api has not watched /config/* for 12 s: its revision was compacted."))
         session.press(KeyPress("1"))
         #expect(session.screen.contains("orders-api has not watched /config/*"))
-        #expect(session.commands.suffix(3).contains(.clients(.look(false))))
+        #expect(session.userCommands.suffix(3).contains(.clients(.look(false))))
     }
 
     @Test func anElectionNamesTheProgramsAndTheFateOfTheirWrites() {

@@ -15,7 +15,7 @@ import Testing
     /// n3 leads, and the first hints are gone.
     private static func open(nodes: Int, _ size: Size = small, glyphs: GlyphSet = .unicode) -> Session {
         var session = Session(size, glyphs: glyphs)
-        session.model.screens[OverviewScreen.self].showsGuide = false
+        session.model.screens[OverviewScreen.self].isTouched = true
         session.tell(.cluster(Sample.cluster(now: session.model.now, nodes: nodes)))
         return session
     }
@@ -86,6 +86,9 @@ import Testing
             + pairs.filter(cuts.contains).map { .cut(from: Sample.id($0[0]), to: Sample.id($0[1])) }
         Self.inject(faults, &session)
         let (layout, grid) = (try Self.layout(session), session.grid)
+        let leader = 2 % count
+        // A partition has no links, and a test of its own.
+        guard layout.sides.isEmpty else { return }
         #expect(layout.boxes == before && layout.paths.count == count * (count - 1) / 2)
         for path in layout.paths {
             let (a, b, place) = (path.from, path.to, path.mark)
@@ -97,14 +100,36 @@ import Testing
             let (there, back) = (runs && cuts.contains([a, b]), runs && cuts.contains([b, a]))
             #expect(mark.contains("✕") == (there || back), "\(a) \(b)\n\(session.screen)")
             #expect(mark.contains(forward) == (there && !back) && mark.contains(backward) == (back && !there))
-            #expect(mark.allSatisfy { $0 == " " } == !runs, "\(a) \(b)\n\(session.screen)")
+            let isDrawn = runs && (there || back || [a, b].contains(leader) && !dead.contains(leader))
+            #expect(mark.allSatisfy { $0 == " " } == !isDrawn, "\(a) \(b)\n\(session.screen)")
         }
-        let leader = 2 % count
         let followers = (0..<count).count { node in
             !dead.contains(node) && !cuts.contains([leader, node]) && !cuts.contains([node, leader])
         }
         let canWrite = !dead.contains(leader) && followers > count / 2
         #expect(Self.panel(session).contains(" can write") == canWrite, "\(session.screen)")
+    }
+
+    /// The reader sees only the picture: which frame a name is in, and what that frame's title says.
+    @Test(arguments: 1..<16, GoldenTests.sizes) func aPartitionIsTwoFramesAndOneSentence(bits: Int, size: Size) throws {
+        let groups = [0, 1].map { side in (0..<5).filter { bits >> $0 & 1 == side } }.sorted { $0.count > $1.count }
+        let names = groups.map { $0.map { "n\($0 + 1)" } }
+        var session = Self.open(nodes: 5, size)
+        let before = try Self.layout(session).boxes
+        Self.inject([.partition(groups.map { $0.map(Sample.id) })], &session)
+        let grid = session.grid
+        let frames = try Self.layout(session).sides.map { frame in
+            (frame.row..<frame.endRow).map { grid.text(row: $0, from: frame.column, to: frame.endColumn) }.joined()
+        }
+        #expect(frames.map { text in (1...5).map { "n\($0)" }.filter(text.contains) } == names, "\(session.screen)")
+        let isLed = names[0].contains("n3")
+        #expect(frames.first?.contains(isLed ? "can write" : "elect") == true, "\(session.screen)")
+        #expect(frames.last?.contains("cannot write") == true, "\(session.screen)")
+        let ability = isLed ? "write" : "elect a leader"
+        let sentence = "\(Format.list(names[0])) can \(ability); \(Format.list(names[1])) cannot."
+        #expect(session.screen.contains(sentence), "\(session.screen)")
+        Self.inject([], &session)
+        #expect(try Self.layout(session).boxes == before)
     }
 
     @Test func anAlarmOrOldFiguresEndTheClaimThatItCanWrite() {

@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckValues
 import Testing
+@testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
 @testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
@@ -200,12 +201,23 @@ struct Session {
         let now = Moment(milliseconds: 1_763_923_327_000)
         cluster.now = now
         model = Model(size: size, now: now, cluster: state ?? Sample.cluster(kind: kind, mode: mode, now: now), glyphs: glyphs, isReadOnly: isReadOnly)
+        keepFirstNodeSelected()
         Sample.fill(&cluster)
         cluster.changes = []
     }
 
     /// For the cluster.
     var commands: [ClusterCommand] { cluster.seen }
+    /// Without the reads for the Overview's tree and stream.
+    var userCommands: [ClusterCommand] {
+        commands.filter { command in
+            switch command {
+            case .followKeys, .loadNames, .preview: false
+            case .openWatch(let id, _, _), .closeWatch(let id): id.number < 1 << 30
+            default: true
+            }
+        }
+    }
     var consoleCommands: [ConsoleCommand] { cluster.seenByConsole }
 
     /// Runs an action and everything that follows from it.
@@ -216,6 +228,9 @@ struct Session {
             for event in events { queue += update(&model, .data(event), at: model.now) }
         }
     }
+
+    /// Tests name nodes by their distance from the first one. `OverviewTests` covers the selection of the leader.
+    mutating func keepFirstNodeSelected() { model.screens[OverviewScreen.self].hasSelectedLeader = true }
 
     mutating func tell(_ event: DataEvent) { act(.data(event)) }
 
@@ -435,4 +450,9 @@ extension Sample {
 
 enum Format3 {
     static func pad(_ value: Int) -> String { String(repeating: "0", count: max(0, 3 - String(value).count)) + String(value) }
+}
+
+extension String {
+    /// The words of a row of the screen, without the frames of panels.
+    var cells: [Substring] { split { " │┃".contains($0) } }
 }

@@ -132,7 +132,7 @@ import Testing
         session.press(KeyPress(.down), KeyPress(.down), .control("u"))
         session.type(typed)
         session.press(KeyPress(.down), .control("s"))
-        #expect(session.screen.contains("! time: 0 to 60,000 ms, such as 20ms or 1s") && session.commands.isEmpty, "\(session.screen)")
+        #expect(session.screen.contains("! time: 0 to 60,000 ms, such as 20ms or 1s") && session.userCommands.isEmpty, "\(session.screen)")
         #expect((session.model.overlay as? Form)?.focus == 2, "the keyboard is where the mistake is")
         session.type("5")
         #expect(!session.screen.contains("! time"))
@@ -156,7 +156,7 @@ import Testing
         session.press(.down)
         session.type(#"a\x4!"#)
         session.press(.control("s"))
-        #expect(session.screen.contains("! key: character 7:") && session.commands.isEmpty, "\(session.screen)")
+        #expect(session.screen.contains("! key: character 7:") && session.userCommands.isEmpty, "\(session.screen)")
         session.press(KeyPress(.delete), KeyPress(.delete))
         #expect(try Self.content(session).key.text == "/app/a4!")
     }

@@ -85,35 +85,34 @@ import Testing
         let layout = OverviewLayout(body: ScreenLayout(size).body, content)
         return [
             ("P", layout.diagram), ("N", layout.table), ("L", layout.limits), ("C", layout.course),
-            ("E", layout.events), ("W", layout.watch), ("l", layout.log), ("H", layout.histogram),
-            ("D", layout.details),
+            ("E", layout.events), ("W", layout.stream), ("K", layout.tree), ("G", layout.guide),
+            ("V", layout.election), ("D", layout.details),
         ]
     }
 
     @Test func smallOverview() {
         let size = Size(columns: 80, rows: 24)
         #expect(
-            Self.drawing(size, Self.overview(size, OverviewLayout.Content(members: 3, lanes: 3, curves: 3))) == """
+            Self.drawing(size, Self.overview(size, .init(members: 3, curves: 2, hasTree: true, hasStream: true))) == """
                 ····················
                 ····················
                 PPPPPPPPPPPPPPPPPPPP
                 PPPPPPPPPPPPPPPPPPPP
                 PPPPPPPPPPPPPPPPPPPP
                 PPPPPPPPPPPPPPPPPPPP
-                PPPPPPPPPPPPPPPPPPPP
                 CCCCCCCCCCCCCCCCCCCC
                 CCCCCCCCCCCCCCCCCCCC
                 CCCCCCCCCCCCCCCCCCCC
-                EEEEEEEEEEEEEEEEEEEE
-                EEEEEEEEEEEEEEEEEEEE
+                KKKKKKKWWWWWWWWWWWWW
+                KKKKKKKWWWWWWWWWWWWW
+                KKKKKKKWWWWWWWWWWWWW
                 """)
     }
 
     @Test func largeOverview() {
         let size = Size(columns: 200, rows: 60)
-        let content = OverviewLayout.Content(
-            members: 5, lanes: 5, curves: 3, hasPuts: true, hasWatch: true, hasLog: true)
-        #expect(Set(Self.drawing(size, Self.overview(size, content)).filter(\.isLetter)) == Set("PNCEWH"))
+        let content = OverviewLayout.Content(members: 5, curves: 3, hasTree: true, hasStream: true, hasElection: true)
+        #expect(Set(Self.drawing(size, Self.overview(size, content)).filter(\.isLetter)) == Set("PCEWKV"))
     }
 
     /// Panels lie inside the body, do not overlap, and leave no hole, at every size and number of members.
@@ -122,9 +121,12 @@ import Testing
             for rows in stride(from: 24, through: 100, by: 4) {
                 let body = ScreenLayout(Size(columns: columns, rows: rows)).body
                 for members in [0, 1, 3, 5, 7] {
-                    for (limits, curves, hasStreams) in [(0, 1, false), (0, 3, true), (4, 1, false), (7, 3, true)] {
-                        var content = OverviewLayout.Content(members: members, limits: limits, lanes: limits > 0 ? 1 : max(1, members), curves: curves)
-                        (content.hasPuts, content.hasWatch, content.hasLog) = (curves == 3, hasStreams, hasStreams)
+                    for (limits, curves, bits) in [(0, 1), (0, 3), (4, 1), (7, 3)].flatMap({ pair in (0..<12).map { (pair.0, pair.1, $0) } }) {
+                        var content = OverviewLayout.Content(members: members, limits: limits, curves: curves)
+                        content.hasElection = bits & 1 > 0
+                        content.hasStream = bits & 2 > 0
+                        content.hasTree = bits & 4 > 0
+                        content.hasGuide = bits & 8 > 0 && limits == 0 && !content.hasStream
                         check(Self.overview(Size(columns: columns, rows: rows), content).map(\.1), body, "overview \(columns)x\(rows), \(content)")
                     }
                 }

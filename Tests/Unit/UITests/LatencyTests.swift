@@ -233,7 +233,7 @@ extension Sample {
         session.press(KeyPress("5"))
         #expect(session.commands.last == .scrapeMetrics(true))
         session.press(KeyPress("1"))
-        #expect(session.commands.last == .scrapeMetrics(false))
+        #expect(session.userCommands.last == .scrapeMetrics(false))
         #expect(session.commands.count { if case .scrapeMetrics = $0 { true } else { false } } == 2)
     }
 
@@ -275,7 +275,7 @@ extension Sample {
         #expect(reason(secondsAgo: 1) == "no leader until n3 was elected" && reason(secondsAgo: 5).isEmpty)
     }
 
-    @Test func overviewCountsTheCallsOfPrograms() {
+    @Test func overviewTimesTheCallsOfPrograms() {
         var session = Session(Size(columns: 200, rows: 60))
         session.tell(.cluster(session.model.cluster))
         var cluster = TimedCluster(.ours, session.model.cluster, seed: 1, at: session.model.now)
@@ -284,7 +284,7 @@ extension Sample {
             session.wait(1_000)
             for event in events { session.tell(event) }
         }
-        #expect(session.screen.contains("30 puts in 60 s"))
+        #expect(session.screen.contains(#/put p99 ms .*[▁-█]+ +\d/#))
     }
 
     /// What is drawn above "now" is of now.

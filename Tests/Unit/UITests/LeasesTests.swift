@@ -116,7 +116,7 @@ import Testing
 
     @Test func leasesOfAKindAreSummedUp() {
         let lines = Self.play(.few).grid.lines
-        #expect(lines.contains { $0.split(separator: " ").suffix(8) == ["30", "s", "7", "8", "every", "10", "s", "1"] }, "7 leases, 8 keys, 1 lease that is not renewed any more")
+        #expect(lines.contains { $0.cells.suffix(8) == ["30", "s", "7", "8", "every", "10", "s", "1"] }, "7 leases, 8 keys, 1 lease that is not renewed any more")
     }
 
     @Test func aScanOfSomeKeysDoesNotSpeakForAll() {

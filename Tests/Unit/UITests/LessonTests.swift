@@ -61,12 +61,15 @@ import Testing
         (page.view, page.lines) = (LessonPage.View(name: "keys"), [])
         var session = open(columns, rows, page)
         var alone = Session(session.model.size)
-        alone.model.screens[OverviewScreen.self].showsGuide = false
+        alone.model.screens[OverviewScreen.self].isTouched = true
         alone.press("2")
         for key in [KeyPress(.down), KeyPress(.right), KeyPress("4"), KeyPress("1")] {
             session.press(key)
             alone.press(key)
-            #expect(Array(session.grid.lines.prefix(alone.grid.lines.count)) == alone.grid.lines)
+            // A lesson offers no shop.
+            let offer = "Z starts a sample shop"
+            let lines = alone.grid.lines.map { $0.replacing(offer, with: String(repeating: " ", count: offer.count)) }
+            #expect(Array(session.grid.lines.prefix(lines.count)) == lines)
             #expect(session.screen.contains("every heartbeat") && session.grid.lines.count == rows)
         }
         session.press(.escape)
@@ -179,9 +182,9 @@ import Testing
     @Test func aPlaygroundOffersTheCourseAndSaysWhatBecomesOfItsData() {
         var session = Session()
         session.press(.control("n"))
-        #expect(session.screen.contains("The data are deleted") && session.commands.isEmpty)
+        #expect(session.screen.contains("The data are deleted") && session.userCommands.isEmpty)
         session.press("y")
-        #expect(session.commands == [.lesson(.open(nil))])
+        #expect(session.userCommands == [.lesson(.open(nil))])
         session.model.world.cluster.keptDirectory = "~/demo"
         session.press(.control("c"))
         #expect(Quit().text(session.model).lines[0][0].text.hasSuffix("The data are kept in ~/demo."))

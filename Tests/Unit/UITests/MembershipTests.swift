@@ -113,11 +113,12 @@ extension Sample {
         for screen in Self.views(session) { #expect(!screen.contains("✕ down") && !screen.contains("no quorum") && !screen.contains("no leader")) }
         #expect(session.screen.components(separatedBy: "permission denied").count == 2, "the reason is said once")
         #expect(session.screen.contains("The members answer, but show their figures to the root role only (etcdserver: permission denied)."))
-        #expect(session.screen.contains("3/3") && session.screen.contains("● answers"))
+        #expect(session.screen.contains("3/3") && session.screen.contains("│ answers "))
     }
 
     @Test func theLastMemberLeadsNobody() throws {
         var session = Scene.play(.majorityLost, Self.wide)
+        session.press("t")
         let row = try #require(session.grid.lines.first { $0.contains("● no leader") })
         #expect(row.contains("48,230") && row.contains("12.4 MB"), "its figures are known: \(row)")
         #expect(session.screen.contains("No quorum: 1 of 3 voters works. 2 are needed: writes wait for n1 or n2."))

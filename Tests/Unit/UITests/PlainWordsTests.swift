@@ -109,7 +109,7 @@ import Testing
             var state = session.model.cluster
             state.members[1].lag = lag
             session.tell(.cluster(state))
-            let grid = session.grid, row = grid.lines.firstIndex { $0.hasPrefix("  n2 ") }!, text = Array(String(lag).unicodeScalars)
+            let grid = session.grid, row = grid.lines.firstIndex { $0.hasPrefix("┃ n2 ") }!, text = Array(String(lag).unicodeScalars)
             return (40..<80).first { column in text.indices.allSatisfy { grid.scalars(column + $0, row) == [text[$0]] } }.map { grid[$0, row].foreground }
         }
         #expect(ink(9) == .slot(.dim) && ink(212) == .slot(.warn))
@@ -118,9 +118,10 @@ import Testing
     /// A guide for those who start a playground for the first time. It does not come back.
     @Test func aNewPlaygroundSaysHowToBegin() {
         var session = Session(Size(columns: 120, rows: 36))
+        session.cluster = FakeCluster()
         #expect(session.screen.contains("Begin here"))
         session.tell(.cluster(session.model.cluster))
-        #expect(session.screen.contains("etcdctl --endpoints 127.0.0.1:2379 put /greeting hello"))
+        #expect(session.screen.contains("etcdctl put /greeting hello"))
         session.press(KeyPress("W"))
         #expect(!session.screen.contains("Begin here"))
         session.tell(.events([ClusterEvent(id: 5, at: session.model.now, kind: .workload(isOn: false))]))

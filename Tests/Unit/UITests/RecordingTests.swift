@@ -34,7 +34,13 @@ import Testing
         #expect(replayed.model.samples == live.model.samples && replayed.model.faults == live.model.faults)
         #expect(replayed.model.cluster == live.model.cluster)
         #expect(replayed.model.rates == live.model.rates)
-        #expect(view(replayed.model).lines == view(live.model).lines)
+        // A recording has no keys, and the selection is not a part of it.
+        func upperPart(_ session: Session) -> [String] {
+            var model = session.model
+            model.console.member = 0
+            return Array(view(model).lines.prefix { !$0.contains("╭ 2 Keys") })
+        }
+        #expect(upperPart(replayed) == upperPart(live) && upperPart(live).count > 20)
     }
 
     @Test func goingBackForgetsWhatCameLater() throws {

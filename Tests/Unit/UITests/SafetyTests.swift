@@ -146,7 +146,7 @@ import Testing
         var session = Session()
         session.tell(.cluster(session.model.cluster))
         session.act(.paste("KRPXLWq\u{3}"))
-        #expect(session.commands.isEmpty)
+        #expect(session.userCommands.isEmpty)
         #expect(!session.model.isQuitting)
     }
 

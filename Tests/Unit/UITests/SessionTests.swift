@@ -63,7 +63,7 @@ import Testing
     }
 
     @Test func oneRequestAtTheFirstVisitServesAllDirectories() {
-        var session = Session()
+        var session = Session(kind: .attached)
         session.tell(.cluster(session.model.cluster))
         #expect(session.commands.isEmpty)
         session.press(KeyPress("2"))
@@ -397,8 +397,8 @@ import Testing
             { if case .addFault(_, .kill(id), _) = $0 { true } else { false } }, { if case .transferLeadership(_, id) = $0 { true } else { false } },
             { if case .setWorkload(_, .some) = $0 { true } else { false } },
         ]
-        #expect(session.commands.count == 5)
-        for (command, isExpected) in zip(session.commands, expected) { #expect(isExpected(command), "\(command)") }
+        #expect(session.userCommands.count == 5)
+        for (command, isExpected) in zip(session.userCommands, expected) { #expect(isExpected(command), "\(command)") }
         var state = session.model.cluster
         state.members[0].health = .paused(since: session.model.now)
         session.tell(.cluster(state))
@@ -414,7 +414,7 @@ import Testing
 
     @Test func anElectionReadsAsOneLine() {
         let screen = Scene.play(.overview, Size(columns: 80, rows: 24)).screen
-        #expect(screen.contains("♛  n3 leads term 12, after n1; no writes for 1,083 ms"))
+        #expect(screen.contains("  n3 leads term 12, after n1; no writes for 1,083 ms"))
         let event = ClusterEvent(
             id: 1, at: Moment(milliseconds: 0), kind: .elected(leader: "n3", previous: "n1", fromTerm: 11, term: 12, unavailableMilliseconds: 1_080, toleranceMilliseconds: nil))
         #expect(EventText(event).spans(width: 40).map(\.text).joined() == "♛  n3 leads; no writes for 1,080 ms")

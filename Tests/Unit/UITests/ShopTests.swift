@@ -23,7 +23,7 @@ import Testing
     @Test func theGuideBeginsWithTheShop() throws {
         let lines = Session(Size(columns: 80, rows: 24)).grid.lines
         let title = try #require(lines.firstIndex { $0.contains("Begin here") })
-        #expect(lines[title + 1].hasPrefix("  Z   run a sample shop"))
+        #expect(lines[title + 1].hasPrefix("│ Z   run a sample shop"))
     }
 
     @Test func otherClustersNeitherOfferNorStartTheShop() {

@@ -203,7 +203,7 @@ private struct Trial {
         let screen = session.screen
         #expect(screen.contains("app8 lost its only connection and has been silent for 3 s."))
         let lanes = screen.matches(of: #/(?m)^\W*app\d+ +[─? ]+$/#).count
-        let counted = screen.firstMatch(of: #/(\d+) (?:more|programs) /#).flatMap { Int($0.1) }
+        let counted = screen.firstMatch(of: #/(\d+) (?:more(?! views)|programs) /#).flatMap { Int($0.1) }
         #expect(counted == 12 - lanes, "\(screen)")
     }
 }

@@ -10,12 +10,31 @@ import Testing
     func tabsKeepTheirPlacesAndHaveWholeWords(columns: Int) throws {
         var session = Session(Size(columns: columns, rows: 24))
         let tabs = try #require(session.model.tabBar).tabs
-        #expect(tabs.map(\.view) == ViewID.allCases)
+        #expect(Set(tabs.map(\.view)).isSuperset(of: [.overview, .keys, .watch, .elections, .latency, .chaos]))
         for tab in tabs.reversed() {
-            #expect([tab.view.keyLabel, "\(tab.view.keyLabel) \(tab.view.title)"].contains(tab.text))
+            #expect(session.grid.lines[1].contains("\(tab.view.keyLabel) \(tab.view.title)"))
             session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: tab.rect.column + 1, row: 1))))
             #expect(session.grid.lines[1].dropFirst(tab.rect.column).hasPrefix("[\(tab.text)]"))
         }
+    }
+
+    @Test(arguments: ViewID.allCases, [80, 120, 200])
+    func theOpenViewIsNamedAndNoKeyStandsAlone(view: ViewID, columns: Int) {
+        var session = Session(Size(columns: columns, rows: 24))
+        session.model.console.screen = view
+        let row = session.grid.lines[1]
+        #expect(row.contains("[\(view.keyLabel) \(view.title)]"))
+        let rest = ViewID.allCases.reduce(row) { $0.replacing("\($1.keyLabel) \($1.title)", with: "") }
+        #expect(rest.replacing(#/\? \d+ more views?/#, with: "").allSatisfy { " []".contains($0) }, "\(row)")
+    }
+
+    @Test func aViewWithNothingForTheClusterHasNoTabButKeepsItsKey() {
+        var session = Session(Size(columns: 200, rows: 60))
+        for name in ["Kubernetes", "Clusters", "Access"] { #expect(!session.grid.lines[1].contains(name)) }
+        session.type("8")
+        #expect(session.model.screen == .access)
+        session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: 195, row: 1))))
+        #expect(session.model.console.overlay is Menu)
     }
 
     @Test(arguments: ViewID.allCases)

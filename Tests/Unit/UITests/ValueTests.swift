@@ -41,7 +41,7 @@ import Testing
         session.press(KeyPress(":"))
         session.type("go path\n")
         session.wait(400)
-        #expect(session.screen.contains("  \(value)\n"), "\(session.screen)")
+        #expect(session.screen.contains("│ \(value)  "), "\(session.screen)")
         session.press(KeyPress("e"))
         #expect(session.screen.contains("1 \(value)\n"))
     }

@@ -23,10 +23,18 @@ struct WatchFeed {
 
     var watch: WatchSession { session.model.watch.sessions[0] }
 
-    /// The events that the list's rows stand for, oldest first.
+    /// The lines that stay listed when newer ones arrive, oldest first.
+    var lastingLines: [StreamLine] {
+        let watch = watch
+        return watch.list.lines.compactMap { watch.log[$0] }.filter { line in
+            !watch.recent.numbers.contains(line.number) || !line.changes.allSatisfy(\.isFolded)
+        }
+    }
+
+    /// The events of `lastingLines`.
     var listed: [ReceivedEvent] {
         let watch = watch
-        return watch.list.lines.compactMap { watch.log[$0] }.flatMap { line in
+        return lastingLines.flatMap { line in
             watch.listedChanges(of: line).map { line.changes[$0].event }
         }
     }

@@ -316,8 +316,8 @@ import Testing
     @Test func aPlaygroundOpensOnAllKeysUnlessAnotherWatchIsAskedFor() throws {
         let session = Self.open()
         let revision = try #require(session.model.cluster.revision)
-        #expect(
-            session.commands == [.openWatch(WatchID(number: 1), target: .prefix(Key([])), fromRevision: revision - 50)])
+        let all = ClusterCommand.openWatch(WatchID(number: 1), target: .prefix(Key([])), fromRevision: revision - 50)
+        #expect(session.userCommands == [all])
         var keys = SessionTests.at("/app/web/cfg/motd")
         keys.type("w")
         #expect(keys.model.watch.sessions.map(\.target) == [.key(Key("/app/web/cfg/motd"))])

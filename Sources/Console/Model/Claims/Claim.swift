@@ -59,12 +59,10 @@ extension Gap {
             let claims = Set(group.map(\.claim))
             // A list of nine topics would hide that they have one cause.
             if claims.isSuperset(of: [.identity, .data, .service]), let member = group[0].member {
-                return (reason, ["anything about \(member)"])
+                return (reason, ["the state of \(member)"])
             }
-            return (
-                reason,
-                claims.isSuperset(of: [.identity, .data, .service]) ? ["any claim"] : distinct(group.map(\.noun))
-            )
+            let isAll = claims.isSuperset(of: [.identity, .data, .service])
+            return (reason, isAll ? ["the cluster's state"] : distinct(group.map(\.noun)))
         }
     }
 

@@ -43,6 +43,9 @@ package struct Problem: Hashable, Sendable {
         package static func < (a: Severity, b: Severity) -> Bool { a.rawValue < b.rawValue }
     }
 
+    /// The start of the cause of a partition. The rest names its sides.
+    package static let splitText = "The network is split. "
+
     package var kind: Kind
     package var severity: Severity
     /// A member, a certificate or several members. nil: the cluster as a whole.

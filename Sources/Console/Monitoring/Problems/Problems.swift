@@ -66,7 +66,7 @@ private struct Inspection {
         let quorum = quorumProblem
         var list = [quorum].compactMap(\.self) + alarms + [login].compactMap(\.self)
         // Without a quorum its line names those that are missing.
-        if quorum?.kind != .noQuorum { list += verdict.members.compactMap(awayProblem) }
+        if quorum?.kind != .noQuorum { list += verdict.members.compactMap { splitProblem($0) ?? awayProblem($0) } }
         list = list.map { addingFatalLines(to: $0) }
         list += [unseen].compactMap(\.self) + verdict.members.compactMap(unreachable) + cluster.members.compactMap(joining)
         if !cluster.alarms.contains(where: { $0.kind == "NOSPACE" }) { list += [size].compactMap(\.self) }
@@ -118,6 +118,12 @@ private struct Inspection {
             let away = verdict.members.filter { $0.isVoter && [.down, .hung, .paused, .cutOff].contains($0.state) }
             // The nodes of a playground that is starting are not missing.
             guard !away.isEmpty || !verdict.quorum.cuts.isEmpty else { return nil }
+            if !splitSides.isEmpty {
+                return Problem(
+                    .noQuorum, .critical, since: away.compactMap(\.since).max(),
+                    cause: "No quorum: the network is split, and no side has \(facts.needed) voters. Every write waits.",
+                    remedy: "Repair the network between the sides.")
+            }
             let missing = away.isEmpty ? "the links between them" : names(away.map(\.name), "or")
             return Problem(
                 .noQuorum, .critical, since: away.compactMap(\.since).max(),
@@ -184,6 +190,22 @@ private struct Inspection {
         if !others.isEmpty { remedies.append("Start \(names(others)) again.") }
         result.remedy = remedies.joined(separator: " ")
         return result
+    }
+
+    /// A silent member of an attached cluster may also have a hung disk, so only our own faults prove a partition.
+    private var splitSides: [[MemberID]] { cluster.kind == .attached ? [] : verdict.sides(in: cluster) }
+
+    /// nil unless the member is on a side of a partition that has no quorum.
+    private func splitProblem(_ member: MemberVerdict) -> Problem? {
+        let sides = splitSides
+        guard let larger = sides.first, sides.dropFirst().joined().contains(member.id) else { return nil }
+        let inside = verdict.members.filter { larger.contains($0.id) }
+        let outside = names(verdict.members.filter { sides.dropFirst().joined().contains($0.id) }.map(\.name))
+        let ability = inside.contains { $0.state == .leader } ? "write" : "elect a leader"
+        return Problem(
+            .cutOff(member.id), .critical, subject: member.name, since: member.since,
+            cause: Problem.splitText + "\(names(inside.map(\.name))) can \(ability); \(outside) cannot.",
+            remedy: "Repair the network between the sides.")
     }
 
     private func awayProblem(_ member: MemberVerdict) -> Problem? {

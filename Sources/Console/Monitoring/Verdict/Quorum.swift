@@ -40,6 +40,26 @@ package struct Quorum: Hashable, Sendable {
         return largest.count >= needed ? largest : []
     }
 
+    /// The sides of a partition: groups of these members between which no message passes.
+    /// - Returns: the side with most voters first. One side: there is no partition.
+    package func sides(of members: [MemberID]) -> [[MemberID]] {
+        var rest = members
+        var sides: [[MemberID]] = []
+        while !rest.isEmpty {
+            var side = [rest.removeFirst()]
+            while let next = rest.firstIndex(where: { other in side.contains { !isSevered($0, other) } }) {
+                side.append(rest.remove(at: next))
+            }
+            sides.append(members.filter(side.contains))
+        }
+        return sides.sorted { $0.count(where: voters.contains) > $1.count(where: voters.contains) }
+    }
+
+    private func isSevered(_ a: MemberID, _ b: MemberID) -> Bool {
+        isolated.contains(a) || isolated.contains(b)
+            || cuts.contains(Link(from: a, to: b)) && cuts.contains(Link(from: b, to: a))
+    }
+
     /// Whether a voter reaches enough others to lead them. Being a part of another voter's group is not enough.
     package func isQuorum(around center: MemberID) -> Bool {
         working.contains(center) && group(around: center).count >= needed
@@ -106,7 +126,9 @@ package struct Quorum: Hashable, Sendable {
             case .isolate(let id): isolated.insert(id)
             case .partition(let groups):
                 for (place, group) in groups.enumerated() {
-                    for other in groups.dropFirst(place + 1).joined() { for id in group { cuts.insert(Link(from: id, to: other)) } }
+                    for other in groups.dropFirst(place + 1).joined() {
+                        for id in group { cuts.formUnion([Link(from: id, to: other), Link(from: other, to: id)]) }
+                    }
                 }
             case .wire, .disk(_, .slow), .clock, .client, .data: break
             }

@@ -81,6 +81,19 @@ package struct ClusterVerdict: Hashable, Sendable {
     /// It reads a stored value. Swift 6.3's optimizer crashes on some callers of an inlined match on `leadership`.
     package var leader: MemberID? { quorum.leader }
 
+    /// The running members by the sides of a partition, the largest side first. Empty: there is no partition.
+    ///
+    /// The links of an attached cluster are not all known. Its members without the leader count as one side.
+    package func sides(in cluster: ClusterState) -> [[MemberID]] {
+        let running = members.filter { ![.starting, .paused, .hung, .down, .unknown].contains($0.state) }
+        let apart = running.filter { $0.state == .cutOff }.map(\.id)
+        let sides =
+            cluster.kind == .attached
+            ? [running.map(\.id).filter { !apart.contains($0) }, apart].filter { !$0.isEmpty }
+            : quorum.sides(of: running.map(\.id))
+        return sides.count > 1 ? sides : []
+    }
+
     /// Whether two running members of an attached cluster have a link. nil: no check and no role shows it.
     package func isLinked(_ a: MemberID, _ b: MemberID) -> Bool? {
         guard let first = self[a], let second = self[b] else { return nil }

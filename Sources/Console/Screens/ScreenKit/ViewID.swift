@@ -1,3 +1,5 @@
+import QuarterdeckWidgets
+
 /// The views of the console, in the order of their number keys.
 public enum ViewID: Int, CaseIterable, Hashable, Sendable {
     case overview = 1, keys, watch, elections, latency, members, leases, access, chaos, log, clusters, registry, incidents
@@ -13,6 +15,9 @@ public enum ViewID: Int, CaseIterable, Hashable, Sendable {
         default: String(rawValue % 10)
         }
     }
+
+    /// The title of a panel that shows a part of this view in the Overview.
+    package var panelTitle: [Span] { [Span(keyLabel + " ", .key, .bold), Span(title, .title, .bold)] }
 
     package var title: String {
         switch self {

@@ -15,7 +15,9 @@ func drawing(of model: Model, audit: DrawingAudit? = nil) -> CellGrid {
     } else {
         var layout = ScreenLayout(model.size)
         layout.header.columns += model.world.lessonColumns
+        canvas.framedBelowColumns = model.isSmall ? 0 : layout.window.columns
         if !model.isReviewing { canvas.within(layout.window) { canvas in model.shownScreen.draw(model, &canvas, layout.body) } }
+        canvas.framedBelowColumns = 0
         if let cursor = canvas.grid.cursor, !layout.window.contains(cursor) { canvas.grid.cursor = nil }
         model.drawTabs(&canvas)
         model.drawHeader(&canvas, layout.header)
@@ -161,7 +163,7 @@ extension Model {
         }
         guard let (text, slot) = news, end - x >= 24 else { return }
         if x == rect.column + Rect.marginColumns {
-            canvas.fill(rect)
+            canvas.clear(rect, forText: min(text.cellWidth, end - x))
             if slot == .bad || slot == .warn { canvas.text(slot == .bad ? "✕" : "!", rect.column, rect.row, .ink(slot, .bold)) }
         }
         canvas.spans(Self.receipt(text, slot), x, rect.row, width: end - x)

@@ -1,42 +1,42 @@
+import QuarterdeckClusterScreens
+import QuarterdeckKeyScreens
 import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The row of tabs. Each view has one, at a place that does not depend on the open view. A tab without room for its
-/// whole title shows only its key.
+/// The row of tabs. A tab has its view's name, or is left out. The places do not depend on the open view.
 struct TabBar {
     struct Tab {
         var view: ViewID
-        var text: String
-        /// It begins with the cell of the opening bracket.
+        /// It includes the cells of the brackets.
         var rect: Rect
+
+        var text: String { "\(view.keyLabel) \(view.title)" }
     }
 
-    /// The views that keep their titles longest come first.
+    /// The views that keep their tabs longest come first.
     private static let priority: [ViewID] = [
-        .overview, .keys, .watch, .elections, .latency, .chaos, .members, .clients, .leases, .log, .access, .incidents,
-        .clusters, .registry,
+        .overview, .keys, .watch, .elections, .latency, .chaos, .members, .clients, .leases, .log, .registry, .access,
+        .incidents, .clusters,
     ]
+    /// For `? 8 more views`, or for `[% Kubernetes]`.
+    private static let lastPlaceColumns = 15
 
     private(set) var tabs: [Tab] = []
+    /// The end of the row. It names the open view if that has no tab, and opens the menu with all views.
+    let lastPlace: Rect
 
-    /// - Parameter isUsable: false for a view that has nothing to show in this session.
-    init(_ rect: Rect, isUsable: (ViewID) -> Bool) {
-        // In a narrow window, two tabs share the cell for their brackets.
-        let gap = rect.columns >= 110 ? 2 : 1
-        var x = rect.column + gap - 1
-        var room = rect.endColumn - x - ViewID.allCases.count * (1 + gap) - (2 - gap)
-        var titled: Set<ViewID> = []
-        for view in Self.priority.filter(isUsable) + Self.priority.filter({ !isUsable($0) })
-        where view.title.count < room {
-            room -= view.title.count + 1
-            titled.insert(view)
+    /// - Parameter isUseful: false for a view that has nothing for this cluster.
+    init(_ rect: Rect, isUseful: (ViewID) -> Bool) {
+        var rest = rect
+        lastPlace = rest.takeRight(Self.lastPlaceColumns)
+        var room = rest.columns
+        let shown = Self.priority.filter(isUseful).prefix { view in
+            room -= view.title.count + 4
+            return room >= 0
         }
-        for view in ViewID.allCases {
-            let text = view.keyLabel + (titled.contains(view) ? " " + view.title : "")
-            let place = Rect(column: x, row: rect.row, columns: text.cellWidth + gap, rows: 1)
-            tabs.append(Tab(view: view, text: text, rect: place))
-            x = place.endColumn
+        for view in ViewID.allCases where shown.contains(view) {
+            tabs.append(Tab(view: view, rect: rest.takeLeft(view.title.count + 4)))
         }
     }
 }
@@ -47,15 +47,26 @@ extension Model {
         var rect = ScreenLayout(size).tabs
         guard !rect.isEmpty else { return nil }
         rect.columns += world.lessonColumns
-        return TabBar(rect) {
-            obstacle(toSeeing: $0) == nil && ($0 != .chaos || cluster.kind != .attached)
+        return TabBar(rect) { obstacle(toSeeing: $0) == nil && hasContent($0) }
+    }
+
+    private func hasContent(_ view: ViewID) -> Bool {
+        switch view {
+        case .overview, .elections, .latency, .members, .log: true
+        case .keys, .watch, .leases: replay == nil
+        case .chaos: cluster.kind == .playground
+        case .clients: cluster.kind == .playground || !clients.programs.isEmpty
+        case .access: cluster.user != nil || cluster.tls?.certificate != nil
+        case .registry: screens[KeysScreen.self].hasKubernetesKeys
+        case .incidents: replay != nil || recorded != nil
+        case .clusters: screens[ClustersScreen.self].clusters?.isEmpty == false
         }
     }
 
     mutating func clickTab(at position: Position) {
-        guard let tab = tabBar?.tabs.first(where: { $0.rect.contains(position) }), !contexts.contains(.editor) else {
-            return
-        }
+        guard let bar = tabBar, !contexts.contains(.editor) else { return }
+        if bar.lastPlace.contains(position) { return overlay = Menu(isTyping: false) }
+        guard let tab = bar.tabs.first(where: { $0.rect.contains(position) }) else { return }
         if let entry = Catalogue.entry(for: tab.view) { perform(entry) }
     }
 
@@ -67,15 +78,21 @@ extension Model {
     }
 
     func drawTabs(_ canvas: inout Canvas) {
-        for tab in tabBar?.tabs ?? [] {
-            let (column, row) = (tab.rect.column, tab.rect.row)
-            if tab.view == screen {
-                canvas.spans([Span("[", .accent), Span(tab.text, .text, .bold), Span("]", .accent)], column, row)
-            } else {
-                let isOff = obstacle(toSeeing: tab.view) != nil
-                let key = Span(String(tab.text.prefix(1)), isOff ? .faint : .key)
-                canvas.spans([key, Span(String(tab.text.dropFirst()), isOff ? .faint : .dim)], column + 1, row)
-            }
+        guard let bar = tabBar else { return }
+        for tab in bar.tabs where tab.view != screen {
+            let spans = [Span(tab.view.keyLabel, .key), Span(" " + tab.view.title, .dim)]
+            canvas.spans(spans, tab.rect.column + 1, tab.rect.row)
         }
+        var last = bar.lastPlace
+        let open = bar.tabs.first { $0.view == screen }
+        let tab = open ?? TabBar.Tab(view: screen, rect: last.takeRight(screen.title.count + 5))
+        // The brackets mark it without colours.
+        let width = canvas.spans(
+            [Span("[", .accent), Span(tab.text, .title, .bold), Span("]", .accent)], tab.rect.column, tab.rect.row)
+        canvas.background(Rect(column: tab.rect.column, row: tab.rect.row, columns: width, rows: 1), .select)
+        guard open != nil else { return }
+        let count = ViewID.allCases.count { obstacle(toSeeing: $0) == nil } - bar.tabs.count
+        let more = [Span("?", .key), Span(" \(Format.plural(Int64(count), "more view"))", .dim)]
+        if count > 0 { canvas.spans(more, last.endColumn - more.cellWidth - (count < 10 ? 1 : 0), last.row) }
     }
 }

@@ -39,6 +39,9 @@ public struct KeyIndex: Hashable, Sendable {
 
     package var isComplete: Bool { gaps.isEmpty }
 
+    /// - Parameter other: an earlier or later state of this index.
+    package func hasSameNames(as other: KeyIndex) -> Bool { shape == other.shape }
+
     /// The ranges in `bounds` that have to be read, ascending.
     package func missing(in bounds: KeyBounds) -> [KeyBounds] { parts(of: bounds) { _ in true } }
     /// Those of them that have the names of an earlier read.

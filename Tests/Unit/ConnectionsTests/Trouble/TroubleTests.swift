@@ -125,7 +125,7 @@ import Testing
     @Test(arguments: [0, 1]) func aMemberThatResetsOnlyOurConnectionsIsNotDown(member: Int) {
         let health = Self.check(Fault(kind: "unreachable", member: member, how: "reset"))
         #expect(health.status == .ok)
-        #expect(health.sentence == "Healthy. Not checked: anything about m\(member) (m\(member) does not answer here).")
+        #expect(health.sentence == "Healthy. Not checked: the state of m\(member) (m\(member) does not answer here).")
     }
 
     @Test func noAdviceRemovesAMemberWhoseCertificateHasExpired() {

@@ -145,7 +145,7 @@ extension Model {
         case .add(let pattern, let milliseconds):
             let list = try faultScene.faults(pattern)
             let lifetime = milliseconds.map { " for \(Format.period(milliseconds: $0))" } ?? ""
-            item.detail = list.map(faultLine).joined(separator: ", ") + lifetime
+            item.detail = "result: " + list.map(faultLine).joined(separator: ", ") + lifetime
             item.obstacle = obstacle(to: list)
             item.run = { $0.add(list, milliseconds: milliseconds) }
             if case .client(let word, _) = pattern, let rule = list[0].clientFault, programs(under: rule).isEmpty {

@@ -48,19 +48,6 @@ extension LogScreen {
         drawLogDetail(&canvas, parts.detail)
     }
 
-    /// For other screens: the newest lines that pass the filters, or those that are held.
-    func drawTail(_ canvas: inout Canvas, _ rect: Rect) {
-        guard !rect.isEmpty else { return }
-        var facts = [
-            Span(state.lines.isHeld ? "frozen · " : "", .warn), Span("level ≥ \(state.filter.level.label) · ", .dim),
-        ]
-        if state.lines.cursor.isFiltered { facts.append(Span("/\(state.lines.cursor.filter.text) · ", .match)) }
-        facts += [Span("0", .key, .bold), Span(" opens it", .faint)]
-        let inside = canvas.panel(rect, title: [Span("Log", .title, .bold), Span(state.filter.origin.map { " · \(logName($0))" } ?? " · all nodes", .dim)], right: facts)
-        let table = table(state.lines.rows.suffix(max(0, inside.rows)), inside.columns)
-        if table.rows.isEmpty { drawLines(table.empty, &canvas, inside) } else { canvas.list(table, ListCursor(isPage: true), inside) }
-    }
-
     /// Warnings and errors have a mark in the margin.
     private func drawMarks(_ canvas: inout Canvas, _ area: Rect) {
         let lines = state.lines, first = lines.cursor.first(of: area.rows)

@@ -3,6 +3,12 @@ import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
+/// The 99th percentile of the slowest group of series, for each second.
+struct LatencyCurve: Sendable {
+    var title: String
+    var slowest: [Int64: Int]
+}
+
 /// What happened over time: who led, how much was written, and how long clients waited, on one time axis.
 extension OverviewScreen {
     struct Curve {
@@ -10,8 +16,6 @@ extension OverviewScreen {
         /// The highest value between two times. nil: not measured.
         var value: (Int64, Int64) -> Int?
         var text: (Int) -> String
-        /// Whether an election shows in it.
-        var isLatency = true
         /// Its values are microseconds.
         var isTime = true
     }
@@ -21,34 +25,32 @@ extension OverviewScreen {
 
     var curves: [Curve] {
         let writes = Curve(
-            title: "writes/s", value: { rates.highest(from: Moment(microseconds: $0), to: Moment(microseconds: $1)) }, text: { Format.count($0) }, isLatency: false, isTime: false)
-        return [writes] + curveSources(for: timedKinds).map(curve)
+            title: "writes/s", value: { rates.highest(from: Moment(microseconds: $0), to: Moment(microseconds: $1)) }, text: { Format.count($0) }, isTime: false)
+        return [writes] + state.latencies.map(curve)
     }
 
     /// The metrics of a curve. It shows the slowest group.
     struct CurveSource {
         var title: String
         var groups: [[LatencyKey]]
-        var isLatency: Bool
     }
 
-    /// The curves below the writes that have data. The layout counts them after each event, so no value is computed.
-    func curveSources(for kinds: [CallKind]) -> [CurveSource] {
-        // The diagram has their room.
-        guard SizeClass(bodyRect) != .small else { return [] }
+    /// The curves below the writes that have data.
+    var curveSources: [CurveSource] {
+        let count = SizeClass(bodyRect) == .large ? 2 : 1
         let (latency, range) = (latency, curveSeconds)
         func hasData(_ source: CurveSource) -> Bool {
             source.groups.contains { keys in keys.contains { latency.series[$0]?.hasRecords(in: range) == true } }
         }
-        let calls = kinds.prefix(2).map { kind in
+        let calls = timedKinds.map { kind in
             let keys = latencyKeys(LatencyScope(.calls(kind)))
-            return CurveSource(title: "\(kind.rawValue) p99 ms", groups: [keys], isLatency: true)
+            return CurveSource(title: "\(kind.rawValue) p99 ms", groups: [keys])
         }.filter(hasData)
-        guard calls.isEmpty, cluster.kind == .attached else { return calls }
+        guard calls.isEmpty, cluster.kind == .attached else { return Array(calls.prefix(count)) }
         let metrics = [("log fsync ms", LatencySource.walFsync), ("commit ms", .backendCommit)]
-        return metrics.map { title, metric in
+        return metrics.prefix(count).map { title, metric in
             let keys = latencyKeys(LatencyScope(.members(metric)))
-            return CurveSource(title: title, groups: keys.map { [$0] }, isLatency: false)
+            return CurveSource(title: title, groups: keys.map { [$0] })
         }.filter(hasData)
     }
 
@@ -66,8 +68,7 @@ extension OverviewScreen {
         }
     }
 
-    /// The 99th percentile of the slowest group of series.
-    private func curve(_ source: CurveSource) -> Curve {
+    func latencyCurve(_ source: CurveSource) -> LatencyCurve {
         var slowest: [Int64: Int] = [:]
         for slot in source.groups.flatMap({ latency.slots($0, curveSeconds) }) {
             guard let value = slot.percentile(0.99) else { continue }
@@ -76,6 +77,11 @@ extension OverviewScreen {
                 slowest[second] = max(value, slowest[second] ?? 0)
             }
         }
+        return LatencyCurve(title: source.title, slowest: slowest)
+    }
+
+    private func curve(_ source: LatencyCurve) -> Curve {
+        let slowest = source.slowest
         let (newest, present) = (slowest.keys.max() ?? 0, now.second)
         // The figures of the last seconds are still on their way.
         let patience = cluster.kind == .attached ? LatencySeries.coarseStep + 1 : 2
@@ -85,7 +91,7 @@ extension OverviewScreen {
                 let seconds = from / 1_000_000...max(from, to - 1) / 1_000_000
                 let isAwaited = seconds.lowerBound > newest && present - newest <= patience
                 return isAwaited ? slowest[newest] : seconds.compactMap { slowest[$0] }.max()
-            }, text: { Format.milliseconds($0) }, isLatency: source.isLatency)
+            }, text: { Format.milliseconds($0) })
     }
 
     /// In seconds. After that, nothing was measured.
@@ -100,41 +106,40 @@ extension OverviewScreen {
 
     func drawCourse(_ canvas: inout Canvas, _ rect: Rect) {
         guard !rect.isEmpty else { return }
-        var rect = rect
-        // In a low panel the faint axis takes the place of the blank row.
-        if rect.rows <= 4 { rect.rows += 1 }
-        let seconds = courseSeconds, curves = curves, isWide = rect.columns >= 110
-        let inside = canvas.panel(rect, title: [Span("Last \(Format.period(seconds: seconds))", .title, .bold)], right: courseFacts, keys: workloadKeys)
-        let names = elections.lanes.map(\.name.cellWidth).max() ?? 0, labelWidth = max((isWide ? 12 : 10) + Self.scaleWidth, min(16, names) + 2), valueWidth = isWide ? 9 : 5
-        guard inside.rows > 1, inside.columns > labelWidth + valueWidth + 20 else { return }
+        // A low panel keeps the last curve, which is the latency.
+        let seconds = courseSeconds, curves = Array(curves.suffix(max(1, rect.rows - 3))), isWide = rect.columns >= 110
+        let title = [Span("4 ", .key, .bold), Span("Terms", .title, .bold), Span(" · ", .dim)] + ViewID.latency.panelTitle
+        let facts = courseFacts + (courseFacts.isEmpty || workloadKeys.isEmpty ? [] : [Span("  ")]) + workloadKeys
+        let inside = canvas.panel(rect, isFocused: panel == .course, title: title, right: facts)
+        let labelWidth = max(10, curves.map(\.title.cellWidth).max() ?? 0) + Self.scaleWidth, valueWidth = isWide ? 9 : 5
+        guard inside.rows > 0, inside.columns > labelWidth + valueWidth + 20 else { return }
         guard !elections.lanes.isEmpty else { return }
         let axis = TimeAxis(column: inside.column + labelWidth, columns: inside.columns - labelWidth - valueWidth, lastSeconds: seconds, until: now)
 
-        // All roles, or where there is less room, only the leaders.
         var row = inside.row
-        let hasLanes = cluster.kind == .playground && inside.rows >= elections.lanes.count + curves.count * 2 + 2
-        if hasLanes {
-            for lane in elections.lanes {
-                let isLeader = lane.state(at: now.microseconds) == .leader
-                canvas.text(lane.name, inside.column, row, width: labelWidth - 1, .ink(.text, isLeader ? .bold : []))
-                canvas.lane(lane, axis, row, until: now.microseconds)
-                row += 1
-            }
-        } else if inside.rows > 3 {
+        if inside.rows > curves.count {
             canvas.text("leader", inside.column, row, .ink(.text))
-            canvas.leaders(elections.lanes, axis, row, until: now.microseconds)
+            canvas.leaders(elections.lanes, axis, row, until: now.microseconds, term: term)
             row += 1
         }
 
-        // Blank rows part high curves. The last ones get the rows that are left over.
-        let room = inside.endRow - 1 - row, gap = room >= 3 * curves.count ? 1 : 0, height = max(0, room / curves.count - gap), more = room - (height + gap) * curves.count
+        // The last curves get the rows that are left over.
+        let room = inside.endRow - row, height = room / curves.count, more = room % curves.count
         let tops = tops(of: curves, axis)
         for (index, curve) in curves.enumerated() where height > 0 {
             let rows = height + (index >= curves.count - more ? 1 : 0)
-            drawCurve(&canvas, curve, axis, top: tops[index], Rect(column: inside.column, row: row + gap, columns: inside.columns, rows: rows))
-            row += gap + rows
+            drawCurve(&canvas, curve, axis, top: tops[index], Rect(column: inside.column, row: row, columns: inside.columns, rows: rows))
+            row += rows
         }
-        drawCourseLabels(&canvas, axis, inside.endRow - 1, seconds)
+        drawCourseLabels(&canvas, axis, inside.endRow, seconds)
+    }
+
+    /// nil: the member was not seen to win an election before that time, and does not lead now.
+    private func term(of leader: MemberID, at time: Int64) -> Term? {
+        let won = elections.elections.last { $0.electedAt.map { $0 <= time } == true }
+        if let won, won.leader == leader { return won.term }
+        let isUnchanged = elections.elections.last.map { $0.end <= time } ?? true
+        return isUnchanged && world.leader?.id == leader ? world.leader?.term : nil
     }
 
     /// The upper end of each curve's scale. All times have the same one, so that they can be compared.
@@ -151,14 +156,13 @@ extension OverviewScreen {
     }
 
     private func drawCurve(_ canvas: inout Canvas, _ curve: Curve, _ axis: TimeAxis, top: Int, _ rect: Rect) {
-        let outages = curve.isLatency ? outages : []
         canvas.text(curve.title, rect.column, rect.endRow - 1, .ink(.text))
         let end = Format.short(curve.isTime ? top / 1_000 : top).replacing(".0", with: "")
         canvas.textRight(rect.rows > 1 ? end : "0–" + end, endingAt: axis.column - 1, rect.row, .ink(.faint))
         if rect.rows > 1 { canvas.textRight("0", endingAt: axis.column - 1, rect.endRow - 1, .ink(.faint)) }
         canvas.curve(
             axis, rect, maximum: top, until: now.microseconds,
-            slot: { time in outages.contains { $0.contains(time) } ? .warn : .series1 },
+            slot: { curve.isTime ? Self.slot(ofMicroseconds: $0) : .series1 },
             peak: { "peak " + curve.text($0) }, value: curve.value)
         // The last second is known when it is over.
         if let last = curve.value(now.microseconds - 1_500_000, now.microseconds) {
@@ -168,13 +172,9 @@ extension OverviewScreen {
         }
     }
 
-    /// Times without a leader, each with the whole seconds that the workload measured then.
-    private var outages: [Range<Int64>] {
-        elections.listed.prefix(20).filter { $0.cause != .firstLeader }.map { election in
-            let end = election.electedAt == nil ? elections.clock : election.end
-            let hit = workload.samples(from: Moment(microseconds: election.lostAt), to: Moment(microseconds: end + 1_000))
-            return min(election.lostAt, hit.first?.at.microseconds ?? .max)..<max(end + 1_000, (hit.last?.at.microseconds ?? .min / 2) + 1_000_000)
-        }
+    /// A user of a program notices a tenth of a second, and many clients time out after one.
+    private static func slot(ofMicroseconds time: Int) -> Slot {
+        time < 100_000 ? .series1 : time < 1_000_000 ? .warn : .bad
     }
 
     private func drawCourseLabels(_ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int, _ seconds: Int) {

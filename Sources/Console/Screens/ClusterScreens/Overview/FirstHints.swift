@@ -4,11 +4,14 @@ import QuarterdeckWidgets
 
 /// The hints of a new playground.
 extension OverviewScreen {
+    var offersGuide: Bool {
+        cluster.kind == .playground && mode != .readOnly && replay == nil && scenario == nil && world.lesson == nil
+    }
+
     /// A playground in which nothing has happened yet.
     var isUntouched: Bool {
         let hasLoad: Bool = !workload.samples.isEmpty || workload.isOn || isSwitchingWorkload || world.isShopOpen
-        return cluster.kind == .playground && mode != .readOnly && replay == nil && !hasLoad && faults.isEmpty
-            && scenario == nil && world.lesson == nil && elections.elections.allSatisfy { $0.cause == .firstLeader }
+        return offersGuide && !hasLoad && faults.isEmpty && elections.elections.allSatisfy { $0.cause == .firstLeader }
             && rates.perSecond.allSatisfy { $0 ?? 0 == 0 }
     }
 
@@ -38,7 +41,8 @@ extension OverviewScreen {
         }
         row += step - 1
         guard let member = cluster.members.first, row < inside.endRow else { return }
-        let command: String = "\(ctlCommand) --endpoints \(member.endpoint) put /greeting hello"
+        let endpoint: String = member.endpoint == "127.0.0.1:2379" ? "" : " --endpoints \(member.endpoint)"
+        let command: String = "\(ctlCommand)\(endpoint) put /greeting hello"
         let long: String = "From another terminal".padded(24)
         let label: String = long.cellWidth + command.cellWidth <= inside.columns ? long : "A shell:  "
         canvas.spans([Span(label, .dim), Span(command, .text)], inside.column, row, width: inside.columns)

@@ -57,7 +57,7 @@ extension Model {
         rows.append(("role", [Span("\(role.glyph) \(role.label)", role.slot, .bold)]))
         fact("member id", Format.hex(member.id))
         fact("client address", member.endpoint)
-        fact("version", member.version)
+        fact("version", member.release ?? member.version)
         fact("term", member.term.map { "\($0)" })
         fact("commit index", member.commit.map { Format.count($0) })
         fact("applied index", member.applied.map { Format.count($0) })

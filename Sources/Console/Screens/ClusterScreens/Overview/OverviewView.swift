@@ -21,7 +21,7 @@ extension OverviewScreen {
             case let shares = limits.compactMap(\.share), let highest = shares.max(), highest <= Limit.warningShare {
             sentence.line.texts.insert(sentence.line.texts[0] + " No limit is near.", at: 0)
         }
-        if sentence.tone == .good, sentence.next == nil { sentence.next = shopRateTip }
+        if sentence.next == nil { sentence.next = failoverLine ?? (sentence.tone == .good ? shopRateTip : nil) }
         return sentence
     }
 
@@ -34,16 +34,18 @@ extension OverviewScreen {
 
     func draw(_ canvas: inout Canvas, _ body: Rect) {
         let layout = layout(body)
+        if !isSmall { canvas.framedBelowColumns = .max }
         drawDiagram(&canvas, layout)
         drawNodes(&canvas, layout.table, isBelowDiagram: !layout.diagram.isEmpty)
         drawLimits(&canvas, layout.limits)
         other(MembersScreen.self).drawDetails(&canvas, layout.details)
-        if state.showsGuide { drawGuide(&canvas, layout.course) } else { drawCourse(&canvas, layout.course) }
+        drawCourse(&canvas, layout.course)
+        drawGuide(&canvas, layout.guide)
+        drawElection(&canvas, layout.election)
         let rate = layout.course.isEmpty ? rates.perSecond.last ?? nil : nil
         drawEvents(&canvas, layout.events, .events, right: rate.map { [Span("\(Format.count($0)) writes/s  ", .text)] } ?? [])
-        other(WatchScreen.self).drawPreview(&canvas, layout.watch)
-        other(LogScreen.self).drawTail(&canvas, layout.log)
-        drawHistogram(&canvas, layout.histogram)
+        if !layout.tree.isEmpty { other(KeysScreen.self).drawPreview(&canvas, layout.tree, isFocused: panel == .keyTree) }
+        state.stream.draw(&canvas, layout.stream, isFocused: panel == .keyStream, in: self)
     }
 
     // MARK: Nodes
@@ -95,7 +97,7 @@ extension OverviewScreen {
             let unused = Column("UNUSED", 8, .right, rank: 10, figure(\.holesBytes, { Format.bytes(Int($0)) }))
             columns.insert(unused, at: 7)
             columns.insert(Column("APPLIED", 9, .right, rank: 9, figure(\.applied, count)), at: 3)
-            columns.insert(Column("VERSION", 7, rank: 11) { .text($0.member.version, .dim) }, at: 3)
+            columns.insert(Column("VERSION", 7, rank: 11) { .text($0.member.release ?? $0.member.version, .dim) }, at: 3)
         }
         return columns
     }

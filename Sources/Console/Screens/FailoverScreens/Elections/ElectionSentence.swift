@@ -39,10 +39,11 @@ extension ElectionsScreen {
     private var reportSentence: Sentence {
         let members = membersSentence
         // The old leader is still cut off. Without the takeover, that line would read like an outage of all nodes.
-        if members.tone == .bad, state.selection != nil, let election = shown, isLatest(election), !election.isSlowed,
-            let previous = election.previous, verdict[previous]?.state == .cutOff, verdict.leader == election.leader
+        if members.tone == .bad, state.selection != nil, let election = shown, isLatest(election),
+            let previous = election.previous, problems.contains(where: { $0.kind == .cutOff(previous) }),
+            verdict.leader == election.leader
         {
-            var line = takeoverSentence(of: election).line
+            var line = (election.isSlowed ? slowedSentence(of: election) : takeoverSentence(of: election)).line
             if line.tone == .good { line.tone = .neutral }
             return Sentence(line: line, next: members.line)
         }

@@ -7,29 +7,9 @@ import QuarterdeckWidgets
 extension ElectionsScreen {
     func steps(of election: Election) -> [Election.Step] { world.elections.summary(of: election) }
 
-    /// The time since the loss of the leader. It is that of the nodes' clocks, as their timers are.
-    func elapsed(_ at: Int64, in election: Election) -> Int64 {
-        guard election.isSlowed, at > election.lostAt else { return at - election.lostAt }
-        return world.elections.time.nodeMicroseconds(from: election.lostAt, to: at)
-    }
-
     func drawSteps(_ canvas: inout Canvas, _ rect: Rect) {
         let election = shown
         let steps = election.map(self.steps(of:)) ?? []
-        let sign = election.map { $0.isOutline || $0.hasWholeSeconds } == true ? "≈" : ""
-        let times =
-            election.map { election in steps.map { sign + Format.relative(elapsed($0.at, in: election)) } } ?? []
-        let columns: [Column<Int>] = [
-            Column("", times.map(\.cellWidth).max() ?? 0, .right, rank: 0) { .text(times[$0], .dim) },
-            Column("", 3, rank: 0) { .spans([Span(" "), Span(String(steps[$0].glyph), steps[$0].slot, .bold)]) },
-            Column("", 8, rank: 0, isFlexible: true) { index in
-                let step = steps[index]
-                return .fitted { width in
-                    let text = step.text.cellWidth <= width ? step.text : step.shortText ?? step.text
-                    return [Span(text, step.slot == .dim ? .dim : .text)]
-                }
-            },
-        ]
         let gap = election.flatMap(gap(in:))
         let hasRoom = steps.count + 3 <= rect.rows && !steps.isEmpty
         let note =
@@ -40,10 +20,12 @@ extension ElectionsScreen {
             (panel == .steps || panel == .timeline ? ["`↑↓` step"] : [])
             + (election?.isOutline == true ? [] : ["`p` play"])
         let empty = election == nil ? "Each election appears here, step by step." : "No node has reported yet."
+        var table = stepTable(steps, of: election)
+        table.empty = [[Span(empty, .dim)]]
         drawList(
             &canvas, rect, .steps, title: [Span("Steps", .title, .bold)], right: note.map { [Span($0, .dim)] } ?? [],
             keys: steps.isEmpty || keys.isEmpty ? [] : Self.marked(keys.joined(separator: "  ")),
-            Table(steps.indices, columns, empty: [[Span(empty, .dim)]]))
+            table)
         let width = rect.columns - 2 * Rect.marginColumns
         guard hasRoom, let text = gap?.first(where: { $0.cellWidth <= width }) else { return }
         canvas.text(text, rect.column + Rect.marginColumns, rect.row + steps.count + 1, width: width, .ink(.dim))

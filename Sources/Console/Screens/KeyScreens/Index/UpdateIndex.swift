@@ -113,7 +113,7 @@ extension KeysScreen {
         return changes
     }
 
-    private mutating func endWatch() {
+    mutating func endWatch() {
         ask(.followKeys([], after: 0))
         (state.watch, state.following) = (IndexWatch(), nil)
     }

@@ -60,6 +60,7 @@ extension KeysScreen {
     private mutating func forgetNames() {
         state.present = IndexLoader(state.access, limitBytes: state.present.limitBytes)
         (state.changes, state.ownWrite) = (RecentChanges(), nil)
+        state.preview = nil
         let limit = state.pastNames?.limitBytes ?? 0
         state.pastNames = state.past.map { IndexLoader(state.access, at: $0.revision, limitBytes: limit) }
         replaceTree()

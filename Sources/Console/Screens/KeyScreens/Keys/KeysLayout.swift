@@ -12,8 +12,12 @@ package struct KeysLayout: Hashable {
     /// - Parameters:
     ///   - hasFormer: an earlier version is known, and can be compared by its lines.
     ///   - isComparing: the list has two values in each row, and needs more room.
+    ///   - valueLines: the history begins below them.
     ///   - enlarged: the panel that fills the body, if one does.
-    init(body: Rect, hasHistory: Bool = true, hasFormer: Bool = false, isComparing: Bool = false, enlarged: Panel? = nil) {
+    init(
+        body: Rect, hasHistory: Bool = true, hasFormer: Bool = false, isComparing: Bool = false, valueLines: Int = .max / 2,
+        enlarged: Panel? = nil
+    ) {
         switch enlarged {
         case .value: value = body
         case .history: history = body
@@ -23,7 +27,9 @@ package struct KeysLayout: Hashable {
             var rest = body
             let columns = min(120, max(26, body.columns * (sizeClass == .large ? 50 : 44) / 100))
             tree = rest.takeLeft(isComparing ? body.columns * 62 / 100 : columns)
-            if hasHistory { history = rest.takeBottom(min(14, body.rows * 3 / 10)) }
+            // Besides its lines, the value has a frame, its version and a filter. Steps keep the history from moving.
+            let valueRows = (valueLines + 8) / 4 * 4
+            if hasHistory { history = rest.takeBottom(max(min(14, body.rows * 3 / 10), body.rows - valueRows)) }
             if hasFormer, sizeClass == .large { former = rest.takeRight(rest.columns / 2) }
             value = rest
         }

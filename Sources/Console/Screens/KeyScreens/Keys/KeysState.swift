@@ -17,6 +17,11 @@ package struct KeysState: Hashable, Sendable {
     @Boxed var watch = IndexWatch()
     var changes = RecentChanges()
     @Boxed var browser: TreeBrowser
+    /// While the Overview shows the tree.
+    @Boxed var preview: TreePreview?
+    var wasPreviewed = false
+    /// The user has opened Keys, so the Overview may show the keys of an attached cluster.
+    package var wasOpened = false
     /// The separator that the person chose. `tree.separator` is nil in flat mode.
     package var separator: UInt8?
     /// The user has chosen the separator, so no other one is offered.

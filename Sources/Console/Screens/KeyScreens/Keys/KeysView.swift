@@ -9,7 +9,7 @@ extension KeysScreen {
         let hasFormer = state.value.formerDocument != nil && state.directory == nil
         return KeysLayout(
             body: body, hasHistory: hasHistory, hasFormer: hasFormer && state.comparison == nil,
-            isComparing: state.comparison != nil, enlarged: enlargedPanel)
+            isComparing: state.comparison != nil, valueLines: state.value.shownLineCount, enlarged: enlargedPanel)
     }
 
     /// A directory has no history, and neither has a key of another directory.
@@ -26,7 +26,8 @@ extension KeysScreen {
         } else if let comparison = state.comparison {
             ComparisonView(screen: self, comparison: comparison).draw(&canvas, layout.tree)
         } else {
-            TreeView(screen: self, cells: cells, tree: state.tree).draw(&canvas, layout.tree)
+            TreeView(screen: self, cells: cells, tree: state.tree, titleRows: state.list.titleRows)
+                .draw(&canvas, layout.tree)
         }
         let value = ValueView(screen: self, cells: cells)
         if let directory = state.directory, !layout.value.isEmpty {

@@ -86,7 +86,7 @@ struct SearchView {
             screen.drawList(&canvas, rect, .tree, title: title, right: facts, keys: keys, table)
         }
         guard let tree = search.tree else { return drawList(Table(search.results, [column], empty: [empty] + more)) }
-        let view = TreeView(screen: screen, cells: cells, tree: tree)
+        let view = TreeView(screen: screen, cells: cells, tree: tree, titleRows: search.cursor.titleRows)
         drawList(Table(tree, [view.column(for: rows, in: rect)], empty: [empty] + more))
     }
 

@@ -8,6 +8,8 @@ struct TreeView {
     let screen: KeysScreen
     let cells: KeyCells
     let tree: KeyTree
+    /// The first rows, which the title stands for.
+    let titleRows: Int
 
     func draw(_ canvas: inout Canvas, _ rect: Rect) {
         var facts: [Span] = []
@@ -67,7 +69,7 @@ struct TreeView {
         return Column("", 10, rank: 0, isFlexible: true) { row in .drawing { draw(&$0, row, $1, names: names) } }
     }
 
-    private func indent(_ row: KeyRow) -> Int { 2 * max(0, row.depth - screen.state.list.titleRows) }
+    private func indent(_ row: KeyRow) -> Int { 2 * max(0, row.depth - titleRows) }
 
     private func draw(_ canvas: inout Canvas, _ row: KeyRow, _ place: Rect, names: Int) {
         let x = place.column + min(indent(row), place.columns / 2), y = place.row, end = place.endColumn
@@ -83,7 +85,7 @@ struct TreeView {
             canvas.text(isExpanded ? "▾" : "›", x, y, .ink(.accent))
             let isMarked = !isExpanded && screen.state.hasMark(row)
             if isMarked { canvas.text("•", x + 1, y, .ink(.match, .bold)) }
-            canvas.text(name(row), x + 2, y, width: width, .ink(isMarked ? .match : .text))
+            canvas.text(Format.fittedMiddle(name(row), width), x + 2, y, .ink(isMarked ? .match : .text))
             canvas.spans(facts, end - facts.cellWidth, y)
         case .key(let summary):
             // The name has priority: the size is left out first, then the version.
@@ -96,7 +98,7 @@ struct TreeView {
             let isMarked = screen.state.isMarked(summary.key)
             if isMarked { canvas.text("•", x, y, .ink(.match, .bold)) }
             cells.drawDoubt(&canvas, about: summary, isMarked ? x + 1 : x, y)
-            let used = canvas.text(text, x + 2, y, width: width, .ink(isMarked ? .match : .text))
+            let used = canvas.text(Format.fittedMiddle(text, width), x + 2, y, .ink(isMarked ? .match : .text))
             cells.drawListedValue(&canvas, summary, place, names: names, used: x + 2 + used, end: end - facts.cellWidth)
             canvas.spans(facts, end - facts.cellWidth, y)
             if isMarked {

@@ -8,6 +8,7 @@ import QuarterdeckWidgets
 extension KeysScreen {
     package mutating func enter() {
         state.watch.unseenBytes = 0
+        state.wasOpened = true
         if state.watch.phase == .off {
             ask(.bookmarks(.list))
             reload()
@@ -133,7 +134,7 @@ extension KeysScreen {
     }
 
     package mutating func receive(_ all: [KeyChange]) {
-        let (changes, tree) = (applyToIndex(all), state.search?.tree ?? state.tree)
+        let (changes, tree) = (applyToIndex(all), state.preview?.tree ?? state.search?.tree ?? state.tree)
         if state.past == nil {
             state.changes.note(changes, in: tree, at: world.now)
             changeResults { $0.apply(changes) }

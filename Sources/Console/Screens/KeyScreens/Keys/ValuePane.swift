@@ -58,6 +58,8 @@ package struct ValuePane: Hashable, Sendable {
     }
     /// The former version in the same mode, where it can be compared by its lines.
     private(set) var formerDocument: ValueDocument?
+    /// The lines of the longer of the two versions.
+    var shownLineCount: Int { max(document.rows.count, formerDocument?.rows.count ?? 0) }
     /// The numbers of the lines that the shown version changed, in its own document and in the former one.
     private(set) var newLines: Set<Int> = [], oldLines: Set<Int> = []
     /// The width of the panel's content. 0: not known yet.

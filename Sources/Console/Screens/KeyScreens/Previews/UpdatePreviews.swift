@@ -30,7 +30,10 @@ extension KeysScreen {
     mutating func settleListedValues() {
         settleComparedValues()
         // The value panel reads the selected key. So the list never shows a newer value than `e` would edit.
-        let wanted = state.editor == nil ? keysInSight.filter { $0.key != state.value.key } : []
+        readValues(of: state.editor == nil ? keysInSight.filter { $0.key != state.value.key } : [])
+    }
+
+    mutating func readValues(of wanted: [KeySummary]) {
         let keys = state.listed.plan(for: wanted, at: now)
         guard !keys.isEmpty else { return }
         let id = newRequest()

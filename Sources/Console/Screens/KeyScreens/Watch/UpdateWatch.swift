@@ -55,6 +55,10 @@ extension WatchScreen {
                 state.sessions[index].nextFilter = nil
             }
             if ticks { state.sessions[index].tick(at: now) }
+            if isSelected, isShown || previewRows > 0 {
+                let rows = isShown ? state.sessions[index].list.cursor.visible : previewRows
+                state.sessions[index].listRecent(rows: rows, at: now)
+            }
             if let line = state.sessions[index].judge() { raiseAlarm(of: index, at: line) }
             state.sessions[index].trim(limitBytes: WatchSession.limitBytes / state.sessions.count)
             if ticks { state.sessions[index].showBusy(isFocused: isShown && isSelected && isInBusy, at: now) }
@@ -62,10 +66,12 @@ extension WatchScreen {
             state.sessions[index].list.arrange(nextLine: next, atMilliseconds: now.milliseconds)
         }
         findWriters()
-        if screen == .overview, let session = state.selected {
-            state.texts.prepare(session.previewRows, in: session, at: now)
+        if previewRows > 0, let session = state.selected {
+            state.texts.prepare(session.previewRows(previewRows), in: session, at: now)
         }
     }
+
+    private var previewRows: Int { screen == .overview ? state.previewRows : 0 }
 
     private var isInBusy: Bool { panel == .busy || panel == .change && state.detailed == .busy }
 
@@ -74,6 +80,7 @@ extension WatchScreen {
         if !session.unjudged.isEmpty { return now }
         let times = [
             session.list.dueMilliseconds.map { Moment(milliseconds: $0) }, state.texts.due, session.nextFilter?.at,
+            session.recent.due,
             session.asked.isEmpty ? nil : now.advanced(byMilliseconds: 300),
         ]
         return times.compactMap(\.self).min()
@@ -109,7 +116,8 @@ extension WatchScreen {
             showsSecrets: console.showsSecrets)
     }
 
-    private mutating func begin() {
+    /// A playground's keys are watched at once.
+    mutating func begin() {
         guard cluster.kind == .playground, replay == nil else { return findOffers() }
         openWatch(.prefix(Key([])), from: cluster.revision.map { max(1, $0 - Self.recentRevisions) })
         state.sessions[0].isLookingBack = true
@@ -136,11 +144,14 @@ extension WatchScreen {
         guard clients.hasLedger || cluster.kind == .playground else { return }
         var missing: [Revision] = []
         for index in state.sessions.indices {
-            let isShown = screen == .watch && index == state.index && clients.hasLedger
-            let rows = isShown ? state.sessions[index].list.rowsInSight + state.sessions[index].samplesInSight : []
+            let rows = index == state.index && clients.hasLedger ? rowsInSight(of: state.sessions[index]) : []
             missing += state.sessions[index].findWriters(of: rows.map(\.line), in: world.clients, at: world.now)
         }
         findAuthors(of: missing)
+    }
+
+    private func rowsInSight(of session: WatchSession) -> [StreamList.Row] {
+        screen == .watch ? session.list.rowsInSight + session.samplesInSight : session.previewRows(previewRows)
     }
 
     private mutating func raiseAlarm(of index: Int, at line: Int) {

@@ -23,7 +23,9 @@ package struct WatchState: Sendable {
     /// The first revision that the console saw in this history. Earlier times have no known revision.
     var firstSeen: (revision: Revision, at: Moment)?
     var rangAt: Moment?
-    private var lastID = 0
+    /// The rows of the Overview's panel. 0: it does not show the selected watch.
+    package var previewRows = 0
+    var lastID = 0
 
     /// The place of the selected watch in `sessions`. nil: no watch is open.
     var index: Int? { list.selected.flatMap { id in sessions.firstIndex { $0.id == id } } }

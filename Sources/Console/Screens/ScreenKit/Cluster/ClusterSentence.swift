@@ -79,7 +79,10 @@ extension ClusterReader {
                 .neutral, "These are the keys of a snapshot file. They cannot be changed.", "The keys of a snapshot", facts: [[Span(Format.fittedTail(file, 40), .dim)]])
         }
         let all = problems, problems = all.filter { $0.severity > .note }
-        if let worst = problems.first { return sentence(of: worst, next: problems.dropFirst()) }
+        if let worst = problems.first {
+            // Each member on the smaller side of a partition has the same problem.
+            return sentence(of: worst, next: problems.dropFirst().filter { $0.cause != worst.cause }[...])
+        }
         guard case .connected = cluster.connection, hasClusterData else { return Sentence(.neutral, connectionText.capitalizedFirst) }
         let (lead, isLed) = leadText, quorum = quorumText
         // Members that are a little behind are marked where they are listed.
@@ -101,10 +104,8 @@ extension ClusterReader {
         }
         let health = health
         guard !health.isOpen else {
-            let open = Gap.clauses(health.gaps.filter(\.isOpen)).joined(separator: "; ")
-            let detail = Sentence.Line(tone: .neutral, texts: ["Still open: \(open)."])
-            let below = cluster.checks?.at == nil ? next : detail
-            return Sentence(.neutral, "Checking. \(lead) \(quorum)", "Checking. \(lead)", "Checking.", next: below)
+            // Members lists the checks that are open.
+            return Sentence(.neutral, "Checking. \(lead) \(quorum)", "Checking. \(lead)", "Checking.", next: next)
         }
         guard let gaps = health.gapTexts.first else {
             return Sentence(.good, "Healthy. \(lead) \(quorum)", "Healthy. \(quorum)", "Healthy. \(lead)", next: next)
@@ -153,7 +154,10 @@ extension ClusterReader {
         let brief = (first ?? problem.cause).firstRange(of: detail)
             .map { String((first ?? problem.cause)[..<$0.lowerBound]) + "." }
         let withRemedy = !problem.hasWayOut ? "\(problem.cause) \(problem.remedy)" : nil
-        return Sentence.Line(tone: problem.severity == .critical ? .bad : .warning, texts: [withRemedy, problem.cause, first, brief].compactMap(\.self))
+        let isSplit = problem.cause.hasPrefix(Problem.splitText)
+        let sides = isSplit ? String(problem.cause.dropFirst(Problem.splitText.count)) : nil
+        let texts = [withRemedy, problem.cause, sides, first, brief]
+        return Sentence.Line(tone: problem.severity == .critical ? .bad : .warning, texts: texts.compactMap(\.self))
     }
 
     package var leadText: (text: String, isLed: Bool) {

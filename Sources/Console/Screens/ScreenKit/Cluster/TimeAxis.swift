@@ -37,37 +37,22 @@ package struct TimeAxis: Hashable, Sendable {
 }
 
 extension Canvas {
-    /// A curve of dots, filled from its bottom. Its highest dot leaves a gap below the row above.
+    /// A chart of solid bars.
     /// - Parameters:
     ///   - value: the highest between two times. nil: not measured.
-    ///   - slot: the colour of a column, by its time.
+    ///   - slot: the colour of a value.
     ///   - peak: the text beside the highest value, if that is above the scale.
     package mutating func curve(
-        _ axis: TimeAxis, _ rect: Rect, maximum: Int, until now: Int64, slot: (Int64) -> Slot = { _ in .series1 },
+        _ axis: TimeAxis, _ rect: Rect, maximum: Int, until now: Int64, slot: (Int) -> Slot = { _ in .series1 },
         peak: (Int) -> String = { _ in "" }, value: (Int64, Int64) -> Int?
     ) {
-        let half = axis.microsecondsPerColumn / 2, height = rect.rows * 4 - 1
-        guard height > 0 else { return }
-        /// 1 is for what was measured and is 0.
-        func level(_ value: Int?) -> Int {
-            guard let value else { return 0 }
-            let share: Double = Double(min(value, maximum)) / Double(max(1, maximum))
-            return value <= 0 ? 1 : max(2, Int((share * Double(height)).rounded(.up)))
-        }
         var cuts: [(column: Int, value: Int)] = []
         for x in axis.column..<axis.endColumn {
             let time: Int64 = axis.time(of: x)
-            let first: Int? = time < now ? value(time, time + half) : nil
-            let second: Int? = time + half < now ? value(time + half, time + 2 * half) : nil
-            let (left, right, highest) = (level(first), level(second), max(first ?? 0, second ?? 0))
-            if highest > maximum { cuts.append((x, highest)) }
-            guard left + right > 0 else { continue }
-            let ink = max(left, right) == 1 ? .border : slot(time)
-            for row in 0..<rect.rows {
-                let base = (rect.rows - 1 - row) * 4, bits = Canvas.leftDots(left - base) | Canvas.rightDots(right - base)
-                let isInside = base + 4 < max(left, right) && ink == .series1
-                if bits > 0 { glyph(Unicode.Scalar(0x2800 + bits)!, x, rect.row + row, .ink(isInside ? .border : ink)) }
-            }
+            guard time < now, let value = value(time, axis.time(of: x + 1)) else { continue }
+            if value > maximum { cuts.append((x, value)) }
+            let place = Rect(column: x, row: rect.row, columns: 1, rows: rect.rows)
+            column(max(0, value), of: max(1, maximum), place, .ink(value <= 0 ? .border : slot(value)))
         }
         mark(cuts, axis, rect.row, peak: peak)
     }
@@ -89,7 +74,11 @@ extension Canvas {
     }
 
     /// Who led, as one line: a name where its time begins.
-    package mutating func leaders(_ lanes: [NodeLane], _ axis: TimeAxis, _ row: Int, until end: Int64) {
+    /// - Parameter term: the term in which a member led at a time.
+    package mutating func leaders(
+        _ lanes: [NodeLane], _ axis: TimeAxis, _ row: Int, until end: Int64,
+        term: (MemberID, Int64) -> Term? = { _, _ in nil }
+    ) {
         var leader: MemberID?, x = axis.column
         while x < axis.endColumn, axis.time(of: x) <= end {
             let time = min(axis.time(of: x + 1) - 1, end), lane = lanes.first { $0.state(at: time) == .leader }
@@ -107,10 +96,13 @@ extension Canvas {
             }
             leader = lane.member
             let name = [Span("♛ ", .leader), Span(lane.name, .leader, .bold), Span(" ")]
+            let full = term(lane.member, time).map { name + [Span("term \($0) ", .dim)] }
             // A short time in office has no room for a name.
-            let isLong = name.cellWidth <= axis.endColumn - x && (0..<name.cellWidth).allSatisfy { lane.state(at: min(axis.time(of: x + $0), end)) == .leader || $0 == 0 }
-            if !isLong { glyph("♛", x, row, .ink(.leader)) }
-            x += isLong ? spans(name, x, row) : 1
+            let label = [full ?? name, name].first { label in
+                label.cellWidth <= axis.endColumn - x
+                    && (1..<label.cellWidth).allSatisfy { lane.state(at: min(axis.time(of: x + $0), end)) == .leader }
+            }
+            x += spans(label ?? [Span("♛", .leader)], x, row)
         }
     }
 
@@ -121,6 +113,8 @@ extension Canvas {
             let width = label.text.cellWidth, column = min(label.column, axis.endColumn - width), place = column..<column + width
             guard column >= axis.column, !taken.contains(where: { $0.lowerBound - 2 < place.upperBound && place.lowerBound < $0.upperBound + 2 }) else { continue }
             taken.append(place)
+            // The row may have the line of a frame.
+            fill(Rect(column: column - 1, row: row, columns: width + 2, rows: 1))
             spans(label.text, column, row)
         }
     }

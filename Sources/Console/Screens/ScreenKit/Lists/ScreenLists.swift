@@ -208,7 +208,9 @@ extension Screen {
     package func drawEvents(_ canvas: inout Canvas, _ rect: Rect, _ panel: Panel, right: [Span] = []) {
         let newer = console.events.top
         let columns: [Column<ClusterEvent>] = [
-            Column("", 13, rank: 1) { .text(Format.stamp($0.at, zone: timeZone), .faint) },
+            rect.columns < 60
+                ? Column("", 8, rank: 1) { .text(Format.clock($0.at, zone: timeZone), .faint) }
+                : Column("", 13, rank: 1) { .text(Format.stamp($0.at, zone: timeZone), .faint) },
             Column("", 10, rank: 0, isFlexible: true) { event in .fitted { EventText(event).spans(width: $0) } },
         ]
         drawList(

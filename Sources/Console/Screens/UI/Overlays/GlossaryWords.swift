@@ -31,6 +31,12 @@ extension Glossary {
             "The network is split, so that groups of members cannot reach each other. Only a group with a majority can elect a leader and commit writes, so there are never two histories.",
         "Raft | raft | consensus":
             "The algorithm by which the members agree on one order of all writes. It elects a leader, and counts a write as done when a majority has stored it.",
+        "bar and dot | ━━━━╸ | • | @overview":
+            "The bar in a node is its election timer, and a dot on a link shows that heartbeats arrive. Each heartbeat "
+            + "fills the bar, and a node whose bar runs out starts an election.",
+        "program | ▴ | ◂ | @overview":
+            "A name beside a node is a program that calls it. An exclamation mark means that the program has trouble, "
+            + "which Clients explains.",
         "answers | @overview":
             "The member runs, but this user may not read its state. Since etcd 3.6 that needs a login.",
         "starting": "The node was started and has not reported anything yet. It first reads its own data, and then looks for the other members.",

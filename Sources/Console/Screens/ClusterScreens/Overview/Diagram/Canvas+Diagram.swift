@@ -9,9 +9,15 @@ extension Canvas {
     private typealias Node = ClusterDiagram.Node
 
     mutating func diagram(_ diagram: ClusterDiagram, _ layout: DiagramLayout, selected: MemberID?) {
-        for (node, box) in zip(diagram.nodes, layout.boxes) { border(Border(node), box) }
+        for (node, box) in zip(diagram.nodes, layout.boxes) {
+            let border = Border(node)
+            frame(box, border.lines, .ink(node.id == selected && border.slot == .faint ? .accent : border.slot))
+        }
+        // Followers do not talk to each other, so their links are drawn only while they are faulty.
         let links: [(path: DiagramLayout.Path, link: ClusterDiagram.Link)] = layout.paths.compactMap { path in
-            diagram.links[[diagram.nodes[path.from].id, diagram.nodes[path.to].id]].map { (path, $0) }
+            let ends: [Node] = [diagram.nodes[path.from], diagram.nodes[path.to]]
+            guard let link = diagram.links[[ends[0].id, ends[1].id]] else { return nil }
+            return link != .open || ends.contains { $0.state == .leader } ? (path, link) : nil
         }
         // A link that works stays unbroken where it crosses a cut one.
         for (path, link) in links where link == .cut { line(path, link) }
@@ -20,6 +26,7 @@ extension Canvas {
             joint(path.points[0], diagram.nodes[path.from], layout.boxes[path.from])
             joint(path.points[path.points.count - 1], diagram.nodes[path.to], layout.boxes[path.to])
         }
+        for (path, link) in links { heartbeat(on: path, link, in: diagram) }
         for (path, link) in links { mark(path, link, start: diagram.nodes[path.from].id) }
         for (index, node) in diagram.nodes.enumerated() {
             texts(of: node, layout.boxes[index], isSelected: node.id == selected)
@@ -30,34 +37,21 @@ extension Canvas {
     // MARK: Boxes
 
     private struct Border {
-        /// The corners from the top left, clockwise. Then the horizontal and the vertical line.
-        var signs: [Unicode.Scalar] = ["╭", "╮", "╯", "╰", "─", "│"]
+        var lines = FrameLines.light
         /// For a link at the top, right, bottom and left side.
         var joints: [Unicode.Scalar] = ["┴", "├", "┬", "┤"]
         var slot: Slot = .faint
 
         init(_ node: Node) {
             if !node.isRunning || node.isOutside {
-                (signs[4], signs[5]) = ("┄", "╎")
+                lines = .dashed
                 slot = node.isOutside ? .warn : node.state == .starting ? .faint : RoleLanes.text(node.state).slot
             } else if node.state == .leader {
-                (signs, joints, slot) = (["┏", "┓", "┛", "┗", "━", "┃"], ["┷", "┠", "┯", "┨"], .leader)
+                lines = .heavy
+                joints = ["┷", "┠", "┯", "┨"]
+                slot = .leader
             }
         }
-    }
-
-    private mutating func border(_ border: Border, _ box: Rect) {
-        let (right, bottom, style) = (box.endColumn - 1, box.endRow - 1, Style.ink(border.slot))
-        for row in [box.row, bottom] {
-            fill(Rect(column: box.column, row: row, columns: box.columns, rows: 1), border.signs[4], style)
-        }
-        for column in [box.column, right] {
-            fill(Rect(column: column, row: box.row + 1, columns: 1, rows: box.rows - 2), border.signs[5], style)
-        }
-        glyph(border.signs[0], box.column, box.row, style)
-        glyph(border.signs[1], right, box.row, style)
-        glyph(border.signs[2], right, bottom, style)
-        glyph(border.signs[3], box.column, bottom, style)
     }
 
     private mutating func joint(_ point: Position, _ node: Node, _ box: Rect) {
@@ -80,13 +74,34 @@ extension Canvas {
         let isQuiet: Bool = node.state == .follower || node.state == .learner
         let used: Int = text(role, inside.column, inside.row, .ink(isQuiet ? .text : slot, isQuiet ? [] : .bold))
         let terms: [String] = node.term.map { ["term \($0)", "t\($0)"] } ?? []
-        if let term = terms.first(where: { used + 1 + $0.cellWidth <= inside.columns }) {
+        let room: Int = inside.columns - used - 1
+        if let term = terms.first(where: { $0.cellWidth <= room }) {
             textRight(term, endingAt: inside.endColumn, inside.row, .ink(.dim))
+        } else if let timer = node.timer, room >= 4 {
+            let width: Int = min(room, 12)
+            let style: Style = .ink(!node.isRunning ? .dim : timer.left < timer.length / 2 ? .warn : .follower)
+            gauge(Int(timer.left), of: Int(timer.length), inside.endColumn - width, inside.row, width: width, style)
         }
 
-        guard inside.rows > 1 else { return caption(status, box) }
-        centred(status, in: box, row: inside.row + 1)
-        caption([Span(Format.fittedMiddle(node.endpoint, box.columns - 6), .dim)], box)
+        let endpoint: [Span] = [Span(Format.fittedMiddle(node.endpoint, box.columns - 6), .dim)]
+        // A lag of a few entries comes and goes with each write, and must not displace the endpoint.
+        let isTrouble: Bool = !node.notes.isEmpty || node.lag ?? 0 >= Thresholds.highLagEntries
+        guard inside.rows > 1 else {
+            // A node that does not run has room for its note beside its role.
+            let note = node.isRunning || node.timer != nil ? nil : node.notes.first { $0.text.cellWidth <= room }
+            if let note { spans([note], inside.endColumn - note.text.cellWidth, inside.row) }
+            return caption(isTrouble && note == nil ? status : endpoint, in: box)
+        }
+        caption(endpoint, in: box)
+        let hasStatus: Bool = isTrouble || node.figures.isEmpty
+        if hasStatus { centred(status, in: box, row: inside.row + 1) }
+        let first: Int = inside.row + (hasStatus ? 2 : 1)
+        for (row, figure) in zip(first..<inside.endRow, node.figures) {
+            let width: Int = figure.value.text.cellWidth
+            guard figure.title.cellWidth + width < inside.columns else { continue }
+            text(figure.title, inside.column, row, .ink(.dim))
+            spans([figure.value], inside.endColumn - width, row)
+        }
     }
 
     /// The note and the lag. If only the note has room, a small lag is left out, and a high one is for the title.
@@ -103,7 +118,7 @@ extension Canvas {
     }
 
     /// A text in the lower border.
-    private mutating func caption(_ text: [Span], _ box: Rect) {
+    private mutating func caption(_ text: [Span], in box: Rect) {
         if !text.isEmpty { centred([Span(" ")] + text + [Span(" ")], in: box, row: box.endRow - 1) }
     }
 
@@ -136,6 +151,21 @@ extension Canvas {
             let goesLeft: Bool = min(before.column, after.column) < point.column
             glyph(goesUp ? (goesLeft ? "╯" : "╰") : goesLeft ? "╮" : "╭", point.column, point.row, style)
         }
+    }
+
+    /// A dot on its way from the leader to a node that reports its heartbeats.
+    private mutating func heartbeat(
+        on path: DiagramLayout.Path, _ link: ClusterDiagram.Link, in diagram: ClusterDiagram
+    ) {
+        let isForward: Bool = diagram.nodes[path.from].state == .leader
+        let leader: Node = diagram.nodes[isForward ? path.from : path.to]
+        let follower: Node = diagram.nodes[isForward ? path.to : path.from]
+        guard leader.state == .leader, follower.hearsLeader, link != .cut, link != .oneWay(from: leader.id) else {
+            return
+        }
+        let cells: [Position] = isForward ? path.cells : path.cells.reversed()
+        guard let cell = cells.dropFirst(cells.count * diagram.heartbeatProgress / 1_000).first else { return }
+        glyph("•", cell.column, cell.row, .ink(.leader, .bold))
     }
 
     /// - Parameter start: the node at the first point of the path.

@@ -21,7 +21,19 @@ extension ClusterDiagram {
         }
         placePrograms(of: world)
         summary = summary(side: side, stopsWrites: problems.first(where: \.stopsWrites), in: world)
+        sides = world.verdict.sides(in: world.cluster).map { self.side(of: $0, majority: side) }
         remarks = remarks(in: world)
+        // One dot a second stands for the ten heartbeats of that second.
+        heartbeatProgress = Int((world.now.milliseconds % 1_000 + 1_000) % 1_000)
+    }
+
+    private func side(of members: [MemberID], majority: Set<MemberID>) -> Side {
+        let hasQuorum = !majority.isDisjoint(with: members)
+        let cannot = [Span("cannot write", .bad, .bold), Span(" · no quorum", .dim)]
+        let indexes = nodes.indices.filter { members.contains(nodes[$0].id) }
+        let isLed = indexes.contains { nodes[$0].state == .leader }
+        let quorum = isLed ? Array(summary.prefix(2)) : [Span("electing a leader", .warn), Span(" · quorum", .dim)]
+        return Side(nodes: indexes, hasQuorum: hasQuorum, title: hasQuorum ? quorum : cannot)
     }
 
     // MARK: The quorum
@@ -92,8 +104,7 @@ extension ClusterDiagram {
             guard case .alert(let rule, _) = problem.kind, rule.isAboutSpeed else { continue }
             return warning(rule == .slowPeers ? "slow network" : rule == .slowMember ? "slow" : "slow disk")
         }
-        if world.verdict[node.id]?.isReached == false { return warning("no answer here") }
-        return Self.leavesOutVoters(side, in: world) && side.contains(node.id) ? [Span("in quorum", .ok)] : []
+        return world.verdict[node.id]?.isReached == false ? warning("no answer here") : []
     }
 
     private func remarks(in world: World) -> [Span] {
@@ -101,6 +112,8 @@ extension ClusterDiagram {
         return world.faults.compactMap { active in
             switch active.fault {
             case .kill, .stop, .pause, .tornTail, .data: return nil
+            // The frames of the sides show them.
+            case .partition where !sides.isEmpty, .isolate where !sides.isEmpty: return nil
             case .cut(let from, let to) where links[[from, to]] == .oneWay(from: from):
                 return Span(world.faultLine(active.fault) + ", one way", .warn)
             default: return Span(world.faultLine(active.fault), .warn)
@@ -149,12 +162,44 @@ extension ClusterDiagram.Node {
     fileprivate init(_ member: MemberState, in world: World) {
         self.init(id: member.id, name: member.name, endpoint: member.endpoint, state: world.condition(of: member))
         let found: MemberVerdict? = world.verdict[member.id]
-        if isRunning, found?.isReached == true { (term, lag) = (member.term, world.lag(of: member)) }
+        if isRunning, found?.isReached == true {
+            term = state == .leader || member.term != world.leader?.term ? member.term : nil
+            lag = world.lag(of: member).flatMap { $0 > 0 ? $0 : nil }
+            figures = Self.figures(of: member, in: world)
+        }
+        // A paused node sends nothing, so its timer stands at its last report.
+        if let sample = world.samples[member.id], state == .paused || isRunning && world.isFresh(sample),
+            let left = sample.timerLeftMicroseconds, let length = sample.timerLengthMicroseconds, state != .leader
+        {
+            timer = ClusterDiagram.Timer(left: left, length: length)
+            let isRecent = world.now.microseconds - sample.atMicroseconds < length / 2
+            hearsLeader = isRunning && isRecent && sample.leader == world.leader?.id && left > length / 2
+        }
         guard !isRunning, let since = found?.since else { return }
         let slot: Slot = RoleLanes.text(state).slot
         let age: String = Format.age(milliseconds: world.now - since)
         let isKilled: Bool = world.faults.contains { $0.fault == .kill(member.id) }
         notes = (isKilled ? [Span("killed \(age) ago", slot)] : []) + [Span("for \(age)", slot)]
+    }
+}
+
+extension ClusterDiagram.Node {
+    private static func figures(of member: MemberState, in world: World) -> [ClusterDiagram.Figure] {
+        func figure(_ title: String, _ text: String?, isHigh: Bool = false) -> ClusterDiagram.Figure? {
+            text.map { ClusterDiagram.Figure(title: title, value: Span($0, isHigh ? .warn : .text)) }
+        }
+        let fsync = member.fsyncMicroseconds.map { (member.isFsyncBound == true ? "≤" : "") + Format.milliseconds($0) }
+        // The leader measures it to its peers. Where it reports nothing, it is the round trip of our own request.
+        let trip = world.leaderSample.map { world.roundTrip(member.id, $0.node) } ?? member.latencyMicroseconds
+        let isSlowDisk = member.fsyncMicroseconds ?? 0 > Thresholds.goodFsyncMicroseconds
+        let isFar = trip ?? 0 >= Thresholds.highLatencyMicroseconds
+        return [
+            figure("fsync", fsync.map { $0 + " ms" }, isHigh: isSlowDisk),
+            figure("applied", member.applied.map { Format.count($0) }),
+            figure("round trip", trip.map { Format.milliseconds($0) + " ms" }, isHigh: isFar),
+            figure("database", member.limitedBytes.map { Format.bytes(Int($0)) }),
+            figure("up", member.startedAt.map { Format.age(milliseconds: world.now - $0) }),
+        ].compactMap(\.self)
     }
 }
 

@@ -10,9 +10,16 @@ struct ClusterDiagram: Hashable {
         var name: String
         var endpoint: String
         var state: MemberVerdict.State
-        /// nil: it does not run, or does not report this.
+        /// nil: it is not known, or a follower's is the same as the leader's.
         var term: Term?
+        /// nil: it is not known, or the node keeps up.
         var lag: UInt64?
+        /// Its election timer, in microseconds. nil: it does not report one.
+        var timer: Timer?
+        /// Its last report shows that the leader's heartbeats arrive.
+        var hearsLeader = false
+        /// The most important first. A box shows as many as it has rows for.
+        var figures: [Figure] = []
         /// A voter that runs, and is not a part of a quorum.
         var isOutside: Bool = false
         /// Its most important trouble, from the longest text to the shortest.
@@ -22,6 +29,24 @@ struct ClusterDiagram: Hashable {
 
         /// Its process answers here, or other members report that it works.
         var isRunning: Bool { ![.starting, .paused, .hung, .down, .unknown].contains(state) }
+    }
+
+    struct Timer: Hashable {
+        var left: Int64
+        var length: Int64
+    }
+
+    struct Figure: Hashable {
+        var title: String
+        var value: Span
+    }
+
+    /// The nodes on one side of a partition.
+    struct Side: Hashable {
+        /// Indexes of `nodes`.
+        var nodes: [Int]
+        var hasQuorum: Bool
+        var title: [Span]
     }
 
     struct Program: Hashable {
@@ -44,6 +69,10 @@ struct ClusterDiagram: Hashable {
     var nodes: [Node] = []
     /// A link is missing if one of its ends does not run, or if its state is not known.
     var links: [Set<MemberID>: Link] = [:]
+    /// The side with most voters first. Empty: there is no partition.
+    var sides: [Side] = []
+    /// The part of its path that a heartbeat has travelled, in thousandths.
+    var heartbeatProgress = 0
     /// Whether the cluster can write, and its quorum. The most important fact comes first.
     var summary: [Span] = []
     /// The faults of links and programs in words. Empty: there is none.

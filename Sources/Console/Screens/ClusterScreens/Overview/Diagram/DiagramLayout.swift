@@ -1,14 +1,16 @@
 import QuarterdeckWidgets
 
 /// The places of a diagram's boxes, links and programs. They depend only on the room, the number of nodes and the
-/// length of their names, so nothing moves during a fault.
+/// length of their names, so only a partition moves a node.
 ///
 /// Three nodes form a triangle, four a square, and five two rows. Every pair of nodes has a path.
 struct DiagramLayout {
-    /// A low box has no row for its endpoint.
+    /// Each further row of a box has one of the node's figures.
     enum BoxHeight: Int {
         case low = 3
         case full = 4
+        case tall = 6
+        case tallest = 8
     }
 
     struct Path {
@@ -21,6 +23,18 @@ struct DiagramLayout {
         var mark: Rect
 
         var isVertical: Bool { points[0].column == points[points.count - 1].column }
+
+        /// The cells between the two borders, from the first node to the second.
+        var cells: [Position] {
+            let all = zip(points, points.dropFirst()).flatMap { a, b in
+                let columns = b.column - a.column
+                let rows = b.row - a.row
+                return (0..<abs(columns + rows)).map {
+                    Position(column: a.column + $0 * columns.signum(), row: a.row + $0 * rows.signum())
+                }
+            }
+            return Array(all.dropFirst())
+        }
     }
 
     /// One row for the names of programs.
@@ -36,6 +50,8 @@ struct DiagramLayout {
     static let leastColumns = 75
     /// It holds `no leader term 12`, and an endpoint on loopback.
     private static let leastBoxColumns = 21
+    /// It holds `no leader`, and a short name.
+    private static let leastSideBoxColumns = 15
     /// The rows between two rows of boxes, in which links cross.
     private static let channelRows = 2
 
@@ -43,6 +59,8 @@ struct DiagramLayout {
     private(set) var paths: [Path] = []
     /// For each node.
     private(set) var programRows: [[ProgramRow]] = []
+    /// The frames of a partition's sides, which replace the panel's own.
+    private(set) var sides: [Rect] = []
     private let area: Rect
 
     static func rows(nodes: Int, _ height: BoxHeight) -> Int {
@@ -62,7 +80,8 @@ struct DiagramLayout {
         self.area = area
         let widest: Int = nodes == 5 ? (area.columns - 12) / 3 : (area.columns - 20) / 2
         // An odd width has a middle column.
-        let width: Int = (max(Self.leastBoxColumns, min(textColumns + 6, widest)) - 1) | 1
+        let least: Int = height.rawValue > BoxHeight.full.rawValue && nodes < 5 ? 23 : Self.leastBoxColumns
+        let width: Int = (max(least, min(textColumns + 6, widest)) - 1) | 1
         let size = Size(columns: width, rows: height.rawValue)
         let gap: Int = ((area.columns - 2 * width) / 8 * 2).clamped(to: 8...26)
         switch nodes {
@@ -71,6 +90,40 @@ struct DiagramLayout {
         case 3: placeTriangle(size, gap: gap)
         case 4: placeSquare(size, gap: gap)
         default: placeFive(size)
+        }
+    }
+
+    /// Each side has a frame with its nodes in one or two rows. Nodes that do not run are in the last frame.
+    /// - Returns: nil if the sides do not fit.
+    init?(in panel: Rect, sides groups: [[Int]], _ height: BoxHeight) {
+        area = panel.content
+        let count: Int = groups.joined().count
+        func columns(rows: Int) -> [Int] { groups.map { ($0.count + rows - 1) / rows } }
+        // A frame takes two columns on each side, and the sign between two frames one.
+        func boxColumns(rows: Int) -> Int {
+            (panel.columns - 5 * groups.count + 1) / max(1, columns(rows: rows).reduce(0, +))
+        }
+        let rows: Int = boxColumns(rows: 1) >= Self.leastBoxColumns || area.rows < 2 * height.rawValue ? 1 : 2
+        let cell: Int = boxColumns(rows: rows)
+        guard cell >= Self.leastSideBoxColumns, area.rows >= height.rawValue else { return nil }
+        boxes = Array(repeating: .empty, count: count)
+        programRows = Array(repeating: [], count: count)
+        var rest = panel
+        for (group, perRow) in zip(groups, columns(rows: rows)) {
+            let frame: Rect = group == groups.last ? rest : rest.takeLeft(perRow * cell + 4)
+            _ = rest.takeLeft(1)
+            sides.append(frame)
+            let step: Int = area.rows / ((group.count + perRow - 1) / perRow)
+            let width: Int = min(25, cell - (perRow > 1 ? 1 : 0))
+            let left: Int = frame.column + (frame.columns - perRow * cell + cell - width) / 2
+            for (place, node) in group.enumerated() {
+                let row: Int = area.row + place / perRow * step
+                let box = Rect(column: left + place % perRow * cell, row: row, columns: width, rows: height.rawValue)
+                boxes[node] = box
+                programRows[node] = (box.endRow..<max(box.endRow, row + step)).map {
+                    ProgramRow(side: .below, place: Rect(column: box.column, row: $0, columns: width, rows: 1))
+                }
+            }
         }
     }
 

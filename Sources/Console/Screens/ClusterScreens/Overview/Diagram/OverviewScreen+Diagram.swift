@@ -8,6 +8,16 @@ extension OverviewScreen {
     func diagramLayout(_ layout: OverviewLayout) -> DiagramLayout? {
         let members: [MemberState] = cluster.members
         guard !layout.diagram.isEmpty, !members.isEmpty else { return nil }
+        let sides: [[Int]] = verdict.sides(in: cluster).map { side in
+            members.indices.filter { side.contains(members[$0].id) }
+        }
+        let stopped: [Int] = members.indices.filter { !sides.joined().contains($0) }
+        if !sides.isEmpty, !isSmall,
+            let split = DiagramLayout(
+                in: layout.diagram, sides: stopped.isEmpty ? sides : sides + [stopped], layout.boxHeight)
+        {
+            return split
+        }
         let longest: Int = members.map { max($0.name.cellWidth + 2, $0.endpoint.cellWidth) }.max() ?? 0
         return DiagramLayout(in: layout.diagram.content, nodes: members.count, layout.boxHeight, textColumns: longest)
     }
@@ -15,32 +25,38 @@ extension OverviewScreen {
     func drawDiagram(_ canvas: inout Canvas, _ layout: OverviewLayout) {
         guard !layout.diagram.isEmpty else { return }
         let diagram = ClusterDiagram(world)
+        let places: DiagramLayout? = diagramLayout(layout)
+        let frames: [Rect] = places?.sides ?? []
+        if frames.isEmpty { drawPanel(&canvas, layout, summary: diagram.summary) }
+        for (index, frame) in frames.enumerated() {
+            drawSide(&canvas, frame, diagram.sides.dropFirst(index).first, isFirst: index == 0)
+        }
+        guard let places else { return }
+        canvas.diagram(diagram, places, selected: console.members.selected)
+        if dataAge != nil { canvas.quiet(layout.diagram.content) }
+        let frame: Rect = frames.first ?? layout.diagram
+        canvas.caption(Self.joined(diagram.remarks, width: frame.content.columns), below: frame)
+    }
+
+    private func drawPanel(_ canvas: inout Canvas, _ layout: OverviewLayout, summary: [Span]) {
         // Old figures do not show that the cluster can write now.
-        var facts: [Span] = dataAge.map { [$0] } ?? diagram.summary
+        var facts: [Span] = dataAge.map { [$0] } ?? summary
         let key: [Span] = [Span("  t", .key, .bold), Span(" table", .dim)]
         // The title and a short line come before them.
         if layout.table.isEmpty, (facts + key).cellWidth + 12 <= layout.diagram.content.columns { facts += key }
-        let title: [Span] = [Span("Cluster", .title, .bold)]
-        let inside: Rect = canvas.panel(layout.diagram, isFocused: panel == .nodes, title: title, right: facts)
-        guard let places = diagramLayout(layout) else { return }
-        canvas.diagram(diagram, places, selected: console.members.selected)
-        if dataAge != nil { canvas.quiet(inside) }
-        let row: Int = inside.row + DiagramLayout.rows(nodes: diagram.nodes.count, layout.boxHeight)
-        let hidesEndpoints: Bool = layout.boxHeight == .low && layout.table.isEmpty
-        let line: [Span] =
-            diagram.remarks.isEmpty && hidesEndpoints ? endpoints(width: inside.columns) : diagram.remarks
-        let shown: [Span] = Self.joined(line, width: inside.columns)
-        canvas.spans(shown, inside.column + max(0, inside.columns - shown.cellWidth) / 2, row, width: inside.columns)
+        // The leader's box is the heavy one, so only the title shows this panel's focus.
+        canvas.panel(layout.diagram, title: [Span("Cluster", panel == .nodes ? .accent : .title, .bold)], right: facts)
     }
 
-    /// All endpoints with their common host named once, or else that of the selected node.
-    private func endpoints(width: Int) -> [Span] {
-        let all: [String] = cluster.members.map(\.endpoint)
-        let host: Substring = all[0].prefix(upTo: all[0].lastIndex(of: ":") ?? all[0].startIndex)
-        let others: [String] = all.dropFirst().map { $0.hasPrefix(host + ":") ? String($0.dropFirst(host.count)) : $0 }
-        let line: String = "endpoints " + ([all[0]] + others).joined(separator: ", ")
-        if line.cellWidth <= width { return [Span(line, .dim)] }
-        return selectedMember.map { [Span("endpoint of \($0.name): \($0.endpoint)", .dim)] } ?? []
+    /// - Parameter side: nil: the frame has the nodes that do not run.
+    private func drawSide(_ canvas: inout Canvas, _ frame: Rect, _ side: ClusterDiagram.Side?, isFirst: Bool) {
+        let hasQuorum: Bool = side?.hasQuorum == true
+        canvas.frame(frame, hasQuorum ? .heavy : .dashed, .ink(hasQuorum ? .ok : side == nil ? .border : .bad))
+        let all: [Span] = dataAge.map { [$0] } ?? side?.title ?? [Span("not running", .dim)]
+        let title: [Span] = all.cellWidth <= frame.content.columns ? all : Array(all.prefix(1))
+        let padded: [Span] = [Span(" ")] + title + [Span(" ")]
+        canvas.spans(padded, frame.column + 1, frame.row, width: frame.columns - 2)
+        if !isFirst, side != nil { canvas.text("✕", frame.column - 1, frame.row + frame.rows / 2, .ink(.bad, .bold)) }
     }
 
     /// As many remarks as fit, and the number of the others.

@@ -85,6 +85,9 @@ struct StreamList: Sendable {
         cursor.resize(to: count, selecting: selected.map(index) ?? 0)
     }
 
+    /// The next `arrange` shows all lines, however many have arrived.
+    mutating func showNewLines() { movedAtMilliseconds = 0 }
+
     /// The row that the screen marks, or else the newest one.
     var current: Row? { count > 0 ? self[min(cursor.selection, count - 1)] : nil }
 

@@ -49,7 +49,7 @@ extension WatchSession {
                 if isFiltered { matchingFamilies.insert(change.family) }
                 if isRow { isListed = true }
             }
-            list.set(number, isListed: isListed)
+            list.set(number, isListed: isListed || folds && recent.numbers.contains(number))
             guard line.isNew else { continue }
             log.update(number) { $0.isNew = false }
             if isListed, line.note == nil, !line.isPast { arrival = min(number, arrival ?? number) }
@@ -58,7 +58,7 @@ extension WatchSession {
     }
 
     /// Whether a change is neither hidden nor muted.
-    private func isWanted(_ change: KeptChange) -> Bool {
+    func isWanted(_ change: KeptChange) -> Bool {
         if let burst = selection.burst { return change.burst == burst.id }
         if let id = selection.family { return change.family == id && families[id]?.covers(change.event.key) == true }
         return (selection.showsOwn || !change.isOwn) && !families.isMuted(change)
@@ -105,7 +105,9 @@ extension WatchSession {
     // MARK: Rows
 
     /// The newest rows, even if the list is held.
-    var previewRows: [StreamList.Row] { list.lines.suffix(16).reversed().map { StreamList.Row(line: $0) } }
+    func previewRows(_ count: Int) -> [StreamList.Row] {
+        list.lines.suffix(count).reversed().map { StreamList.Row(line: $0) }
+    }
 
     /// The samples of the busy rows in sight.
     var samplesInSight: [StreamList.Row] {

@@ -72,6 +72,7 @@ package struct WatchSession: Sendable {
     var pins: [PinnedField] = []
     var alarm = Alarm.off
     var list = StreamList()
+    var recent = RecentLines()
     var busy = BusyList()
     var selection = Selection() { didSet { relist() } }
 

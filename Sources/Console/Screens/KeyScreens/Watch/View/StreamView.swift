@@ -25,6 +25,9 @@ extension WatchScreen {
             facts.append(session.alarm == .bell ? "rings at a new row" : "freezes at a new row")
         }
         if !session.unjudged.isEmpty || !session.awaitingWriter.isEmpty { facts.append("filtering…") }
+        if selection.folds, case let rate = session.traffic.rates(at: now).events, rate > RecentLines.readableRate {
+            facts.append("newest of \(Format.rate(rate))/s")
+        }
         facts.append(Format.plural(Int64(list.lines.count), "row"))
         if let burst = selection.burst?.row.flatMap({ session.log[$0]?.note?.burst }) {
             facts.append("of a burst of \(Format.count(burst.count))")
@@ -42,12 +45,13 @@ extension WatchScreen {
             &canvas, rect, .stream, title: streamTitle(of: session),
             right: facts.enumerated().map { Span(($0 > 0 ? " · " : "") + $1, .dim) },
             keys: keys,
-            streamTable(rows, inSight: list.rowsInSight, of: session, rect.content.columns, showsWriters: true))
+            streamTable(rows, inSight: list.rowsInSight, of: session, rect.content.columns))
     }
 
-    func streamTable<Rows>(
-        _ rows: Rows, inSight: [StreamList.Row], of session: WatchSession, _ room: Int, showsWriters: Bool
-    ) -> Table<Rows> where Rows.Element == StreamList.Row {
+    func streamTable<Rows>(_ rows: Rows, inSight: [StreamList.Row], of session: WatchSession, _ room: Int) -> Table<
+        Rows
+    >
+    where Rows.Element == StreamList.Row {
         let shown = Dictionary(inSight.compactMap { row in ShownRow(row, session, state.texts).map { (row, $0) } }) {
             first, _ in first
         }
@@ -88,11 +92,13 @@ extension WatchScreen {
             Column("KEY", keyWidth, rank: 1, keys),
             Column("CHANGE", 16, rank: 2, isFlexible: true, changes),
         ]
+        // A narrow panel keeps its room for the change.
+        if room < 60 { columns.removeFirst() }
         if room >= 150 {
             columns.insert(
                 Column("REV", 10, .right, rank: 5, cell { .text(Format.count($0.line.revision), .faint) }), at: 1)
         }
-        if showsWriters, clients.hasLedger {
+        if clients.hasLedger, room >= 60 {
             columns.append(
                 Column("BY", room >= 150 ? 24 : room >= 100 ? 14 : 10, rank: 4, cell { writer(of: $0.line) }))
         }
@@ -100,7 +106,7 @@ extension WatchScreen {
         table.remark = { row in
             guard let line = session.log[row.line], let note = line.note, note.burst == nil else { return nil }
             let text = note.isBad ? Span("▲ " + note.text, .warn) : Span("── \(note.text) ──", .dim)
-            return (0, [Span(time(line.at) + " ", .faint), text])
+            return (0, room < 60 ? [text] : [Span(time(line.at) + " ", .faint), text])
         }
         return table
     }

@@ -106,33 +106,21 @@ extension WatchScreen {
             keys: console.secretKeys(if: detail.hasSecret),
             Table(detail.rows, [Column("", 1, rank: 0, isFlexible: true) { .spans($0) }]))
     }
-
-    /// The newest rows of the selected watch, for the overview.
-    package func drawPreview(_ canvas: inout Canvas, _ rect: Rect) {
-        guard !rect.isEmpty else { return }
-        let hint = [Span("3", .key, .bold), Span(" opens it", .faint)]
-        guard let session = state.selected else {
-            canvas.panel(rect, title: [Span("Watch", .title, .bold)], right: hint)
-            return
-        }
-        let rate = Span("\(Format.rate(session.traffic.rates(at: now).events)) events/s · ", .dim)
-        let title = [Span("Watch ", .title, .bold), Span(session.target.title, .text)]
-        let inside = canvas.panel(rect, title: title, right: [rate] + hint)
-        let rows = session.previewRows
-        var table = streamTable(rows, inSight: rows, of: session, inside.columns, showsWriters: false)
-        for index in table.columns.indices { table.columns[index].title = "" }
-        if rows.isEmpty {
-            drawLines(table.empty, &canvas, inside)
-        } else {
-            canvas.list(table, ListCursor(isPage: true), inside)
-        }
-    }
 }
 
 extension Format {
     /// A key without its middle. Its start says what it is, and its end which one.
     static func fitted(key: String, _ width: Int) -> String {
-        guard key.cellWidth > width, width >= 30 else { return fittedTail(key, width) }
+        guard key.cellWidth > width else { return key }
+        guard width >= 30 else {
+            // A short cell has room for the directory, and for the end of the name.
+            let parts = key.split(separator: "/", omittingEmptySubsequences: false)
+            let directory = (parts.dropLast().last ?? "") + "/"
+            let room = width - String(directory).cellWidth
+            guard parts.count > 1, let name = parts.last, room >= 5 else { return fittedTail(key, width) }
+            let own = String(directory) + fittedTail(String(name), room)
+            return parts.count > 3 && own.cellWidth + 2 <= width ? "…/" + own : own
+        }
         let head = fitted(key, width * 2 / 5)
         return head + fittedTail(key, width - head.cellWidth + 1).dropFirst()
     }
