@@ -12,8 +12,6 @@ from PIL import Image, ImageDraw, ImageFont  # type: ignore[import-not-found]
 
 Colour = tuple[int, ...]
 
-# GitHub shows a README about 900 pixels wide.
-COLUMNS, ROWS = 100, 28
 CELL_WIDTH, CELL_HEIGHT = 9, 19
 FRAME_SECONDS = 0.2
 TEXT, BACKGROUND = (212, 212, 212), (18, 18, 20)
@@ -22,11 +20,12 @@ FONTS = "/usr/share/fonts/truetype/dejavu/DejaVuSansMono"
 
 class Frame(NamedTuple):
     time: float
+    columns: int
     screens: list[str]
 
 
-def caption_bar(text: str) -> str:
-    return "\x1b[1;48;2;250;200;90;38;2;18;18;20m" + f" {text}".ljust(COLUMNS)
+def caption_bar(text: str, columns: int) -> str:
+    return "\x1b[1;48;2;250;200;90;38;2;18;18;20m" + f" {text}".ljust(columns)
 
 
 class Cell(NamedTuple):
@@ -73,22 +72,22 @@ def tile(cell: Cell) -> Image.Image:
     image = Image.new("RGB", (CELL_WIDTH, CELL_HEIGHT), cell.paper)
     pen = ImageDraw.Draw(image)
     code = ord(cell.character)
-    if 0x2800 <= code < 0x2900:  # Braille: the font's dots are too thin for a chart.
-        for bit, (x, y) in enumerate([(0, 0), (0, 1), (0, 2), (1, 0), (1, 1), (1, 2), (0, 3), (1, 3)]):
-            if code >> bit & 1:
-                pen.rectangle((1 + x * 4, 2 + y * 4, 3 + x * 4, 4 + y * 4), fill=cell.ink)
-    elif 0x2581 <= code <= 0x2588:  # Blocks: those of the font leave gaps between rows.
+    if 0x2581 <= code <= 0x2588:  # Blocks: those of the font leave gaps between rows.
         top = CELL_HEIGHT - round(CELL_HEIGHT * (code - 0x2580) / 8)
         pen.rectangle((0, top, CELL_WIDTH, CELL_HEIGHT), fill=cell.ink)
     else:
         font = ImageFont.truetype(FONTS + ("-Bold.ttf" if cell.is_bold else ".ttf"), 15)
         pen.text((0, 1), cell.character, font=font, fill=cell.ink)
+    if 0x2500 <= code < 0x2580 and cell.character != "╎":  # The font's lines are too short, and would look dashed.
+        for source, targets in ((3, range(3)), (CELL_HEIGHT - 3, range(CELL_HEIGHT - 2, CELL_HEIGHT))):
+            for y in targets:
+                image.paste(image.crop((0, source, CELL_WIDTH, source + 1)), (0, y))
     return image
 
 
 def draw(frame: Frame) -> Image.Image:
     grid = [row for screen in frame.screens for row in rows(screen)]
-    image = Image.new("RGB", (COLUMNS * CELL_WIDTH, len(grid) * CELL_HEIGHT), BACKGROUND)
+    image = Image.new("RGB", (frame.columns * CELL_WIDTH, len(grid) * CELL_HEIGHT), BACKGROUND)
     for y, row in enumerate(grid):
         for x, cell in enumerate(row):
             image.paste(tile(cell), (x * CELL_WIDTH, y * CELL_HEIGHT))
