@@ -86,7 +86,7 @@ def measure(start: Callable[[], Terminal], write: list[str], port: int, rate: in
     def watching() -> Iterator[Terminal]:
         console = start()
         try:
-            console.wait(b"leader")
+            console.wait(b"LEADER")
             console.send(b"3a\x15/bench/\r")
             console.wait(b"No change yet")
             yield console

@@ -73,7 +73,7 @@ def from_sentence(outlet: str, status: str, sentence: str) -> Answer:
 def headline(screen: str) -> str:
     """The first paragraph below the row of tabs, with its sign. Empty if there is none yet."""
     below_tabs = screen.partition("Overview")[2].partition("\n")[2].strip()
-    paragraph = re.split(r"\n\s*\n|\n.*━", below_tabs)[0]
+    paragraph = re.split(r"\n\s*\n|\n.*[━╭]", below_tabs)[0]
     return " ".join(re.sub(r"\s{2,}↵.*", "", paragraph).split())
 
 
