@@ -133,7 +133,11 @@ extension Model {
         let keys = screens[KeysScreen.self], watch = screens[WatchScreen.self]
         if keys.isOld, screen == .keys { return "may be old" }
         // A slowed election interrupts every watch for many seconds. That matters only where their data are shown.
-        let isExpected: Bool = elections.time.now.mode != .normal && screen != .keys && screen != .watch
+        // After it, the watches need a moment to connect again.
+        let time = elections.time
+        let wasSlowed = time.wasSlowed(from: now.microseconds - 5_000_000, to: now.microseconds)
+        let isSlowed = time.now.mode != .normal || wasSlowed
+        let isExpected: Bool = isSlowed && screen != .keys && screen != .watch
         if case .stopped? = keys.following, !isExpected { return "keys have stopped" }
         if keys.isPartlyWatched, screen == .keys { return "partly live" }
         let stopped = isExpected ? 0 : watch.sessions.count(where: \.isInterrupted)
