@@ -110,7 +110,7 @@ extension Integration {
                 let terminal = try attach(cluster, ["--user", "root:secret"])
                 terminal.send("2")
                 try terminal.wait("the tree, followed", seconds: 30) { $0.line(with: "before") != nil && $0.text.contains("◷ live") }
-                terminal.send("3a\u{15}w/\r")
+                terminal.send("3a\u{15}^w/\r")
                 try terminal.wait("a live watch") { $0.text.contains("w/*") && $0.text.contains("◷ live") }
                 for member in 0..<3 {
                     try await cluster.kill(member)
