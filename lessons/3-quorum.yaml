@@ -64,7 +64,7 @@ steps:
 
   - say: "{{leader}} leads term {{term}}, and /app/owner is bob there. {{old}} is still in term {{term of old}}, and has applied nothing since the split."
     view: overview
-    shows: [not in quorum, apart]
+    shows: [not in quorum, cannot write]
     ask: What will {{old}} answer to a read of /app/owner?
     choices: [alice, mallory, bob, an error]
 

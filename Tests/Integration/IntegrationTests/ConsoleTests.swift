@@ -90,11 +90,11 @@ extension Integration.ConsoleTests {
         try terminal.wait("the leader selected") { $0.selectedNode == leader }
         terminal.send("K")
         try terminal.wait("the loss of \(leader)") {
-            $0.text.contains("\(leader) killed by you; it led") && $0.box(of: leader)?.contains("down") == true
+            $0.text.contains("You killed \(leader)") && $0.box(of: leader)?.contains("down") == true
         }
         try terminal.wait("a new leader", seconds: 30) { $0.leaderRow.map { $0 != leader } ?? false }
         let heir = try #require(terminal.screen.leaderRow)
-        try terminal.wait("the election in the events") { $0.text.contains("\(heir) leads term") && $0.text.contains("after \(leader)") }
+        try terminal.wait("the election in the headline") { $0.text.contains("\(heir) leads term") && $0.text.contains("after \(leader)") }
         try await ctl("put", "after", "the failover")
         terminal.send("R")
         try terminal.wait("\(leader) back", seconds: 30) {

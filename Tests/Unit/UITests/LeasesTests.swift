@@ -173,7 +173,7 @@ import Testing
         session.wait(20_000)
         var model = session.model
         _ = update(&model, .tick, at: model.now.advanced(byMilliseconds: milliseconds))
-        let rows = view(model).lines.filter { $0.contains("…10.0.0.") }
+        let rows = view(model).lines.filter { $0.contains("api/…") }
         #expect(rows.count >= 6 && !rows.contains { $0.contains("silent ") || $0.contains(" 0 s  ") }, "\(rows)")
     }
 

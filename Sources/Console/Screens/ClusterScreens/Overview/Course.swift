@@ -111,7 +111,7 @@ extension OverviewScreen {
         let title = [Span("4 ", .key, .bold), Span("Terms", .title, .bold), Span(" · ", .dim)] + ViewID.latency.panelTitle
         let facts = courseFacts + (courseFacts.isEmpty || workloadKeys.isEmpty ? [] : [Span("  ")]) + workloadKeys
         let inside = canvas.panel(rect, isFocused: panel == .course, title: title, right: facts)
-        let labelWidth = max(10, curves.map(\.title.cellWidth).max() ?? 0) + Self.scaleWidth, valueWidth = isWide ? 9 : 5
+        let labelWidth = max(10, curves.map(\.title.cellWidth).max() ?? 0) + Self.scaleWidth, valueWidth = isWide ? 9 : 6
         guard inside.rows > 0, inside.columns > labelWidth + valueWidth + 20 else { return }
         guard !elections.lanes.isEmpty else { return }
         let axis = TimeAxis(column: inside.column + labelWidth, columns: inside.columns - labelWidth - valueWidth, lastSeconds: seconds, until: now)

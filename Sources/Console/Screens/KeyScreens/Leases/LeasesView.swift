@@ -165,8 +165,7 @@ extension LeasesScreen {
             return state.holders[id].map { "of \($0)" } ?? (state.facts[id]?.keys?.refusal == nil ? "" : "may not be read")
         }
         let all = keys.first.prefix(3).map { Format.text($0) }.joined(separator: "  ")
-        // The end of a key distinguishes it.
-        return all.cellWidth <= room ? all : Format.fittedTail(Format.text(first), room)
+        return all.cellWidth <= room ? all : Format.fitted(key: Format.text(first), room)
     }
 
     /// The most important of what there is to say.

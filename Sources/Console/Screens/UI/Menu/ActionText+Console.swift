@@ -43,7 +43,7 @@ extension ActionText {
             "quit", "Quit", "Leave the console, after a confirmation.",
             "exit, q, qa, wq, bye, close console, quit app"),
         ActionText(
-            "view-overview", "Go to Overview", "Show the cluster's health, leader, nodes and events.",
+            "view-overview", "Go to Overview", "Show the cluster's health, leader, latency and keys.",
             "home, dashboard, health, status, cluster health, cluster status, endpoint health, endpoint status",
             "who is leader, show leader, current leader, leader, raft term, current revision, is cluster healthy"),
         ActionText(

@@ -12,12 +12,11 @@ extension OverviewScreen {
             members.indices.filter { side.contains(members[$0].id) }
         }
         let stopped: [Int] = members.indices.filter { !sides.joined().contains($0) }
-        if !sides.isEmpty, !isSmall,
-            let split = DiagramLayout(
-                in: layout.diagram, sides: stopped.isEmpty ? sides : sides + [stopped], layout.boxHeight)
-        {
-            return split
-        }
+        // The last column of a small window's body is not visible.
+        var panel: Rect = layout.diagram
+        if isSmall { panel.columns -= 1 }
+        let groups: [[Int]] = stopped.isEmpty ? sides : sides + [stopped]
+        if !sides.isEmpty, let split = DiagramLayout(in: panel, sides: groups, layout.boxHeight) { return split }
         let longest: Int = members.map { max($0.name.cellWidth + 2, $0.endpoint.cellWidth) }.max() ?? 0
         return DiagramLayout(in: layout.diagram.content, nodes: members.count, layout.boxHeight, textColumns: longest)
     }
