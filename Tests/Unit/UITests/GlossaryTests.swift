@@ -26,6 +26,8 @@ import Testing
             for row in body.row..<body.endRow {
                 for column in 0..<size.columns where isCapital(column, row) && isCapital(column + 1, row) {
                     if places.contains(where: { $0.row == row && $0.columns.contains(column) }) { continue }
+                    // Old figures are faint too, with their units.
+                    if grid.text(row: row, from: max(0, column - 2), to: column + 2).contains(#/\d [MG]B/#) { continue }
                     Issue.record("\(scene.rawValue) \(size), column \(column) has no entry: \(grid.text(row: row))")
                     return
                 }
