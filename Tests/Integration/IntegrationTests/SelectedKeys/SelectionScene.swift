@@ -131,6 +131,8 @@ struct SelectionScene {
 
     /// - Returns: the keys that the screen names afterwards.
     func choose(_ choice: Choice, _ random: inout SeededGenerator) async throws -> Set<String> {
+        // A key that waits for the tree and is then refused holds the keyboard until Esc.
+        try await enter("")
         if choice == .all {
             try await enter("a")
             if !keys.showsTree { return listed }
