@@ -146,7 +146,7 @@ extension WorkloadSettings {
     /// The workload and the canary stop before a member's database has this share of its quota. The console warns from
     /// 80% on.
     package static let quotaLimitPercent: Int64 = 75
-    /// The bytes that a put of the workload or the canary stores besides its value: the key, revisions and page headers.
+    /// The bytes that a put of the workload or the canary adds to its value: the key, revisions and page headers.
     package static let putOverheadBytes = 80
 
     /// The growth of the database without a compaction.

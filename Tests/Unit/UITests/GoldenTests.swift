@@ -121,7 +121,8 @@ import Testing
             for rows in stride(from: 24, through: 100, by: 4) {
                 let body = ScreenLayout(Size(columns: columns, rows: rows)).body
                 for members in [0, 1, 3, 5, 7] {
-                    for (limits, curves, bits) in [(0, 1), (0, 3), (4, 1), (7, 3)].flatMap({ pair in (0..<12).map { (pair.0, pair.1, $0) } }) {
+                    let pairs = [(0, 1), (0, 3), (4, 1), (7, 3)]
+                    for (limits, curves, bits) in pairs.flatMap({ pair in (0..<12).map { (pair.0, pair.1, $0) } }) {
                         var content = OverviewLayout.Content(members: members, limits: limits, curves: curves)
                         content.hasElection = bits & 1 > 0
                         content.hasStream = bits & 2 > 0

@@ -121,7 +121,8 @@ private struct Inspection {
             if !splitSides.isEmpty {
                 return Problem(
                     .noQuorum, .critical, since: away.compactMap(\.since).max(),
-                    cause: "No quorum: the network is split, and no side has \(facts.needed) voters. Every write waits.",
+                    cause: "No quorum: the network is split, and no side has \(facts.needed) voters. "
+                        + "Every write waits.",
                     remedy: "Repair the network between the sides.")
             }
             let missing = away.isEmpty ? "the links between them" : names(away.map(\.name), "or")

@@ -227,7 +227,7 @@ package final class ClusterWriter {
         }
     }
 
-    /// Whether the first key still has the revision that the transaction requires, which proves that it was not applied.
+    /// Whether the first key still has the revision that the transaction requires. Then it was not applied.
     private func isUnchanged(_ transaction: Transaction) async -> Bool {
         guard let first = transaction.comparisons.first, case .modRevision(let revision) = first.target,
             let found = try? await client.range(RangeQuery(first.range, keysOnly: true))

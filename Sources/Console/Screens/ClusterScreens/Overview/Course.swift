@@ -25,7 +25,8 @@ extension OverviewScreen {
 
     var curves: [Curve] {
         let writes = Curve(
-            title: "writes/s", value: { rates.highest(from: Moment(microseconds: $0), to: Moment(microseconds: $1)) }, text: { Format.count($0) }, isTime: false)
+            title: "writes/s", value: { rates.highest(from: Moment(microseconds: $0), to: Moment(microseconds: $1)) },
+            text: { Format.count($0) }, isTime: false)
         return [writes] + state.latencies.map(curve)
     }
 
@@ -108,10 +109,12 @@ extension OverviewScreen {
         guard !rect.isEmpty else { return }
         // A low panel keeps the last curve, which is the latency.
         let seconds = courseSeconds, curves = Array(curves.suffix(max(1, rect.rows - 3))), isWide = rect.columns >= 110
-        let title = [Span("4 ", .key, .bold), Span("Terms", .title, .bold), Span(" · ", .dim)] + ViewID.latency.panelTitle
+        let title =
+            [Span("4 ", .key, .bold), Span("Terms", .title, .bold), Span(" · ", .dim)] + ViewID.latency.panelTitle
         let facts = courseFacts + (courseFacts.isEmpty || workloadKeys.isEmpty ? [] : [Span("  ")]) + workloadKeys
         let inside = canvas.panel(rect, isFocused: panel == .course, title: title, right: facts)
-        let labelWidth = max(10, curves.map(\.title.cellWidth).max() ?? 0) + Self.scaleWidth, valueWidth = isWide ? 9 : 6
+        let labelWidth = max(10, curves.map(\.title.cellWidth).max() ?? 0) + Self.scaleWidth
+        let valueWidth = isWide ? 9 : 6
         guard inside.rows > 0, inside.columns > labelWidth + valueWidth + 20 else { return }
         guard !elections.lanes.isEmpty else { return }
         let axis = TimeAxis(column: inside.column + labelWidth, columns: inside.columns - labelWidth - valueWidth, lastSeconds: seconds, until: now)
@@ -128,7 +131,8 @@ extension OverviewScreen {
         let tops = tops(of: curves, axis)
         for (index, curve) in curves.enumerated() where height > 0 {
             let rows = height + (index >= curves.count - more ? 1 : 0)
-            drawCurve(&canvas, curve, axis, top: tops[index], Rect(column: inside.column, row: row, columns: inside.columns, rows: rows))
+            let place = Rect(column: inside.column, row: row, columns: inside.columns, rows: rows)
+            drawCurve(&canvas, curve, axis, top: tops[index], place)
             row += rows
         }
         drawCourseLabels(&canvas, axis, inside.endRow, seconds)

@@ -7,7 +7,7 @@ import QuarterdeckWidgets
 extension OverviewScreen {
     /// After this time, the events have the place of an election again.
     private static let shownMicroseconds: Int64 = 120_000_000
-    /// The headline tells it for this time.
+    /// The headline reports the election for this time.
     private static let toldMilliseconds: Int64 = 30_000
 
     var recentElection: Election? {

@@ -44,7 +44,9 @@ extension OverviewScreen {
         drawElection(&canvas, layout.election)
         let rate = layout.course.isEmpty ? rates.perSecond.last ?? nil : nil
         drawEvents(&canvas, layout.events, .events, right: rate.map { [Span("\(Format.count($0)) writes/s  ", .text)] } ?? [])
-        if !layout.tree.isEmpty { other(KeysScreen.self).drawPreview(&canvas, layout.tree, isFocused: panel == .keyTree) }
+        if !layout.tree.isEmpty {
+            other(KeysScreen.self).drawPreview(&canvas, layout.tree, isFocused: panel == .keyTree)
+        }
         state.stream.draw(&canvas, layout.stream, isFocused: panel == .keyStream, in: self)
     }
 
@@ -97,7 +99,8 @@ extension OverviewScreen {
             let unused = Column("UNUSED", 8, .right, rank: 10, figure(\.holesBytes, { Format.bytes(Int($0)) }))
             columns.insert(unused, at: 7)
             columns.insert(Column("APPLIED", 9, .right, rank: 9, figure(\.applied, count)), at: 3)
-            columns.insert(Column("VERSION", 7, rank: 11) { .text($0.member.release ?? $0.member.version, .dim) }, at: 3)
+            columns.insert(
+                Column("VERSION", 7, rank: 11) { .text($0.member.release ?? $0.member.version, .dim) }, at: 3)
         }
         return columns
     }

@@ -24,7 +24,9 @@ extension KeysScreen {
         }
         guard let selected = state.selected, case .point(.revision(let revision)) = selected.source else { return }
         let time = revision == .zero ? "" : " at rev \(Format.count(revision))"
-        guard selected.keys != .keys([]) else { return say("nothing to export: these keys did not exist\(time)", .warn) }
+        guard selected.keys != .keys([]) else {
+            return say("nothing to export: these keys did not exist\(time)", .warn)
+        }
         let last = selected.row.map { Self.lastPart($0.path, state.separator) } ?? ""
         let word = last.filter { $0.isLetter || $0.isNumber || "-_.".contains($0) }
         let name = word.isEmpty || word.hasPrefix(".") ? "keys" : String(word.prefix(40))

@@ -15,7 +15,8 @@ package struct KeysLayout: Hashable {
     ///   - valueLines: the history begins below them.
     ///   - enlarged: the panel that fills the body, if one does.
     init(
-        body: Rect, hasHistory: Bool = true, hasFormer: Bool = false, isComparing: Bool = false, valueLines: Int = .max / 2,
+        body: Rect, hasHistory: Bool = true, hasFormer: Bool = false, isComparing: Bool = false,
+        valueLines: Int = .max / 2,
         enlarged: Panel? = nil
     ) {
         switch enlarged {

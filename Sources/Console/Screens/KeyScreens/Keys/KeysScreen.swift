@@ -128,9 +128,11 @@ package struct KeysScreen: Screen {
         case .export: return exportObstacle
         case .copyPart where !state.marks.isEmpty, .separator: return nil
         case .deleted: return deletionsObstacle
-        case .bringBack where state.listsDeleted: return isNothing ? "no deleted key is listed" : state.selectionObstacle
+        case .bringBack where state.listsDeleted:
+            return isNothing ? "no deleted key is listed" : state.selectionObstacle
         case .openAll:
-            let isTree = state.comparison.map { !$0.tree.isFlat } ?? state.search.map { $0.tree != nil } ?? !state.isFlat
+            let isTree =
+                state.comparison.map { !$0.tree.isFlat } ?? state.search.map { $0.tree != nil } ?? !state.isFlat
             return isTree ? nil : "this list has no directories"
         case .edit where missingCell != nil: return nil
         case .edit, .externalEdit, .lease: return state.editObstacle
