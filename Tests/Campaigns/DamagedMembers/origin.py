@@ -102,9 +102,9 @@ class Origin:
             return self.engine.database(self.member.directory).read_bytes()
 
     def make_past(self) -> None:
-        if self.past in (PURGED, LONG):
+        if self.past == LONG:
             self.workload.fill_segment()
-        if self.past == PURGED:
+        elif self.past == PURGED:
             self.purge_log()
         elif self.past == RESTORED:
             self.restore()
@@ -116,6 +116,7 @@ class Origin:
     def purge_log(self) -> None:
         """The server removes a file once a snapshot covers it. etcd looks for such files at its start."""
         first = self.engine.segments(self.member.directory)[0]
+        self.workload.fill_segment()
         for _ in range(20):
             if not first.exists():
                 return
