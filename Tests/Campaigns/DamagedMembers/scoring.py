@@ -88,7 +88,7 @@ def judge_complete(result: Result, truth: Truth, claims: Claims, restored: Resto
     wrong = differences(restored.keys, expected)
     if revision > min(truth.history.revision, restored.tables.revision):
         result.faults[Fault.FALSE_COMPLETE] = f"revision {revision} is not in the file, or was never committed"
-    elif unexcused := wrong - excused_keys(case, restored.keys, expected):
+    elif unexcused := wrong - excused_keys(case, truth, restored.keys, expected):
         result.faults[Fault.FALSE_COMPLETE] = describe(unexcused, restored.keys, expected)
     elif difference := table_difference(case, truth, restored, revision):
         result.faults[Fault.FALSE_COMPLETE] = difference
@@ -110,7 +110,7 @@ def judge_partial(result: Result, truth: Truth, claims: Claims, restored: Restor
     # key is also right if it has its last committed state.
     for committed in range(truth.revision, truth.history.revision + 1):
         wrong = wrong and wrong & differences(found, truth.history.keys(committed))
-    unmarked = wrong - excused_keys(case, found, expected) - claims.doubtful_keys
+    unmarked = wrong - excused_keys(case, truth, found, expected) - claims.doubtful_keys
     if claims.has_lost_revisions:
         # The report cannot name a key of which no trace is left.
         unmarked &= found.keys()
@@ -118,15 +118,27 @@ def judge_partial(result: Result, truth: Truth, claims: Claims, restored: Restor
         result.faults[Fault.UNMARKED] = describe(unmarked, found, expected)
 
 
-def excused_keys(case: Case, found: Keys, expected: Keys) -> set[bytes]:
+def excused_keys(case: Case, truth: Truth, found: Keys, expected: Keys) -> set[bytes]:
     """For bbolt, a key's name is a part of a value too."""
     damaged = set(case.inside_values)
     hit = {key for keys in (found, expected) for key, one in keys.items() if one.mod_revision in damaged}
     if case.kind == NAME_BIT.name:
-        return hit
+        return hit | swapped_deletion(case, truth, found, expected)
     return {
         key for key in hit & found.keys() & expected.keys() if found[key].mod_revision == expected[key].mod_revision
     }
+
+
+def swapped_deletion(case: Case, truth: Truth, found: Keys, expected: Keys) -> set[bytes]:
+    """If the bit makes a deletion name another key that exists, the damaged history is as valid as the true one."""
+    for revision in case.inside_values:
+        before = truth.history.keys(revision - 1)
+        for deleted in before.keys() - truth.history.keys(revision).keys():
+            for other in expected.keys() - found.keys():
+                bits = int.from_bytes(deleted, "big") ^ int.from_bytes(other, "big")
+                if bits.bit_count() == 1 and before.get(other) == expected[other]:
+                    return {deleted, other}
+    return set()
 
 
 def table_difference(case: Case, truth: Truth, restored: Restored, revision: int) -> str:

@@ -41,6 +41,7 @@ package struct RescueReport: Sendable {
         appliedEntries = replay.appliedEntries
         judgeFiles(directory, plan)
         judgeStart(plan, replay)
+        try judgeNames(replay)
         try judgeContradictions(plan, trial)
         try judgeReplay(plan, replay)
         try judgeOpenCases(plan, trial)
@@ -90,6 +91,14 @@ package struct RescueReport: Sendable {
             }
         }
         notice.doubts.keys.formUnion(keys.keys)
+        try doubtSurvivors(of: replay.guessedRanges, in: replay)
+    }
+
+    /// The member may have run a deletion that the replay has skipped.
+    private mutating func doubtSurvivors(of deletions: [DeleteRangeRequest: Revision], in replay: Replay) throws {
+        for (deletion, revision) in deletions {
+            notice.doubts.keys.formUnion(try replay.keys(in: deletion, unchangedAfter: revision))
+        }
     }
 
     private mutating func judgeFiles(_ directory: MemberDirectory, _ plan: RescuePlan) {
@@ -129,6 +138,18 @@ package struct RescueReport: Sendable {
             problem("Leases are lost. Those that keys name were granted again, for one hour.")
         }
         if start.commit.damagedTables.contains(.alarm) { problem("The alarms are lost.") }
+    }
+
+    /// Any older key may be the one that an orphan has changed. In a patched start, the lost pages explain orphans.
+    private mutating func judgeNames(_ replay: Replay) throws {
+        let tables = replay.tables
+        let orphans = replay.start.isPatched ? [] : replay.start.orphans(in: tables.scan)
+        guard let last = orphans.last.map({ tables[$0].position.revision }) else { return }
+        problem(
+            "Revision \(Format.count(last)) changes a key that did not exist. The name of a key may be damaged, so an "
+                + "older key may be outdated or deleted.")
+        notice.doubts.insert(.first...last)
+        notice.doubts.keys.formUnion(try orphans.map(tables.key))
     }
 
     private mutating func judgeContradictions(_ plan: RescuePlan, _ trial: Trial) throws {
@@ -207,6 +228,8 @@ package struct RescueReport: Sendable {
             "Some releases of etcd refuse entry \(Format.count(first.index.rawValue)) and others apply it. "
                 + "The files do not show which one ran: check the doubtful keys.")
         notice.doubts.keys.formUnion(open.flatMap(\.keys) + trial.keysOfOtherReleases)
+        let deletions = open.flatMap { entry in entry.ranges.map { ($0, entry.revision) } }
+        try doubtSurvivors(of: Dictionary(deletions) { $1 }, in: trial.replay)
         try doubtChanges(from: first.revision.next, in: tables)
     }
 

@@ -20,6 +20,8 @@ struct Record {
 
     let position: Position
     let isTombstone: Bool
+    /// The put has created its key.
+    let isCreation: Bool
     /// Of the stored bytes.
     let checksum: UInt32
     let length: UInt32
@@ -48,6 +50,7 @@ struct Record {
             }
         guard value.isEmpty ? !isTombstone : isPossible && !stored.key.isEmpty else { return nil }
         self.position = position
+        isCreation = stored.version == 1
         self.offset = offset
         checksum = CRC32C.checksum(value)
         length = UInt32(value.count)

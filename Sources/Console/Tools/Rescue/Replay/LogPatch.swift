@@ -78,10 +78,7 @@ struct LogPatch {
     }
 
     private mutating func delete(_ deletion: DeleteRangeRequest, at revisions: ClosedRange<Revision>) throws {
-        let request = RangeRequest(
-            key: deletion.key, rangeEnd: deletion.rangeEnd, keysOnly: true,
-            maxModRevision: revisions.lowerBound.previous)
-        let stored = try snapshot.range(request, reader: replay.tables).kvs.keyValues.map(\.key)
+        let stored = try replay.keys(in: deletion, unchangedAfter: revisions.lowerBound.previous)
         for key in stored + changes.keys.filter({ deletion.range.contains(Key($0)) }) {
             changes[key] = Change(key: key, index: nil, revisions: revisions)
         }

@@ -12,6 +12,7 @@ final class Replay {
         /// The store's revision at that time.
         var revision: Revision
         var keys: [[UInt8]]
+        var ranges: [DeleteRangeRequest]
         /// Empty: it does not depend on the release, but on the member and its restarts.
         var leniency: Leniency
     }
@@ -38,6 +39,8 @@ final class Replay {
     private(set) var firstGuess: Revision?
     /// The keys that the entries from then on may have written, with the revision before the last of those entries.
     private(set) var guessedKeys: [[UInt8]: Revision] = [:]
+    /// The same for the ranges that they may have deleted.
+    private(set) var guessedRanges: [DeleteRangeRequest: Revision] = [:]
     private(set) var openCases: [OpenCase] = []
     /// A write was refused for a lease or a revision that only the rewind may have taken away.
     private(set) var mayHaveRefusedWrongly = false
@@ -76,6 +79,14 @@ final class Replay {
     }
 
     func hasLease(_ lease: LeaseID) -> Bool { replica.replayedLeases.contains(lease) }
+
+    /// The keys that the store has in the range of a deletion, and that have not changed after this revision.
+    func keys(in deletion: DeleteRangeRequest, unchangedAfter revision: Revision) throws -> [[UInt8]] {
+        let request = RangeRequest(
+            key: deletion.key.isEmpty ? [0] : deletion.key, rangeEnd: deletion.rangeEnd, keysOnly: true,
+            maxModRevision: revision)
+        return try store.snapshot().range(request, reader: tables).kvs.keyValues.map(\.key)
+    }
 
     func run(_ meter: Meter) throws {
         let first = min(start.index, start.commit.applied.index)
@@ -161,7 +172,10 @@ final class Replay {
             mayHaveRefusedWrongly = true
         }
         guard engine == .etcd, let needed = leniency(for: refusal, of: command, write) else { return }
-        openCases.append(OpenCase(index: position.index, revision: revision, keys: write.namedKeys, leniency: needed))
+        openCases.append(
+            OpenCase(
+                index: position.index, revision: revision, keys: write.namedKeys, ranges: write.deletedRanges,
+                leniency: needed))
         guard !leniency.isDisjoint(with: needed) else { return }
         var unchecked = command
         unchecked.origin = .member
@@ -200,6 +214,7 @@ final class Replay {
     /// A write as it most likely went. A client that guards it with a revision that we lack has seen that one.
     private func guess(_ write: TxnRequest, _ command: Command, in term: Term) throws -> Command {
         for key in write.namedKeys { guessedKeys[key] = store.revision }
+        for range in write.deletedRanges { guessedRanges[range] = store.revision }
         var write = write
         for (place, compare) in write.compare.enumerated() where compare.result == .equal {
             guard case .modRevision(let seen) = compare.operand, compare.target == .modRevision, mayLack(Revision(seen))
@@ -236,6 +251,13 @@ extension TxnRequest {
             case .deleteRange(let deletion) where deletion.rangeEnd.isEmpty: deletion.key
             default: nil
             }
+        }
+    }
+
+    /// Its other deletions.
+    fileprivate var deletedRanges: [DeleteRangeRequest] {
+        operations.compactMap {
+            if case .deleteRange(let deletion) = $0, !deletion.rangeEnd.isEmpty { deletion } else { nil }
         }
     }
 }

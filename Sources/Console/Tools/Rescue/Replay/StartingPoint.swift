@@ -71,6 +71,27 @@ struct StartingPoint {
         return place < ids.count && ids[place] == id
     }
 
+    /// The updates and deletions of keys that did not exist. A sound history does not have any, so a key's name is
+    /// damaged, in that record or in an earlier one.
+    func orphans(in scan: DatabaseScan) -> [Record.ID] {
+        // The number of live keys with each checksum. A collision can hide an orphan, but cannot make one.
+        var live: [UInt32: Int32] = [:]
+        var orphans: [Record.ID] = []
+        for id in ids where !scan[id].isMark {
+            let record = scan[id]
+            let key = record.fingerprint.key
+            if record.isCreation || record.position.revision <= commit.compacted {
+                if record.isPut { live[key, default: 0] += 1 }
+            } else if let count = live[key] {
+                if record.isTombstone { live[key] = count > 1 ? count - 1 : nil }
+            } else {
+                orphans.append(id)
+                if record.isPut { live[key] = 1 }
+            }
+        }
+        return orphans
+    }
+
     /// The revisions above the compaction that lack changes, ascending.
     private func gaps(_ scan: DatabaseScan, _ survey: LogSurvey) -> [ClosedRange<Revision>] {
         let positions = ids.lazy.map { scan[$0].position }

@@ -1,0 +1,61 @@
+import Base
+import Foundation
+import Replica
+import Store
+import Testing
+
+@testable import QuarterdeckRescue
+
+/// A key can be wrong although its own last record is intact.
+@Suite struct UnmarkedKeyTests {
+    private let victim = Array("/victims/one".utf8)
+
+    private func addPuts(_ numbers: Range<Int>, to work: inout Workload) {
+        for number in numbers {
+            work.add(.put, PutRequest(key: Array("key \(number)".utf8), value: value(number)).encode)
+        }
+    }
+
+    private func value(_ number: Int) -> [UInt8] { Array("value \(number) ".utf8) + repeatElement(0x2e, count: 600) }
+
+    /// The log begins after both records.
+    @Test(arguments: [false, true], [false, true])
+    func aDamagedNameIsFoundWithoutTheLog(deletes: Bool, hitsCreation: Bool) throws {
+        var work = Workload(seed: 1, count: 0)
+        work.add(.put, PutRequest(key: victim, value: [1]).encode)
+        if deletes {
+            work.add(.deleteRange, DeleteRangeRequest(key: victim).encode)
+        } else {
+            work.add(.put, PutRequest(key: victim, value: [2]).encode)
+        }
+        addPuts(0..<40, to: &work)
+        let member = try StoppedMember(.etcd, work.commands, logStart: 20, unapplied: 5)
+        #expect(try member.rescue().report.notice.isComplete)
+
+        try member.edit(member.database) { bytes in
+            let name = try #require(Data(bytes).range(of: Data(victim), options: hitsCreation ? [] : .backwards))
+            bytes[name.lowerBound] ^= 1
+        }
+        let result = try member.rescue()
+        #expect(result.report.notice.problems.first?.hasPrefix("Revision 3 changes a key that did not exist") == true)
+        #expect(result.doubtful == [victim, Array(".victims/one".utf8)])
+    }
+
+    /// The deletion depends on a key that is lost, so the replay takes the other branch.
+    @Test(arguments: engines) func aRangeThatAGuessHasNotDeletedIsDoubtful(_ engine: MemberDirectory.Engine) throws {
+        var work = Workload(seed: 1, count: 0)
+        addPuts(0..<30, to: &work)
+        work.add(.put, PutRequest(key: victim, value: [1]).encode)
+        addPuts(30..<60, to: &work)
+        let exists = Compare(key: Array("key 0".utf8), target: .version, operand: .version(1))
+        let deletion = DeleteRangeRequest(key: Array("/victims/".utf8), rangeEnd: Array("/victims0".utf8))
+        work.add(.txn, TxnRequest(compare: [exists], success: [.deleteRange(deletion)]).encode)
+        let member = try StoppedMember(engine, work.commands, logStart: 40, unapplied: 1)
+        #expect(try member.rescue().keys[victim] == nil)
+
+        try member.wipePages(with: value(0))
+        let result = try member.rescue()
+        #expect(result.keys[victim] != nil && result.doubtful.contains(victim))
+        #expect(!result.doubtful.contains(Array("key 35".utf8)))
+    }
+}
