@@ -243,7 +243,8 @@ private struct Inspection {
     }
 
     private func awayProblem(_ member: MemberVerdict) -> Problem? {
-        let outlook = member.isVoter ? ". \(outlook)" : "."
+        // The outlook tries the loss of each voter, so it is computed only for a member that is away.
+        var outlook: String { member.isVoter ? ". \(self.outlook)" : "." }
         let span = member.since.map { " for \(age($0))" } ?? "", reason = member.reason ?? "no reason is known"
         switch member.state {
         case .down where member.life.isShuttingDown:

@@ -30,7 +30,10 @@ package struct Quorum: Hashable, Sendable {
     package init(leader: MemberID? = nil) { self.leader = leader }
 
     /// The most voters that reach one of them both ways, itself included: the followers that a leader could have.
-    package var together: Int { working.map { group(around: $0).count }.max() ?? 0 }
+    package var together: Int {
+        if cuts.isEmpty, isolated.isEmpty { return working.count }
+        return working.map { group(around: $0).count }.max() ?? 0
+    }
 
     /// The voters that form a quorum: the leader with the followers that it reaches, or else the largest group around
     /// another voter. Empty: too few are known to work together.
@@ -43,6 +46,7 @@ package struct Quorum: Hashable, Sendable {
     /// The sides of a partition: groups of these members between which no message passes.
     /// - Returns: the side with most voters first. One side: there is no partition.
     package func sides(of members: [MemberID]) -> [[MemberID]] {
+        if cuts.isEmpty, isolated.isEmpty, !members.isEmpty { return [members] }
         var rest = members
         var sides: [[MemberID]] = []
         while !rest.isEmpty {
