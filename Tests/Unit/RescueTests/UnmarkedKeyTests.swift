@@ -6,7 +6,7 @@ import Testing
 
 @testable import QuarterdeckRescue
 
-/// A key can be wrong although its own last record is intact.
+/// A key can be wrong although all its records are well-formed.
 @Suite struct UnmarkedKeyTests {
     private let victim = Array("/victims/one".utf8)
 
@@ -39,6 +39,22 @@ import Testing
         let result = try member.rescue()
         #expect(result.report.notice.problems.first?.hasPrefix("Revision 3 changes a key that did not exist") == true)
         #expect(result.doubtful == [victim, Array(".victims/one".utf8)])
+    }
+
+    /// No replay can start before the compaction, so only the audit reads this entry.
+    @Test func aCompactedTransactionIsComparedWithTheLog() throws {
+        var work = Workload(seed: 1, count: 0)
+        addPuts(0..<20, to: &work)
+        let put = PutRequest(key: victim, value: Array("of a transaction".utf8))
+        work.add(.txn, TxnRequest(success: [.put(put), .deleteRange(.init(key: Array("key 15".utf8)))]).encode)
+        addPuts(20..<30, to: &work)
+        work.add(.compaction, CompactionRequest(revision: Revision(28)).encode)
+        let member = try StoppedMember(.etcd, work.commands, logStart: 10, unapplied: 0)
+        #expect(try member.rescue().report.notice.isComplete)
+
+        try member.damage("of a transaction", in: member.database)
+        let result = try member.rescue()
+        #expect(!result.report.notice.isComplete && result.doubtful == [victim])
     }
 
     /// The deletion depends on a key that is lost, so the replay takes the other branch.

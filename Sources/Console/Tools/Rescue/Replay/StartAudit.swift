@@ -40,26 +40,32 @@ struct StartAudit {
         if case .revoke = request.effect { hasRevocation = true }
         guard case .write(let write) = request.effect else { return }
         let caller = request.command?.caller
-        if write.success.count == 1, auth.permits(write, by: caller) {
-            try check(write.success[0], if: write.compare)
+        // One operation that fails undoes the whole transaction.
+        if write.success.allSatisfy(\.cannotFail), auth.permits(write, by: caller) {
+            for operation in write.success.reversed() {
+                if write.success.count == 1 || write.compare.isEmpty { try check(operation, if: write.compare) }
+                note(operation)
+            }
         }
-        for operation in write.operations {
-            if case .put(let put) = operation {
-                writtenKeys.insert(CRC32C.checksum(put.key))
-                if put.lease != .none { vanished.remove(put.key) }
-            } else if case .deleteRange(let deletion) = operation {
-                if deletion.rangeEnd.isEmpty {
-                    writtenKeys.insert(CRC32C.checksum(deletion.key))
-                } else {
-                    deletedRanges.insert(deletion.range)
-                }
+        for operation in write.operations { note(operation) }
+    }
+
+    private mutating func note(_ operation: RequestOp) {
+        if case .put(let put) = operation {
+            writtenKeys.insert(CRC32C.checksum(put.key))
+            if put.lease != .none { vanished.remove(put.key) }
+        } else if case .deleteRange(let deletion) = operation {
+            if deletion.rangeEnd.isEmpty {
+                writtenKeys.insert(CRC32C.checksum(deletion.key))
+            } else {
+                deletedRanges.insert(deletion.range)
             }
         }
     }
 
     private mutating func check(_ operation: RequestOp, if compares: [Compare]) throws {
         switch operation {
-        case .put(let put) where put.lease == .none && !put.ignoreValue && !put.ignoreLease && isLast(put.key):
+        case .put(let put) where isLast(put.key):
             if compares.isEmpty {
                 if try value(of: put.key) != put.value { differing.insert(put.key) }
             } else if compares.allSatisfy({ $0.requiresAbsence(of: put.key) }), try value(of: put.key) == nil {
@@ -77,6 +83,16 @@ struct StartAudit {
 
     private func value(of key: [UInt8]) throws -> [UInt8]? {
         try snapshot.range(RangeRequest(key: key), reader: tables).kvs.keyValues.first?.value
+    }
+}
+
+extension RequestOp {
+    fileprivate var cannotFail: Bool {
+        switch self {
+        case .put(let put): put.lease == .none && !put.ignoreValue && !put.ignoreLease
+        case .deleteRange: true
+        default: false
+        }
     }
 }
 
