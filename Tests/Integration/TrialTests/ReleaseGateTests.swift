@@ -53,6 +53,10 @@ import Testing
         ("gate", "ok"), ("gate a", "b has no result"), ("touch fails; gate", "a/one has failed"),
         ("echo >>packaging/version; gate", "not committed"), ("VERSION=0.9.0 gate", "a/one has no result"),
         ("gate; touch Tests/Benchmarks/new", "add a small run of it"),
+        // Another clone has kept a later result, and this one has pulled it.
+        ("gate; gate --keep; sed -i 1s/passed/FAILED/ Tests/Fixtures/*/*", "a/one has failed"),
+        ("gate a b; gate --keep; echo passed c 1 s 1234 | tee -a Tests/Fixtures/*/*", "ok"),
+        ("gate; gate --keep; touch fails; gate a; sed -i '1s/ s / s 1/' Tests/Fixtures/*/*", "a/one has failed"),
     ])
     func aReleaseNumberNeedsACompleteResult(run: String, verdict: String) throws {
         let found = try lines(of: "{ \(run); gate --keep; } >/dev/null; VERSION=1.0.0 gate --check")
