@@ -54,6 +54,7 @@ public final class EmbeddedCluster: @unchecked Sendable {
     private let logger: Logger
     private let running = NIOLockedValueBox<[MemberID: Node]>([:])
     private let starts = PendingStarts()
+    private let chosenPorts: ChosenPorts
     private let observer = NIOLockedValueBox<(@Sendable (Event) -> Void)?>(nil)
     /// Shared by the nodes that start from now on.
     package let clients = NIOLockedValueBox<ClientMonitor?>(nil)
@@ -71,7 +72,9 @@ public final class EmbeddedCluster: @unchecked Sendable {
                 disk: @escaping @Sendable (MemberID) -> any Disk = { _ in PosixDisk() },
                 clock: @escaping @Sendable (MemberID) -> any NodeClock = { _ in SystemClock() }) {
         precondition(!ports.isEmpty, "a cluster has at least one node")
-        let peerURLs = EmbeddedCluster.peerURLs(ports.map(\.peer))
+        chosenPorts = ChosenPorts()
+        // Members know each other by their peer ports, so these are chosen before the first start.
+        let peerURLs = ports.map(\.peer).map(chosenPorts.url)
         let members = peerURLs.enumerated().map { (name: "n\($0.offset + 1)", url: $0.element) }
         slowMotion = SlowMotion(electionTimeout: options.raft.electionTimeout)
         var parts: [Part] = []
@@ -112,13 +115,6 @@ public final class EmbeddedCluster: @unchecked Sendable {
     /// Nodes on ports that are free. `nodes` tells a client port once its node has started.
     public convenience init(nodes: Int, dataDirectory: String) {
         self.init(ports: Array(repeating: (client: 0, peer: 0), count: nodes), dataDirectory: dataDirectory)
-    }
-
-    /// Members know each other by their ports, so these must stand before the first of them starts.
-    private static func peerURLs(_ ports: [Int]) -> [NodeURL] {
-        // Held until all are chosen, so that none is chosen twice.
-        let claims = ports.map { $0 == 0 ? try? ClaimedPort(NodeURL(host: "127.0.0.1", port: 0), sharesPort: false) : nil }
-        return zip(ports, claims).map { $1?.url ?? NodeURL(host: "127.0.0.1", port: $0) }
     }
 
     /// Changes the configuration with which a node starts from now on, and returns it.
@@ -162,7 +158,12 @@ public final class EmbeddedCluster: @unchecked Sendable {
         environment.clients = clients.withLockedValue { $0 }
         environment.slowMotion = slowMotion
         environment.observe = { [observer] note, at in observer.withLockedValue { $0 }?(Event(node: id, at: at, note: note)) }
-        let node = try await Node.start(part.configuration, in: environment)
+        var configuration = part.configuration
+        if configuration.listenClientURLs == [ChosenPorts.any], configuration.advertiseClientURLs == [ChosenPorts.any] {
+            configuration.listenClientURLs = [chosenPorts.url(port: 0)]
+            configuration.advertiseClientURLs = configuration.listenClientURLs
+        }
+        let node = try await Node.start(configuration, in: environment)
         if part.place.clientURL.port == 0 { keepPort(of: node, id) }
         running.withLockedValue { $0[id] = node }
         node.ended.whenSuccess { [weak self] _ in self?.forget(node, id) }
@@ -192,7 +193,7 @@ public final class EmbeddedCluster: @unchecked Sendable {
             number += 1
             return "n\(number)"
         }
-        let peerURL = EmbeddedCluster.peerURLs([port.peer])[0]
+        let peerURL = chosenPorts.url(port: port.peer)
         let id = Identifiers.member(peerURLs: [peerURL.description], token: String(SystemClock().wall().milliseconds / 1_000))
         let members = try await anyNode(but: .none).changeMembership(.add(Member(id: id, peerURLs: [peerURL.description], isLearner: isLearner)))
         var configuration = NodeConfiguration()
@@ -316,5 +317,6 @@ public final class EmbeddedCluster: @unchecked Sendable {
         slowMotion.set(.normal)
         await phrased.close()
         await starts.close { obey(FaultPlan()) }
+        chosenPorts.release()
     }
 }
