@@ -51,6 +51,9 @@ struct RoundEvidence: Sendable {
         return suspicions
     }
 
+    /// A suspicion must be seen in each round. After a pause of the checks, it may have ended and begun again.
+    mutating func forgetSuspicions() { suspicions = RoundChecks() }
+
     /// - Parameter isListed: false: there may be more members than these.
     mutating func check(
         _ members: [ProbedMember], _ verdict: ClusterVerdict, isListed: Bool, _ options: Observer.Options,

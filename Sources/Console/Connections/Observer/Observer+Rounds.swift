@@ -265,6 +265,7 @@ extension Observer {
     }
 
     mutating func suspendChecks() {
+        evidence.forgetSuspicions()
         let list = Check.Topic.allCases.map { Check($0, .unchecked, [], ClusterChecks.slowMotionReason, at: now) }
         tracker.setChecks(ClusterChecks(at: now, list: list, certificates: evidence.certificates.certificates))
     }

@@ -122,6 +122,22 @@ import Testing
         #expect(health.mayFail == ["m1", "m2"])
     }
 
+    /// No round has seen the link in between, so these may be the moments after two restarts.
+    @Test func aSuspicionFromBeforeSlowMotionConfirmsNothing() {
+        let cut = Fault(kind: "links", how: "drop", level: "packets", cuts: [[1, 2]])
+        let bench = ObserverBench(TroubleCase(faults: [cut]), .console)
+        func state(after seconds: Int64) -> Check.State? {
+            bench.run(seconds: seconds)
+            return bench.observer.cluster.checks?.list.first { $0.topic == .links && $0.members.count == 2 }?.state
+        }
+        #expect(state(after: 1) == .open)
+        bench.send(.slowMotion(true))
+        bench.run(seconds: 10)
+        bench.send(.slowMotion(false))
+        #expect(state(after: 1) == .open)
+        #expect(state(after: 5) == .fails)
+    }
+
     @Test(arguments: [0, 1]) func aMemberThatResetsOnlyOurConnectionsIsNotDown(member: Int) {
         let health = Self.check(Fault(kind: "unreachable", member: member, how: "reset"))
         #expect(health.status == .ok)
