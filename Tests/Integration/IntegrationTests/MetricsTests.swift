@@ -46,7 +46,10 @@ extension Integration {
                 _ name: String, _ method: MethodID, _ request: Request, code: String = "OK",
                 _ moves: Page = [:], theirs: Page = [:]
             ) -> Act {
-                var act = Act(name, MetricsTests.call(method, code), moves) { _ = await $0.answer(method, request) }
+                var act = Act(name, MetricsTests.call(method, code), moves) {
+                    // This form makes exactly one call, also for a change of members.
+                    _ = await $0.answer(path: method.path, [request.encoded()], as: method)
+                }
                 act.theirs = theirs
                 return act
             }
