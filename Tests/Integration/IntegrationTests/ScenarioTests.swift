@@ -29,7 +29,7 @@ extension Integration {
         }
 
         private func expectPassed(_ played: Played) {
-            #expect(played.status == 0 && played.report["outcome"].text == "passed", "\(played.report["failure"].text ?? "") \(played.errors)")
+            #expect(played.status == 0 && played.report["outcome"].text == "passed", "\(played)")
             #expect(played.report["violations"].count == 0 && played.report["canary"]["lost"].number == 0)
             #expect(played.report["canary"]["acknowledged"].number ?? 0 > 0)
         }
