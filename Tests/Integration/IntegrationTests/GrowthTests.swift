@@ -1,5 +1,6 @@
 import Client
 import Foundation
+import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import Testing
 
@@ -40,7 +41,7 @@ extension Integration.GrowthTests {
         bench.type("Dy")
     }
 
-    @Test(arguments: ["embedded", "process", "etcd"], [false, true])
+    @Test(arguments: ["embedded", "process", "etcd"], Cases.all([false, true], inCI: [true]))
     func threeNodesBecomeFiveAndThreeAgain(engine: String, isSecure: Bool) async throws {
         let scratch = try Scratch()
         var options = PlaygroundOptions(basePort: try TestPorts.base(5))
